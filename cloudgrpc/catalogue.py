@@ -61,8 +61,8 @@ class Entry:
     # Optional sentences appended to `words`.
     more: ClassVar[tuple[str, ...]] = ()
     hint: ClassVar[str] = ""
-    # Templates that the web app translates instead of `words`, for entries whose facts are English text that it can't
-    # translate.
+    # Templates that the web app shows instead of `words`. Needed when `words` includes a fact that is English text,
+    # which the web app can't translate.
     page_words: ClassVar[tuple[str, ...]] = ()
     shown_in: ClassVar[Shown] = Shown.IN_ENGLISH
     # Whether a translation may leave out facts such as IDs. The English text is also used in logs and the shell.
@@ -137,7 +137,11 @@ class Entry:
 
     @classmethod
     def templates(cls) -> list[str]:
-        """Return the translatable templates, excluding hints and any `main_templates` that has a plural form."""
+        """Return the translatable templates, excluding hints.
+
+        `words` is left out if it has a plural form, or if `page_words` replaces it and the entry isn't shown in a
+        terminal.
+        """
         are_words_replaced = cls.page_words and Shown.TERMINAL not in cls.shown_in
         main_templates = [] if cls.counted_by or are_words_replaced else [cls.words]
         return [*main_templates, *cls.page_words, *cls.more]

@@ -66,7 +66,7 @@ UTILITY_MODULES = {
 WINDOWS_MODULES = {MODULES["shell"], MODULES["admin"], UTILITY_MODULES["version"], UTILITY_MODULES["completion"]}
 SERVERS = (("gateway",), ("node",), ("demo-cluster",), ("pay", "sandbox"))
 
-# Each view is also a subcommand, so `admin status` means `admin --status`.
+# The admin reports ("views"). Each is both a flag and a subcommand, so `admin status` means `admin --status`.
 VIEWS = ("status", "users", "nodes", "payments", "events", "monitor")
 
 # A hidden role that only the gateway starts.
@@ -98,7 +98,7 @@ def main(argv: Sequence[str] | None = None) -> NoReturn:
     gc.disable()
     try:
         executable.settle_in()
-        # Start the decoder before reading any settings, because they contain secrets.
+        # Run the preview decoder before reading any settings, so that its process never holds the secrets in them.
         if sys.argv[1:] == [DECODER]:
             _resume_gc()
             sys.exit(importlib.import_module("cloudgrpc.decoder.worker").run())
@@ -251,7 +251,7 @@ def _insert_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequen
 
 
 def _is_view_command(words: Sequence[str]) -> bool:
-    """Return whether the arguments after `admin` are a view flag without its leading dashes."""
+    """Return whether the arguments after `admin` name a view: one of `VIEWS`, or `user EMAIL`."""
     if len(words) > 1 and words[0] == "user":
         return not words[1].startswith("-") and all(word == "--json" for word in words[2:]) and "@" in words[1]
     return bool(words) and words[0] in VIEWS

@@ -134,7 +134,10 @@ def _has_field(table: TypeInfo, name: str, field_class: str) -> bool:
 
 
 def _has_fields_as_keys(dictionary: Expression, api: CheckerPluginInterface) -> bool:
-    """Return False if the keys may be strings. mypy checks a key such as `Entry.name` like any attribute."""
+    """Return whether all keys are model fields, such as `Entry.name`, rather than possibly strings.
+
+    mypy already checks that such a field exists, as it does for any attribute.
+    """
     if isinstance(dictionary, DictExpr):
         # Check the keys one by one, because mypy infers `object` for fields of different types. An item without a key
         # is another dictionary unpacked with `**`.

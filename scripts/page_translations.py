@@ -44,8 +44,8 @@ REPORTS: dict[type[Entry], str] = {
 # The bundler escapes non-ASCII characters, as in \xE9 or \u2019.
 ESCAPE = re.compile(r"\\(x[0-9A-F]{2}|u[0-9A-F]{4})")
 
-# Sample counts that cover every plural category for whole numbers. 0 comes late, because it's where plural rules most
-# often disagree.
+# Sample counts that cover every plural category for whole numbers. The first count in a category decides its form, so 0
+# comes late: it's where plural rules most often disagree.
 SAMPLE_COUNTS = (*range(1, 200), 0, 1_000_000)
 
 FNV_OFFSET = 0x811C9DC5

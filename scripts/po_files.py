@@ -114,7 +114,8 @@ class LanguageCatalogue:
         message.string = forms[: self._header.num_plurals] if plural else forms[0]
         message.user_comments = existing.user_comments
 
-        # This also drops the flags that Babel guesses, which would make editors mistake "5% of" for a placeholder.
+        # Replacing the flags below also drops the format flags that Babel guesses, which would make translation editors
+        # mistake "5% of" for a placeholder.
         is_outdated = existing.fuzzy or to_forms(existing.id) != to_forms(message.id)
         message.flags = {"fuzzy"} if is_outdated else set()
         return message

@@ -170,8 +170,8 @@ def reset_ignored_signals() -> None:
         if signal.getsignal(number) is signal.SIG_IGN:
             # Child processes inherit ignored signals but not handlers, so install a handler that does nothing.
             signal.signal(number, lambda *_: None)
-    # xdist stops its workers with SIGINT. If Python's default handler were installed, `asyncio.run` on 3.11 would
-    # compute the repr of every result, which can be megabytes long.
+    # Keep SIGINT working, because xdist stops its workers with it. Wrap Python's default handler so that `asyncio.run`
+    # doesn't recognise it. Otherwise, on 3.11, it would compute the repr of every result, which can be megabytes long.
     signal.signal(signal.SIGINT, functools.partial(signal.default_int_handler))
 
 

@@ -141,7 +141,8 @@ def _parse_requirement_names(requirements: Iterable[str]) -> list[str]:
 
 
 def _package_licence(package: metadata.Distribution) -> Licence:
-    # Match the whole path, because the `licenses` folder also contains texts that are named after bundled libraries.
+    # Match the whole path, not just the file name, to also find the texts in the `licenses` folder that are named after
+    # bundled libraries.
     texts = [
         file for file in package.files or [] if LICENCE_FILE_PATTERN.search(str(file)) and ".dist-info" in file.parts[0]
     ]

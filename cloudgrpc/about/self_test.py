@@ -146,7 +146,8 @@ class _SelfTest:
         """Copy the program's own files, and create a big file of random bytes. Return both paths."""
         source = self._scratch / "cloudgrpc"
         big = self._scratch / "big.bin"
-        # An executable unpacks only libraries into this folder, not the source code. Their sizes vary.
+        # In an executable, `_MEIPASS` is the folder that PyInstaller unpacks into. It holds libraries of various sizes,
+        # not the source code.
         program_folder = getattr(sys, "_MEIPASS", Path(cloudgrpc.__file__).parent)
         shutil.copytree(program_folder, source, ignore=_list_ignored_files)
         for name, sample in SAMPLES.items():

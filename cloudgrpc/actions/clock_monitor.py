@@ -25,7 +25,8 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# The maximum interval between checks. It's far shorter than the pause after which the time needs to be confirmed.
+# The maximum interval between checks. It's far shorter than `core.clock.MAX_PAUSE_US`, the downtime after which the
+# cluster's time needs to be confirmed.
 MAX_CHECK_INTERVAL_S = 3600.0
 
 
@@ -38,8 +39,8 @@ class ClockMonitor:
         # The monotonic time at which the last check started.
         self._checked_us: int | None = None
         self._off_us = 0
-        # The gateway and database may share a clock even if their hostnames differ. Only a time difference proves they
-        # don't.
+        # Whether this gateway's clock is known to be separate from the database's. Different hostnames don't prove
+        # that, so it's only set once the two times have differed.
         self._has_own_clock = False
         # Clock IDs, keyed by node ID.
         self._clock_ids: dict[str, str] = {}

@@ -1,12 +1,13 @@
-"""Run operations whose size depends on a drive in short transactions, so that other users can write in between.
+"""Split large operations into short transactions, so that other users can write in between.
 
-No transaction may change more than `db.MAX_CHANGED_ROWS` rows. There are two ways to stay below that:
+These operations grow with the size of a drive, but no transaction may change more than `db.MAX_CHANGED_ROWS` rows.
+There are two ways to stay within that limit:
 
-- If any prefix of the work leaves a valid drive, and the client can simply retry, call a step in a loop. Emptying the
-  trash and importing photo marks do that.
-- If the work must be completed or undone even after a crash, each step leaves a job for the rest. Add a
-  `continuations.Step` and its function below. Copies and deletions have their own job kinds, because queries have to
-  find their folders, see `meta.files.detached`.
+- If stopping after any step leaves the drive valid, and the client can simply retry, call the step in a loop. Emptying
+  the trash and importing photo marks work this way.
+- If the work must be completed or undone even after a crash, have each step queue a job for the rest. Add a
+  `continuations.Step` and its function below. Copies and deletions have their own job kinds, because queries need to
+  find their folders (see `meta.files.detached`).
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# Each large copy keeps the list of its folder in memory. Further ones wait, and accounts take turns.
+# Each large copy keeps its folder listing in memory. Any further copies wait, with accounts taking turns.
 MAX_CONCURRENT_COPIES = 2
 MAX_CONCURRENT_COPIES_PER_ACCOUNT = 1
 
@@ -66,7 +67,7 @@ class LargeOperations:
             return await self._copy_in_steps(folder_copy, request)
 
     async def round(self) -> None:
-        """Discard abandoned copies, and take the queued steps. Maintenance calls this."""
+        """Discard abandoned copies and run the queued steps. Called during maintenance."""
         await self._jobs.run_due(jobs.COPY, self._discard)
         await self._jobs.run_due(jobs.CONTINUATION, self._continue)
 
@@ -92,6 +93,6 @@ class LargeOperations:
 
 
 async def finish_deletions(database: Database, owner_id: str = "") -> None:
-    """Update the item counts and totals of one drive or of all, after large folders were permanently deleted."""
+    """Update the item counts and totals after large folders are permanently deleted, in one drive or all."""
     while contents := await database.read(large_deletions.count_next, owner_id):
         await database.run(large_deletions.finish, contents)

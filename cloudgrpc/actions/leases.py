@@ -54,8 +54,8 @@ class Leases:
             return name in self._held
 
     async def _renew(self) -> None:
-        # After any failed write, the renewal tests whether the database is still rejecting writes. The alerts rely on
-        # this.
+        # A database's only gateway normally skips the write that renews its leases. After any failed write, force it,
+        # to test whether the database is still rejecting writes. The alerts rely on this.
         must_write = self._failed_writes != self._db.failed_writes
         self._failed_writes = self._db.failed_writes
         span_us = lease_us(self._round_s)

@@ -138,7 +138,8 @@ class MaintenanceScheduler:
             idle.set()
             sleep_until_s = clock.monotonic() + min(SLEEP_INTERVALS * self._round_s, MAX_SLEEP_S)
             await _wait_for(task.wanted, interval_s)
-            # A whole period of activity may have come and gone during a long step.
+            # Don't sleep if the cluster has changed since the step began. After a long step, the cluster may be idle
+            # again even though that change left work for this task.
             is_up_to_date = self._activity.wakes == wakes_before and name not in self._failures
             if task.may_rest and is_up_to_date and not self._has_work(task):
                 self._resting.add(task)

@@ -63,8 +63,8 @@ ALLOWED_WHILE_STOPPED = (
         )
     ),
 )
-# An import's session may read, and do what an access key can. Beyond that it may only call these RPCs, so it can't
-# create a key, passkey, link or share that outlives it.
+# An import session can read, and do anything an access key can. Beyond that, it's limited to these RPCs, so that it
+# can't create a key, passkey, link or share that outlives it.
 IMPORT_RPCS = frozenset(
     {
         "FileService/SetHidden",
@@ -134,12 +134,12 @@ class CredentialGuard:
     ) -> Caller | AdminIdentity | None:
         """Check a request's credentials against the RPC's rule. Return the calling user, the admin, or None.
 
-        A proof is a secret in the request, such as a verification token. `reader` and `writer` accept a session or an
-        access key, but `writer` rejects read-only keys. `caller` and `owner` only accept a session, and `owner` accepts
-        it even if the account is closed.
+        PROOF means that the request carries its own secret, such as a verification token. SESSION_OR_KEY accepts a
+        session or an access key, but rejects read-only keys for writes. SESSION only accepts a session, and ANY_SESSION
+        accepts one even if the account is closed.
         """
         is_anonymous = rule.callers == pb.Rule.ANYBODY_OR_SESSION and not request.session_token
-        # A proof is checked by the action that uses it.
+        # For PROOF, the action that uses the request's secret checks it, so there is nothing to check here.
         if is_anonymous or rule.callers in {pb.Rule.ANYBODY, pb.Rule.PROOF}:
             return None
         if role := ROLES.get(rule.callers):
@@ -234,11 +234,12 @@ class RequestRunner:
             await self._overload.admit(visitor.host)
         rule = rules().get(method.removeprefix(PREFIX))
         is_reading = rule is None or rule.effect == pb.Rule.READS
-        # Nodes must be able to connect during the startup check, and admins must be able to see its progress.
+        # Wait for the startup check, which compares the database with the nodes. Node requests don't wait, because the
+        # check needs the nodes to connect. Nor do admin reads, so that admins can see its progress.
         if rule is not None and not method.startswith((NODE_SERVICE, ADMIN_SERVICE) if is_reading else NODE_SERVICE):
             await self._wait_for_first_check()
-        # If the server is stopped for a move during this request, its remaining transactions fail, so the final backup
-        # doesn't miss anything.
+        # Make this request's remaining transactions fail if the server is stopped for a move while it's running.
+        # Otherwise, the move's final backup could miss their changes.
         self._restore_mode.guard_changes(is_on=not is_reading and not method.startswith(ALLOWED_WHILE_STOPPED))
         if is_write(method):
             await self._restore_mode.check()

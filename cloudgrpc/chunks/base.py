@@ -25,7 +25,8 @@ if TYPE_CHECKING:
 
     Answer = TypeVar("Answer")
 
-# The highest possible ID. A node can list the chunks after it with almost no disk access.
+# The highest possible chunk ID. Listing the chunks after it needs almost no disk access, so it's a cheap way to check
+# that a node's disk is readable.
 LAST_ID = "f" * 32
 
 CHUNK_ID = re.compile(r"[0-9a-f]{32}\Z")

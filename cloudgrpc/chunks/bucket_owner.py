@@ -40,9 +40,10 @@ class BucketOwner:
     async def claim(cls, bucket: Bucket, node_id: str, instance_id: str = "") -> BucketOwner:
         """Open this node's prefix, or claim an empty one.
 
-        If the node has run before, `instance_id` is the instance that the prefix must belong to.
+        If the node has run before, `instance_id` is the random ID that was written to identity.json when it first
+        claimed the prefix.
 
-        Raises: StoreMismatch if it doesn't.
+        Raises: StoreMismatch if the prefix doesn't have that ID.
         """
         record = await _read(bucket)
         if record is None and not instance_id:
@@ -72,7 +73,8 @@ class BucketOwner:
 
     async def check(self) -> BucketIdentity:
         """Confirm that the prefix can be read and is still ours."""
-        # Capture the flag before reading, because a read that overlaps with `adopt` may return the old record.
+        # Read `_has_taken_over` first. If `adopt` finishes during the read below, the record may still name the
+        # previous process, which would look as if we had been replaced.
         had_taken_over = self._has_taken_over
         record = await _read_existing(self._bucket)
         if record.instance_id != self.identity.instance_id:

@@ -22,8 +22,9 @@ TICK_S = 0.25
 # Minimum number of bytes that counts as progress. Pings alone transfer less than this within a timeout.
 MIN_PROGRESS_BYTES = 8 << 10
 
-# Requests queue behind each other on a connection. A request is considered stuck once this much data has passed it, in
-# its own direction or the opposite one respectively.
+# Requests queue behind each other, so other requests' traffic also extends a request's timeout, but only up to these
+# limits. The first applies to bytes moving in the direction of the request's payload, and the second to bytes moving
+# the other way.
 MAX_SAME_DIRECTION_BYTES = 64 << 20
 MAX_OPPOSITE_BYTES = 16 << 20
 MAX_PING_EXTENSION_S = 900.0
@@ -124,8 +125,8 @@ class ConnectionMonitor:
 
     def _record_progress(self, moved: tuple[int, int], moment: float) -> None:
         """Count the bytes received and sent towards the lane speeds and the progress of all running requests."""
-        # Ignore a direction with no payload. It only carries requests, and the node's machine acknowledges those even
-        # if the node is frozen.
+        # Ignore a direction in which no running request has a payload. Bytes moving that way don't prove that the node
+        # is working, because its operating system acknowledges requests even if the process is frozen.
         loads = {call.load for call in self._calls}
         for direction, lane in ((PayloadRoute.INWARD, self.inward), (PayloadRoute.OUTWARD, self.outward)):
             length = moved[direction] if direction in loads else 0

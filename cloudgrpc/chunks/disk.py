@@ -258,7 +258,7 @@ class DiskStore:
         return [outcomes.get(index) for index in range(len(chunks))]
 
     def _run_parallel(self, work: Callable[[Answer], None], items: Sequence[Answer]) -> None:
-        """Run `work` for each item, on up to FLUSHES threads at a time."""
+        """Run `work` for each item, on up to `FLUSH_THREADS` threads at a time."""
         if len(items) <= 1:
             run_sequentially(work, items)
         else:

@@ -35,7 +35,8 @@ MIN_DIRECT_BYTES = 256 << 10
 MAX_DIRECT_BYTES = 5 << 20
 BLOCK_BYTES = 4096
 
-# Kept low because a shared flush also waits for other programs' writes, and the gateway is waiting for the flush.
+# Files only share one flush (`syncfs`) if the machine has at most this much data waiting to be written. Kept low
+# because that flush also waits for other programs' writes, and the gateway is waiting for it.
 MAX_UNWRITTEN_KIB = 4 << 10
 
 

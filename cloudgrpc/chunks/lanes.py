@@ -76,9 +76,10 @@ class TransferLane:
         self._lagged_at = clock.monotonic()
 
     def expected_s(self, length: int = 0) -> float:
-        """Estimate the seconds until a new transfer would finish.
+        """Estimate the seconds until a new transfer of `length` bytes would finish.
 
-        While the speed is unknown, only earlier transfers are counted.
+        While the speed is unknown, ignore `length` and return the time for the transfers ahead of it at
+        `ASSUMED_BYTES_S`.
         """
         speed = self._trusted_bytes_s
         return (self._queued_bytes + length) / speed if speed else self._queued_bytes / ASSUMED_BYTES_S

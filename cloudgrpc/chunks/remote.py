@@ -42,9 +42,9 @@ MAX_BATCHED_BYTES = 257 << 10
 # Minimum disk read speed in bytes per second. A slower node is treated as failing.
 MIN_READ_BYTES_S = 4 << 20
 
-# gRPC error messages for requests on a connection that the node closed for reaching its maximum age. Either the request
-# arrived just as it closed, or chunks delayed the response to the node's last ping by 20 s. All node requests are safe
-# to retry.
+# gRPC error messages for a request that failed because the node closed the connection at its maximum age. The first
+# means that the request arrived just as the connection closed. The second means that chunk traffic delayed the reply to
+# the node's last ping by 20 s. All node requests are safe to retry.
 MAX_AGE_ERROR = "max_age"
 PING_TIMEOUT_ERROR = "ping timeout"
 
@@ -331,8 +331,8 @@ class RemoteStore:
                 return await method(self._channel.calls)(request, metadata=metadata)
             except grpc.aio.AioRpcError as failure:
                 is_aged = any(text in (failure.details() or "") for text in (MAX_AGE_ERROR, PING_TIMEOUT_ERROR))
-                # A request only lasts this long on a connection that is slow but working. In that case a tunnel can
-                # reach its maximum age too.
+                # A request only outlasts `_timeout_s` if the connection is slow but working. If it then fails without
+                # an error from the node, a tunnel on the way may have reached its own maximum age, so retry.
                 was_slow = clock.monotonic() - started_at > self._timeout_s and not _is_from_node(failure)
                 if self._closed or not attempts_left or not (is_aged or was_slow):
                     raise

@@ -31,9 +31,9 @@ def build_chunk(
     *,
     compress: bool = False,
 ) -> ChunkData:
-    """Build a chunk that is ready to send.
+    """Build a chunk that is ready to send, encrypting it with `seal` if one is given.
 
-    Without a seal the chunk isn't compressed, because the use of compression couldn't be authenticated.
+    An unencrypted chunk is never compressed, because only encryption can authenticate whether compression was used.
     """
     if seal is None:
         return ChunkData.from_parts(chunk_id, parts)

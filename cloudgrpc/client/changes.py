@@ -111,10 +111,10 @@ def remove(
     if_version: int | None,
     if_match: str = "",
 ) -> bool:
-    """Move a file or folder to the trash or delete it permanently, and return whether it is gone permanently.
+    """Trash or permanently delete a file or folder, and return whether it was permanently deleted.
 
-    The gateway may delete permanently without `is_permanent`, as it does for an access key for backups. `if_version`:
-    the version that a file must have. `if_match`: the change token that the file or folder must have.
+    The gateway may delete permanently even without `is_permanent`, as it does for backup access keys. `if_version` is
+    the version that a file must have, and `if_match` is the change token that the file or folder must have.
 
     Raises: FolderNotEmpty, VersionMoved, PreconditionFailed.
     """

@@ -1,6 +1,6 @@
-"""Ask the gateway what a permanent deletion would destroy. Each `Loss` has the change token for that deletion.
+"""Ask the gateway what a permanent deletion would destroy.
 
-All functions raise NotOffered if the gateway is too old.
+Each `Loss` includes the change token for that deletion. All functions raise NotOffered if the gateway is too old.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ IDS_PER_REQUEST = 1000
 
 
 def preview_entries(session: Session, entry_ids: Sequence[str]) -> list[pb.Loss]:
-    """Return the loss of each file or folder that still exists and belongs to the user."""
+    """Return a `Loss` for each file or folder that still exists and belongs to the user."""
     losses: list[pb.Loss] = []
     for start in range(0, len(entry_ids), IDS_PER_REQUEST):
         losses += _preview(session, pb.PreviewDeletionRequest(file_ids=entry_ids[start : start + IDS_PER_REQUEST]))

@@ -93,10 +93,10 @@ class NodeConnectivity:
         return chunk_http.connect(node.host, node.port, self._context, node.certificate_name, CONNECT_S)
 
     def _is_allowed(self, node: pb.DirectNode) -> bool:
-        # A node's loopback address refers to the gateway's machine.
+        # A node with a loopback address is on the gateway's machine, so it's only reachable if this client is too.
         if rpc.is_loopback(node.host):
             return self._is_local and (self._context is not None or not self._is_tls)
-        # Only send plaintext to another machine if the gateway connection already does.
+        # Connect to another machine without TLS only if the gateway is also remote and doesn't use TLS.
         return self._context is not None or not (self._is_tls or self._is_local)
 
     def _list_and_probe(self, token: str) -> None:

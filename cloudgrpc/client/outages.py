@@ -60,8 +60,8 @@ class OutageWaiter:
         self._gateway = gateway
         self._retry_s = default_s if retry_s is None else retry_s
         self._report = report
-        # Only wait if the gateway's response count exceeds this, so later requests fail immediately after an
-        # unsuccessful wait.
+        # Requests only wait out an outage while `gateway.answers` exceeds this. 0 requires an earlier response, and -1
+        # doesn't. An unsuccessful wait sets it to the current count, so later requests fail immediately.
         self._answers = 0 if retry_s is None else -1
         self._is_reported = False
         self._overload_reported_until_s = 0.0

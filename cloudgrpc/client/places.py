@@ -392,9 +392,9 @@ class Places:
         return share
 
     def _shared_by(self, owner: str) -> dict[str, Share]:
-        """Return one owner's shares.
+        """Return one owner's shares: the accepted ones or, if there are none, the pending ones.
 
-        Pending shares are only fetched if necessary, because anyone can add to their number.
+        Pending shares are only fetched if necessary, because anyone can send the user more of them.
         """
         return self._load_shares("accepted").get(owner.lower()) or self._load_shares("waiting").get(owner.lower(), {})
 
@@ -460,7 +460,10 @@ def _list_request(
 
 
 def _with_stored_spelling(address: Address, stored_path: str, count: int) -> Address:
-    """Return the address, using the stored spelling for loose matches among its last `count` components."""
+    """Return the address with its last `count` components spelt as in `stored_path`.
+
+    Only names that matched loosely (ignoring differences in space characters or direction marks) are replaced.
+    """
     names = list(address.names)
     for back, stored in enumerate(address_of(stored_path).names[::-1][:count], 1):
         if name_key(stored) != name_key(names[-back]) and loose_key(stored) == loose_key(names[-back]):

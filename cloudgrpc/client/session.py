@@ -39,10 +39,11 @@ if TYPE_CHECKING:
 
 CALL_TIMEOUT_S = 10.0
 
-# This timeout is for calls that change a folder and all its contents.
+# The timeout for calls that change a folder and all its contents.
 TREE_TIMEOUT_S = 600.0
 
-# The gateway itself waits 20 s for its email server, unless configured otherwise.
+# The timeout for requests that send an email. It must exceed the time that the gateway waits for its email server,
+# which is 20 s by default.
 MAIL_TIMEOUT_S = 60.0
 
 KEEPALIVE = rpc.client_keepalive()

@@ -115,7 +115,8 @@ def _truncated_value_error(binding: Binding, names: SettingNames) -> str:
     elif not raw_value.lstrip().startswith("'"):
         comment = re.search(r"\s#(.?)", raw_value)
         first_char = comment[1].strip() if comment else ""
-        # If the comment swallows the whole value, the value may have been a hex colour.
+        # A "#" followed by a digit may be part of the value rather than a comment: a number such as "#1" in free text,
+        # or a hex colour if nothing comes before it.
         is_number = first_char.isdigit() and (binding.key in names.texts or not binding.value)
         if is_number or (is_secret and first_char):
             return (

@@ -227,7 +227,8 @@ def _from_environment(variables: Mapping[str, str], source: str, errors: list[st
         if name in VARIABLE_ALIASES:
             raw[VARIABLE_ALIASES[name]] = (f"{source}: {name}", value)
         elif name in KEY_VARIABLES:
-            # Silently ignoring the key would run the command with a session's broader permissions.
+            # Reject an access key in .env. If it were silently ignored, the command would run with a session's broader
+            # permissions.
             if source == ".env":
                 errors.append(
                     f"{source}: {name}: can only be set as an environment variable; export it instead, or use "
@@ -277,7 +278,8 @@ def _build_config(raw: Raw, errors: list[str]) -> Config:
     built: dict[str, Any] = {}
     used_sections = {section for section, _ in raw}
     for section, section_type in sections().items():
-        # Evaluating the type hints of every section would add 10 ms to startup.
+        # Skip sections with no values set, because evaluating the type hints of every section would add 10 ms to
+        # startup.
         if section not in used_sections:
             continue
         values = {}

@@ -81,11 +81,12 @@ SMS = JobKind("sms", first_delay_us=2 * HOUR_US, lease_us=MINUTE_US)
 
 # Continues a rewind whose client has gone away.
 REWIND = JobKind("rewind", first_delay_us=MINUTE_US, max_faults=8, lease_us=MINUTE_US)
-# Counts what a device has deleted or overwritten. It's never given up, because nothing else releases the device's hold.
+# Counts what a device has deleted or overwritten, and then either reports a mass change or releases the hold that
+# protects the old data (see `meta.files.mass_changes`). It's never given up, because nothing else releases that hold.
 MASS_CHANGE = JobKind("mass_change", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
 
-# The rest of a large operation, see `actions.large_operations`. These are never given up, because the drive would be
-# left inconsistent.
+# The remaining work of a large operation (see `actions.large_operations`). These jobs are retried indefinitely, because
+# giving up would leave the drive inconsistent.
 CONTINUATION = JobKind("continuation", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
 COPY = JobKind("copy", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
 DELETION = JobKind("deletion", first_delay_us=MINUTE_US, lease_us=MINUTE_US)

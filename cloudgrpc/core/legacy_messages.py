@@ -1,8 +1,8 @@
-"""Recover the code and the facts from the English sentences that releases before 0.4.0 stored.
+"""Recover the code and placeholder values from English sentences stored by releases before 0.4.0.
 
-The page needs a code and facts to translate a message. This module turns each template in `legacy_templates` into a
-regular expression, and matches the stored sentence against them. A file name that quotes a template's words may be cut
-at the wrong place, so only the wording of a message may depend on the result.
+The web app needs both to translate a message. This module turns each template in `legacy_templates` into a regular
+expression and matches the stored sentence against them. A file name that contains a template's words may be split in
+the wrong place, so only use the result for the wording of a message.
 """
 
 import functools
@@ -57,7 +57,7 @@ def parse_attention_reason(text: str) -> Entry | None:
 
 
 def _match_entry(sentence: str, templates: Mapping[str, str], entries: Mapping[str, type[Entry]]) -> Entry | None:
-    """Return the entry whose template matches the sentence, with the facts that stand in the sentence as plain text.
+    """Return the entry whose template matches the sentence, with the values of its unformatted placeholders.
 
     `templates` and `entries` are keyed by code. A template looks like "{path} was uploaded". Return None if no template
     matches.
@@ -93,7 +93,8 @@ def _part_to_regex(part: str) -> str:
     position = 0
     for placeholder in PLACEHOLDER.finditer(part):
         pattern += re.escape(part[position : placeholder.start()])
-        # A condition produces no text, so its group is empty.
+        # A condition (a placeholder that only decides whether an optional part appears) produces no text, so its group
+        # is empty.
         format_name = placeholder[2] or ""
         pattern += "()" if is_condition(format_name) else "(.+?)"
         position = placeholder.end()

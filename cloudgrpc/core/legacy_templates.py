@@ -1,4 +1,4 @@
-"""The templates of the English sentences that releases before 0.4.0 stored, by their codes.
+"""Templates for the English sentences stored by releases before 0.4.0, keyed by code.
 
 They describe rows in existing databases, so never reword them.
 """

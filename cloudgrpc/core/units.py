@@ -28,7 +28,8 @@ def round_size(size_bytes: int) -> tuple[float, str]:
         exact = abs(size_bytes) / 1024**power
         scale = 100 if unit in {"GB", "TB", "PB"} and exact < 10 else 10
         rounded = math.floor(exact * scale + 0.5) / scale
-        # "1015 MB of 1 GB" looks like more than the quota, so GB and larger units start just above 1,000.
+        # "1015 MB of 1 GB" looks like more than the quota, so MB and larger units switch to the next unit above 1,000
+        # instead of at 1,024.
         fits = rounded < 1024 if unit in {"B", "KB"} else rounded <= 1000
         if fits:
             break

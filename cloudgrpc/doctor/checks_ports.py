@@ -120,7 +120,11 @@ def assess_copies(
 
 
 def connect_to_gateway(config: Config) -> Gateway:
-    """Connect to the configured gateway. A public certificate is only valid for the public hostname."""
+    """Connect to the configured gateway.
+
+    If it has a public certificate, use the hostname of the web app's public URL, because the certificate is only valid
+    for that name.
+    """
     host = config.gateway.host
     port = config.gateway.port
     has_public_certificate = config.tls.certificate_file and not config.tls.ca_file
@@ -171,7 +175,11 @@ def _check_web_host(config: Config) -> Iterator[DoctorFinding]:
 
 
 def _check_port_owner(config: Config, host: str, port: int, flag: str, *, is_ours: bool) -> DoctorFinding:
-    """Report on a port that's in use. If the web app's default port is taken, the gateway runs without the app."""
+    """Report whether a port that's in use belongs to our gateway or to another program.
+
+    If another program has the web app's default port, that's only a note, because the gateway then runs without the
+    app.
+    """
     if is_ours and (flag != WEB_FLAG or listening_program(port) == listening_program(config.gateway.port)):
         return ok(PORTS, tr("the gateway is also listening on {address}", address=rpc.address(host, port)))
     finding = _report_port_in_use(host, port, flag)

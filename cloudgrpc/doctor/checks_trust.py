@@ -150,7 +150,8 @@ def _check_plaintext(config: Config) -> Iterator[DoctorFinding]:
         yield failed(CERTIFICATES, error)
         return
     is_loopback = rpc.is_loopback(config.gateway.host)
-    # With allow_plaintext, the gateway may have been given a different address with --host.
+    # Don't say that connections never leave this machine: with allow_plaintext, the gateway may have been started on a
+    # non-loopback address with --host.
     if is_loopback and config.cluster.allow_plaintext:
         yield note(CERTIFICATES, tr("none; connections aren't encrypted"))
     elif is_loopback:

@@ -295,8 +295,8 @@ class SessionEnded(NotSignedIn):
     code = "session_ended"
     words = "You aren't signed in, or your session is no longer valid."
     hint = "To sign in, run: cloudgrpc shell login"
-    # A different message with the same code, because clients rely on this code for every session that's no longer
-    # valid.
+    # The message for a disabled account. It shares the code "session_ended", because clients rely on that code to
+    # recognise every session that's no longer valid.
     DISABLED = "You've been signed out because an admin disabled this account."
     # True if the account is disabled, in which case signing in again won't help.
     is_disabled: bool = False

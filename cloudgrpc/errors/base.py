@@ -75,9 +75,9 @@ class CloudError(Entry, Exception):
 
     @property
     def facts(self) -> dict[str, Any]:
-        """The facts that were set, as JSON-compatible values.
+        """The error's parameters ("facts") that were set, as JSON-compatible values.
 
-        An `Entry` is included twice: as text, and as `NAME_coded` for translation.
+        A parameter that is a `catalogue.Entry` is included twice: as text, and as `NAME_coded` for translation.
         """
         values = {name.rstrip("_"): fact for name in self.fact_names if (fact := vars(self).get(name)) is not None}
         coded = {f"{name}_coded": fact.coded() for name, fact in values.items() if isinstance(fact, Entry)}

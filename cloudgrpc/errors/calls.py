@@ -100,7 +100,8 @@ class GatewayUnreachable(Unavailable):
 
     @property
     def advice(self) -> str:
-        # setup/service_user.py sets this variable and HOME for commands that talk to this machine's own gateway.
+        # setup/service_user.py sets SWITCHED_TO and HOME for commands that talk to this machine's own gateway. Only for
+        # those commands do we check whether the local disk is full.
         if sys.platform == "win32" or "SWITCHED_TO" not in os.environ:
             return super().advice
         home = os.environ.get("HOME", "")

@@ -55,7 +55,7 @@ class MetadataLoader:
     async def load(self) -> DiskMetadata:
         """Load the most complete metadata available. Raises: ExportFailed, LocalFile, OSError."""
         first_search = await self._reader.find()
-        # A merge that happens during the search looks like a gap, so search again.
+        # If a gateway merges change log segments during the search, the log appears to have a gap, so search again.
         search = await self._reader.find() if any(point.gap for point in first_search.backups) else first_search
         search, backup, snapshot = await self._load_newest_intact(search)
 
@@ -120,7 +120,8 @@ class MetadataLoader:
         try:
             snapshot = await self._load(self._reader.read_salvaged(segments, start.base if start else None, skipped))
         except BackupUnreadable:
-            # The backup may have been written by a newer release, and the admin needs to know that.
+            # Unless every segment was skipped, report the error. The backup may have been written by a newer release,
+            # and the admin needs to know that.
             if len(skipped) < len(segments):
                 raise
             return None

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def change_token(file: StoredEntry, state: os.stat_result) -> str:
-    """Return a token that must be unchanged for the file to be skipped.
+    """Return a summary of a file's metadata. If it's the same as at the last export, the file is skipped.
 
     The modification time on disk is included separately from the stored one, because FAT rounds it.
     """

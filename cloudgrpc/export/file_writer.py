@@ -1,8 +1,8 @@
 """Write a batch of files to the export folder.
 
 Each file is written as a partial file, verified against its digest and flushed. Only then is the existing file at that
-path moved to the dated folder and the new file renamed into place. This way, a crash at any point can't lose either
-version.
+path moved to the dated folder (earlier/DATE/) and the new file renamed into place. This way, a crash at any point can't
+lose either version.
 """
 
 from __future__ import annotations

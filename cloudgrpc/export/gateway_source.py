@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 class GatewaySource:
-    """A Source that reads from a gateway running on this machine.
+    """An `ExportSource` that reads from a gateway running on this machine.
 
     `is_installed` means that root is exporting the installation managed by `setup`.
     """

@@ -84,7 +84,10 @@ def _walk_node_folders(folder: Path, depth: int, unreadable: list[Path]) -> Iter
 
 
 class NodeDisks:
-    """A Source that reads a server's disks. Raises: ExportFailed if they all belong to another installation."""
+    """An `ExportSource` that reads a server's disks.
+
+    Raises: ExportFailed if they all belong to another installation.
+    """
 
     def __init__(self, folders: Sequence[Path], secrets: RecoveryKitSecrets, scratch_folder: Path) -> None:
         self.master_keys = secrets.master_keys
@@ -141,9 +144,9 @@ class NodeDisks:
         return cast("Sequence[ChunkStore]", self._readers)
 
     def _warn_about_missing_nodes(self, node_ids: Sequence[str]) -> None:
-        """Warn about cluster nodes that weren't read.
+        """Warn about cluster nodes whose disks weren't read, since they may have newer changes.
 
-        A disk has no way of knowing that it was unplugged while the other nodes kept running.
+        The disks that were read can't show whether they were unplugged while the other nodes kept running.
         """
         self.nodes_missing = sorted(set(node_ids) - set(map(_get_node_id, self._readers)))
         if self.nodes_missing:

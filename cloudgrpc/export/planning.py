@@ -142,8 +142,8 @@ class ExportPlanner:
             former_path = task.path
             self._show_progress()
         elif indexed and indexed.path != task.path and self._target.stat_entry(indexed.path):
-            # The folder for a former email address is left untouched, so a file can only be moved instead of rewritten
-            # within the same account folder.
+            # The file was exported under another path. Move it instead of rewriting it only if both paths are in the
+            # same account folder, because the folder for a former email address must stay untouched.
             is_same_folder = indexed.path.partition("/")[0] == task.path.partition("/")[0]
             former_path = indexed.path if is_same_folder else ""
         self._snapshot.add_task(ExportAction.FILE, task._replace(former_path=former_path))

@@ -118,7 +118,7 @@ class ExportTarget:
         return state is not None and stat.S_ISDIR(state.st_mode)
 
     def archive(self, path: str) -> None:
-        """Move a file or folder to the dated folder, if it exists."""
+        """Move a file or folder, if it exists, to this run's dated folder (earlier/DATE/)."""
         with self.entry(path) as existing:
             if not os.path.lexists(existing):
                 return

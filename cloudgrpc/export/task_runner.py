@@ -62,10 +62,12 @@ def apply(
     """Bring a prepared target up to date. Raises: the same as `BatchWriter.write`."""
     outcome = ExportResult()
 
-    # The plan counted the space used by all partial files as available, including those that no task will resume.
+    # Delete the partial files that no task will resume, because the plan counted the space of all partial files as
+    # available.
     _delete_partial_files(target, except_of=snapshot.tasks(ExportAction.FILE))
 
-    # The index must never list a path whose content has changed, even after a crash.
+    # Remove files from the index before rewriting them, so that it never lists a path whose content has changed, even
+    # after a crash.
     index.remove(task.path for task in snapshot.tasks(ExportAction.FILE))
     for path in map(os.fsdecode, snapshot.obsolete_paths()):
         with capture_failure(path, outcome.failures):

@@ -58,10 +58,12 @@ class SmtpConnectionPool:
 
     @contextlib.asynccontextmanager
     async def signed_in(self, report: Callable[[str], None]) -> AsyncIterator[SMTP]:
-        """Yield a signed-in client. `report` is called with a description of each step. Raises: SignInPaused.
+        """Yield a signed-in client. `report` is called with a description of each step.
 
         An idle connection is reused if it still works. After the block, the connection is kept for the next email,
         unless an error has left it in an unknown state.
+
+        Raises: SmtpSignInPaused.
         """
         client = await self._take_idle() or await self._open_client(report)
         try:
@@ -113,7 +115,7 @@ class SmtpConnectionPool:
 
         `report` is called with a description of each step, for use in error messages.
 
-        Raises: SignInPaused, without connecting, if the server asked us to wait and the pause isn't over yet.
+        Raises: SmtpSignInPaused, without connecting, if the server asked us to wait and the pause isn't over yet.
         """
         mail = self._settings
         if self.wait_s:
@@ -167,7 +169,7 @@ class _SmtpClient(SMTP):
     is_signed_in = False
 
     async def execute_command(self, *args: bytes, **options: Any) -> SMTPResponse:
-        """Raise SignInPaused on a temporary (4xx) rejection before sign-in is complete.
+        """Raise SmtpSignInPaused on a temporary (4xx) rejection before sign-in is complete.
 
         Otherwise the library would try its next authentication method, and only report that response.
         """

@@ -17,7 +17,8 @@ from cloudgrpc.errors import InvalidField
 
 log = logging.getLogger("cloudgrpc")
 
-# Other variables, such as DB_HOST, belong to the program that uses the library.
+# The library only takes settings from environment variables with these prefixes. Others, such as DB_HOST, belong to the
+# program that uses the library.
 ENV_PREFIXES = (config.PREFIX, "GRPC_SERVER_")
 
 

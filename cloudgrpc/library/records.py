@@ -79,7 +79,7 @@ class Version:
     checksum: str
     created_at: datetime | None
     created_by: str
-    # For `if_match` in `remove_version`.
+    # Pass this as `if_match` to `remove_version`.
     change_token: str = ""
 
 
@@ -92,7 +92,7 @@ class Loss:
     # Set only if previous versions are deleted without their files.
     versions: int
     size_bytes: int
-    # For `if_match` in that deletion.
+    # Pass this as `if_match` when you delete.
     change_token: str
 
 
@@ -117,7 +117,7 @@ class Rewind:
     paths: dict[str, list[str]]
     # The number of changes that couldn't be made.
     failed: int
-    # For `if_match` in the same rewind, after a dry run.
+    # After a dry run, pass this as `if_match` to run the same rewind.
     change_token: str = ""
 
 

@@ -55,8 +55,8 @@ MAX_WRITES_PER_COMMIT = 256
 # A batch of writes is committed early once it has used this much CPU time, because everyone waits for the commit.
 COMMIT_AFTER_CPU_S = 0.1
 
-# A write should change at most this many rows, including those that triggers change. The tests enforce the limit.
-# `actions.large_operations` explains how to split larger work into steps.
+# The maximum number of rows that a write should change, including rows changed by triggers. The tests enforce this
+# limit. See `actions.large_operations` for how to split larger work into steps.
 MAX_CHANGED_ROWS = 25_000
 
 # The number of compiled statements cached by each SQLite connection.
@@ -79,7 +79,8 @@ PRECONDITION: ContextVar[Callable[[], None] | None] = ContextVar("precondition",
 # True while `Database.quick_read` is running a function directly in the event loop.
 _IS_IN_LOOP: ContextVar[bool] = ContextVar("is_in_loop", default=False)
 
-# While a write runs in a savepoint: the value of SQLite's `total_changes` at which it has become too large for one.
+# The value of SQLite's `total_changes` above which the current write is too large for a savepoint. Only set while a
+# write is running in one.
 _SAVEPOINT_LIMIT: ContextVar[int | None] = ContextVar("savepoint_limit", default=None)
 
 _CLOCK_US = "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint"
@@ -115,7 +116,7 @@ class _NeedsTempFiles(Exception):
 
 
 class _TooLargeForSavepoint(Exception):
-    """A write must run again at the start of a transaction, where it needs no savepoint."""
+    """The write must be rerun at the start of a transaction, where it doesn't need a savepoint."""
 
 
 class _SqliteEngine(peewee.SqliteDatabase):
@@ -316,9 +317,10 @@ def require_temp_files() -> None:
 
 
 def refresh_stamps() -> None:
-    """Update the stamps of folders for the earlier calls of this commit. Call this before a write compares a stamp.
+    """Update folders' change tokens to reflect the earlier calls in this commit.
 
-    Only SQLite commits several calls together. On PostgreSQL, the drive's lock is held until the stamps are updated.
+    Call this before a write compares a change token. Only SQLite commits several calls together. On PostgreSQL, the
+    drive's lock is held until the change tokens have been updated.
     """
     if not is_postgres():
         _apply_entry_changes(DATABASE.connection())
@@ -409,7 +411,7 @@ def _commit_batch(
     event_notifier.clear_mark()
     try:
         if engine.connect(reuse_if_open=True):
-            # The default is MEMORY, because otherwise each savepoint would write its pages to a file.
+            # `temp_store` defaults to MEMORY, because otherwise each savepoint would write its pages to a file.
             DATABASE.execute_sql(f"PRAGMA temp_store = {temp_store}")
             DATABASE.execute_sql(f"PRAGMA cache_size = -{WRITER_CACHE_KIB}")
         with engine.atomic() as transaction:
@@ -428,7 +430,7 @@ def _commit_batch(
 
 
 def _run_batch(engine: peewee.SqliteDatabase, transaction: Any, calls: list[Call]) -> list[_Answer]:
-    """Run calls in order until the transaction has taken long enough. Return the answers of those that have run."""
+    """Run calls in order until the transaction's time limit is reached. Return the outcomes of those that ran."""
     answers: list[_Answer] = []
     has_work_to_keep = False
     cpu_s_by_account = defaultdict[str, float](float)
@@ -462,7 +464,10 @@ def _run_batch(engine: peewee.SqliteDatabase, transaction: Any, calls: list[Call
 
 
 def _yield_to_others(waiting: list[Call], cpu_s_by_account: dict[str, float], *, is_slow: bool) -> None:
-    """Move the busiest account's calls to the back of the queue, so that many concurrent requests delay only it."""
+    """Move the busiest account's calls to the back of the queue.
+
+    This way, an account that sends many concurrent requests only delays itself.
+    """
     busiest = max(cpu_s_by_account, key=cpu_s_by_account.__getitem__)
     for call in waiting:
         if call.account == busiest:

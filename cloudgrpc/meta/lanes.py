@@ -1,4 +1,4 @@
-"""Queue the calls for the database's threads, in the order in which they are due (earliest deadline first)."""
+"""Queue calls for the database threads, earliest deadline first."""
 
 from __future__ import annotations
 
@@ -20,7 +20,8 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# Large uploads have a lower limit, because once a batch has started, all other calls must wait for it to commit.
+# Once a batch has at least this many calls, it's closed as soon as its last call is a large upload, because once a
+# batch has started, all other calls must wait for it to commit.
 LARGE_UPLOADS_PER_COMMIT = 8
 
 # The range of delays before a postponed call is retried.
@@ -56,9 +57,9 @@ class Call:
 
 
 class Lane:
-    """A queue of calls and the threads that take them from it, up to `batch` at a time, in the order they are due.
+    """A queue of calls and the threads that run them, up to `batch` at a time, earliest deadline first.
 
-    `serve` runs a batch. It may return calls that it hasn't run, which are queued again.
+    `serve` runs a batch. It can return any calls it hasn't run, and they're queued again.
     """
 
     def __init__(self, name: str, threads: int, batch: int, serve: Callable[[list[Call]], list[Call] | None]) -> None:
@@ -148,7 +149,7 @@ class Lane:
             if todo:
                 self._busy.add(threading.get_ident())
                 remaining = self._serve(todo)
-                # A thread that is ending can't leave calls in the queue, because it may be the last.
+                # A thread that's shutting down mustn't leave calls in the queue, because it may be the last thread.
                 while remaining and not is_open:
                     remaining = self._serve(remaining)
                 for call in remaining or ():

@@ -33,7 +33,7 @@ DATABASE = DatabaseProxy()
 # New values keyed by column, for an update that's built up in steps. mypy can check keys such as `Entry.name`.
 Columns: TypeAlias = "dict[Field[Any], object]"
 
-# How many rows of a table one step of a large operation changes.
+# The number of rows per table that one step of a large operation changes.
 ROWS_PER_STEP = 1000
 
 
@@ -74,8 +74,8 @@ class Cluster(Table):
     last_event_number = BigIntegerField(default=0)
     # Repair does not wait for nodes that went offline before this time.
     repair_asked_at = BigIntegerField(default=0)
-    # The number of copies below which an upload creates an AuditNote. Set by the audit. It's 0 in a small cluster,
-    # which doesn't need audit notes.
+    # An upload that stores fewer copies of a chunk than this creates an `AuditNote`, so that the chunk is recounted
+    # soon. Set by the audit. It's 0 in a small cluster, which doesn't need audit notes.
     copies_expected = IntegerField(default=0)
     # When the cluster was restored or found to be lost. Only set while the cluster is read-only.
     restored_at = BigIntegerField(null=True)
@@ -95,7 +95,8 @@ class Cluster(Table):
     decoders = TextField(default="")
     # The UTC offset of the time zone in [web]. Used to date photos in accounts that have no time zone.
     utc_offset_s = IntegerField(default=0)
-    # Only a lower bound on PostgreSQL, where entry numbers come from a sequence.
+    # The highest `Entry.entry_number` issued. On PostgreSQL it's only a lower bound, because entry numbers come from a
+    # sequence there.
     last_entry_number = BigIntegerField(default=1)
     # The number from which receipt numbering continues after a restore.
     skipped_receipt_number = BigIntegerField(default=0)

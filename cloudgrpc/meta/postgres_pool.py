@@ -101,11 +101,12 @@ class PostgresPool(peewee.PostgresqlDatabase):
     def _connect_to(self, server: tuple[str, int]) -> Session:
         """Connect to one server. Raise psycopg2.OperationalError if it's a standby and we need to write.
 
-        We check whether the server is writable with SQL, because libpq trusts a pooler's greeting, which may predate a
-        failover.
+        We ask the server with SQL whether it's writable. libpq's own check trusts what a connection pooler reports on
+        connecting, which may date from before a failover.
         """
         wanted = self.connect_params["target_session_attrs"]
-        # The second attempt makes libpq try the hostname's other addresses.
+        # Accept any server at first. If that one is read-only, connect again and require a writable one, which makes
+        # libpq try the hostname's other addresses.
         for attrs in ("any", wanted) if wanted else (None,):
             parameters = self.connect_params | connection.hosts_and_ports([server]) | {"target_session_attrs": attrs}
             session: Session = psycopg2.connect(dbname=self.database, **parameters)

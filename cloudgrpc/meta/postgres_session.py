@@ -39,8 +39,9 @@ GENERAL_SETTINGS = {"plan_cache_mode": "force_generic_plan", "jit": "off"}
 # The default of 4 suits spinning disks, and would make PostgreSQL scan all of a small cluster's entries to find one.
 SSD_COSTS = {"random_page_cost": "1.1"}
 
-# A cached plan must still be good after its tables have grown, so it looks up rows one by one, as SQLite does. This
-# also applies to the plans for triggers and foreign keys. Only single-use plans may scan whole tables.
+# The planner's methods for reading rows in bulk, which are only enabled for single-use plans. A cached plan must still
+# be good after its tables have grown, so it has to look up rows one by one, as SQLite does. The plans for triggers and
+# foreign keys are cached too.
 _BULK_METHODS = ("enable_seqscan", "enable_bitmapscan", "enable_hashjoin", "enable_mergejoin", "enable_material")
 _ANY_ORDER = {"enable_sort": "on", "join_collapse_limit": "8"}
 PLANNER_SETTINGS: dict[Planning, Settings] = {
@@ -153,8 +154,8 @@ class Session(connection.PostgresConnection):
             transaction.settings = {}
             cur.execute(sql)
         else:
-            # Statements other than queries may fire triggers, whose plans are cached. Migrations and restores need
-            # scans regardless.
+            # Only queries may scan whole tables, because other statements may fire triggers, whose plans are cached.
+            # The exceptions are migrations and restores, which run without timeouts and need scans.
             may_scan = sql.startswith(("SELECT", "WITH", "(")) or transaction.timeouts == UNLIMITED
             planning = transaction.planning or ("free" if may_scan else "by_index")
             cur.execute(self._preamble(planning) + sql, parameters)

@@ -75,7 +75,7 @@ class TransactionRunner:
         rest only wait briefly. If the wait times out, the transaction is postponed, until the configured lock timeout
         has been used up.
 
-        Raises: Postponed.
+        Raises: TransactionPostponed.
         """
         remaining_s = max(self._writing.lock_s - waited_s, BRIEF_WAIT_S)
         with self._take_waiter_slot(MAX_WAITERS_WITH_POSTPONED if waited_s else MAX_WAITERS) as may_wait:
@@ -84,7 +84,8 @@ class TransactionRunner:
             try:
                 return self._run_with_retries(work, None, replace(self._writing, lock_s=lock_s))
             except CONNECTION_ERRORS as error:
-                # PostgreSQL may report a lock timeout as a cancellation if the lock is granted at the same moment.
+                # PostgreSQL may report a lock timeout as a cancellation if the lock is granted at the same moment. So a
+                # cancellation that comes too early to be the statement timeout counts as a lock timeout.
                 is_early = time.monotonic() - began_s < self._writing.statement_s
                 is_lock = isinstance(_unwrap(error), TIMEOUT_ERRORS if is_early else psycopg2.errors.LockNotAvailable)
                 if lock_s < remaining_s and is_lock:
@@ -139,8 +140,8 @@ class TransactionRunner:
             finally:
                 self._pool.close()
             if time.monotonic() - began_s > timeouts.idle_s:
-                # This gateway is still alive, so the server's idle timeout may have ended a large change that just
-                # spent too long computing.
+                # The attempt outlasted the server's idle timeout, which may have ended a large change that just spent
+                # too long computing. This gateway is still alive, so allow the retry more idle time.
                 timeouts = replace(timeouts, idle_s=min(4 * timeouts.idle_s, timeouts.statement_s))
             time.sleep(0.02)
         raise AssertionError("the last attempt always returns or raises")

@@ -27,13 +27,13 @@ TLS_RECORD_BYTES = 17 << 10
 # How long a client may go without reading any of a response. File transfers have their own timeout.
 STALL_TIMEOUT_S = 120.0
 
-# The minimum speed. A slower transfer accumulates wasted time.
+# The minimum speed. The time by which a transfer falls behind it counts as wasted (see `ClientSocket.wasted_s`).
 MIN_BYTES_PER_S = 1000
 
 # How long a large write may take to reach a phone, with no visible progress in the meantime.
 WRITE_GRACE_S = 30.0
 
-# The weight given to time that the client spends waiting for the server.
+# How much of the time that a client spends waiting for the server counts towards `ClientSocket.wasted_s`.
 SERVER_TIME_WEIGHT = 0.05
 
 # The position of the acknowledged byte count in Linux's `tcp_info`.

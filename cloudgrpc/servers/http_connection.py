@@ -48,8 +48,9 @@ EVENTS_PER_YIELD = 64
 SKIP_CREDIT_PIECES = 256
 PIECE_COST_BYTES = 256
 
-# Drop the connection if the Android app has more than this left to send of a rejected body. Otherwise the app would
-# send the whole body on every attempt, and it does retry after a reset.
+# After rejecting a request from the Android app, drop the connection if more than this many bytes of the body are still
+# to come. Otherwise the app would send the whole body on every attempt. Dropping is safe, because the app retries after
+# a reset.
 MAX_ANDROID_SKIP_BYTES = 64 << 10
 
 REASON_PHRASES = {status.value: status.phrase.encode() for status in HTTPStatus}

@@ -37,7 +37,8 @@ BACKLOG = 1024
 
 STOP_TIMEOUT_S = 1.0
 
-# Shorter than the idle time after which a tus client has to make way for another.
+# The longest a connection waits for more of a request body to accumulate before reading it. This is shorter than the
+# idle time after which a tus (resumable upload) client has to make way for another.
 GATHER_S = 2.0
 
 # The number of connections to accept in a row. Accepting only one per iteration of a busy event loop would leave the

@@ -143,14 +143,19 @@ class AddressQuestions:
             self._save_public(_parse_host_port(typed))
 
     def _means_https(self, typed: str, *, sells: bool) -> bool:
-        """Return whether a bare hostname means HTTPS even if it's private, as when the admin has their own CA."""
+        """Return whether a hostname typed without a scheme means HTTPS, even if it's a private name.
+
+        It does if it's already the server's HTTPS address, as when the admin has their own CA, or if the server sells
+        storage.
+        """
         is_current_name = f"https://{typed}" == self._before.web.public_url.rstrip("/")
         return is_current_name or (sells and bool(HOST_NAME.fullmatch(typed.rstrip("/."))))
 
     def _ask_address(self, *, sells: bool) -> str:
         earlier = self._before.web.public_url.removeprefix("https://").rstrip("/")
         if sells and get_reach(self._before) is ServerAccessMode.PUBLIC:
-            # If the server was set up manually, Caddy replaces its scheme and port.
+            # Suggest only the hostname. A server that was set up manually may have its own scheme and port, which Caddy
+            # replaces.
             earlier = get_host(self._before)
         is_at_home = get_reach(self._before) is ServerAccessMode.HOME
         if sells:

@@ -52,8 +52,8 @@ def _copy_release(release: Path, copy: Path) -> None:
         if getattr(sys, "frozen", False):
             shutil.copytree(release, staging, symlinks=True, ignore=shutil.ignore_patterns(DOWNLOADS_FOLDER))
         else:
-            # A virtual environment only runs where it was installed, but the files for remote nodes can be installed
-            # anywhere.
+            # This release is a virtual environment, which only runs where it was installed. Copy the installation files
+            # offered to remote nodes instead, since they work anywhere.
             staging.mkdir()
             for file in release.glob(f"{DOWNLOADS_FOLDER}/*"):
                 shutil.copy(file, staging)

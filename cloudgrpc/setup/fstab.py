@@ -104,10 +104,10 @@ def with_line(text: str, new_line: str) -> str:
 
 
 def repair_text(text: str) -> str:
-    """Return the text with the spaces in our own entries escaped.
+    """Return the fstab text with the spaces in our own entries escaped.
 
-    Release 0.6.0 didn't recognise its own entries, so drop an entry if its mount point also has a valid entry or a
-    later one of ours.
+    Release 0.6.0 didn't recognise its own unescaped entries, so there may be duplicates. Drop such an entry if its
+    mount point also has a valid entry or a later one of ours.
     """
     points = disks.fstab_mount_points(
         "\n".join(line for line in text.splitlines() if not UNESCAPED_LINE.fullmatch(line))

@@ -263,7 +263,8 @@ class SetupWizard:
         config = self._load_config()
         current = f"{config.mail.host}:{config.mail.port}"
         if config.site.sells:
-            # An empty answer must be rejected as an invalid address.
+            # Selling requires email, and "" would turn it off. Replace an empty answer with `NONE`, so that it's
+            # rejected as an invalid address.
             return self._answer("mail_server", tr("Mail server"), current) or NONE
         question = tr("Mail server, such as smtp.gmail.com:465 ({dash} for none)", dash=NONE)
         has_mail = config.mail.is_enabled or self._answers.has_any(*MAIL_FLAGS)
@@ -351,7 +352,8 @@ class SetupWizard:
         """Ask for one of the URLs in [alerts]. Return it if it has changed, or else ""."""
         earlier = getattr(self._load_config().alerts, key)
         url = self._answer(key, question, earlier)
-        # A rejected URL is still in the settings text, even though the loaded settings show the default instead.
+        # Also overwrite an existing entry if the answer looks unchanged. A rejected URL is still in the settings text,
+        # even though the loaded settings show the default instead.
         if url != earlier or self._settings.has("alerts", key):
             self._settings.put("alerts", **{key: url})
         self._check("[alerts]")

@@ -187,7 +187,11 @@ def find_previous(kit: dict[str, bytes]) -> list[NewNode]:
 
 
 def set_accepted_copies(settings: SettingsFile, new: Sequence[NewNode], *, is_new_drive: bool) -> None:
-    """Set `accepted_copies` to what the disks allow, on a server that doesn't sell storage."""
+    """Raise `accepted_copies` to one copy per local node, up to the replication factor.
+
+    This only applies when adding nodes to a server that doesn't sell storage, and only if the server is new
+    (`is_new_drive`) or already has the setting.
+    """
     config = settings.load([])
     if config.site.sells or not new or not (is_new_drive or config.cluster.accepted_copies):
         return
@@ -296,7 +300,8 @@ def run_smoke_test(config: Config, *, is_recovery: bool) -> bool:
 def _create_join_code(config: Config, node_id: str, cluster_id: str) -> str:
     """Return a join code that points to the gateway on this machine, regardless of its public address.
 
-    `cluster_id` overrides the cluster ID of an empty database, which adopts the ID of the first node that has chunks.
+    During a recovery, `cluster_id` is the cluster that the node's chunks belong to, and replaces the empty database's
+    ID in the code. The database then adopts the ID of the first node that joins with chunks.
     """
     code = join_code.decode(machine.run_cli("certs", "invite", node_id))
     with as_user():

@@ -171,7 +171,10 @@ def start(config: Config) -> None:
 
 
 def switch_warnings(program: Path, destination: ExportDestination | None) -> list[str]:
-    """Return a line for the upgrade plan if `program` can't export, because its gateway wouldn't warn about it."""
+    """Return a warning for the upgrade plan if the target release, `program`, has no `export` command.
+
+    The nightly export would stop, and that release's gateway wouldn't warn about it.
+    """
     if destination is None or machine.try_run(str(program), "export", "--help").returncode == 0:
         return []
     return [

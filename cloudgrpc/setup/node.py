@@ -206,13 +206,13 @@ def plan_disk(plan: machine.SetupPlan, node_id: str, disk: Path | None) -> None:
 def drop_in_text(disk: Path) -> str:
     """Return the systemd drop-in that gives a node access to its folder on a disk.
 
-    The unit wants the mounts rather than requiring them, because otherwise systemd would never start it after a mount
-    timed out. The "-" prefix lets the service start without the folder. The node then waits, and the mount propagates
-    into its sandbox later.
+    The unit lists the mounts in `Wants=` rather than `Requires=`, because otherwise systemd would never start it after
+    a mount timed out. The "-" prefix on each path lets the service start without the folder. The node then waits, and
+    the mount propagates into its sandbox later.
 
     A disk that's mounted while systemd is building the sandbox would be read-only inside it. To prevent this, the
-    possible mount points, which exist before the disk is mounted, are also made writable. They're on a separate line
-    because `get_disk` reads the first one.
+    possible mount points, which exist before the disk is mounted, are also made writable. They're on a second
+    `ReadWritePaths=` line, because `get_disk` reads the node's folder from the first.
     """
     mounts = " ".join(disks.mount_unit(folder) for folder in disk.parents[:-1])
     points = [disk.parent, *(folder for folder in disk.parent.parents if str(folder) not in SYSTEM_FOLDERS)]
@@ -290,7 +290,11 @@ def start(node_id: str, port: int) -> str:
 
 
 def _is_unlocked(disk: Path) -> bool:
-    """Return whether no node has locked this folder, which means a running node is still using the old disk."""
+    """Return whether no node holds the lock in the folder `disk`.
+
+    A running node locks its folder. If this one is unlocked, the node is still using the disk that was there before,
+    and needs a restart.
+    """
     try:
         with as_user(), (disk / "lock").open("rb") as lock:
             fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)

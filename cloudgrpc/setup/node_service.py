@@ -1,10 +1,10 @@
 """Run a node as a service, and upgrade it when the gateway tells it to.
 
-The service always starts the program that root installed, which then executes the release that the node has kept. Kept
-releases belong to the service user, and nothing else starts them.
+The node tests each new release in a child process. If the gateway then orders the node to keep it, it becomes the "kept
+release". If the child exits before that, or the machine loses power, the previous release runs again.
 
-A new release is tested in a child process. If the child exits without being kept, or the machine loses power, the
-previous release runs again. See `core.nodes.upgrades` for the orders and reports.
+The service always starts the program that root installed, which then executes the kept release, if there is one. Kept
+releases belong to the service user, and nothing else starts them. See `core.nodes.upgrades` for the orders and reports.
 """
 
 from __future__ import annotations
@@ -60,8 +60,8 @@ def run(config: Config, args: argparse.Namespace) -> None:
     test_folder = os.environ.pop(TEST_RUN_VARIABLE, "")
     failure = os.environ.pop(FAILURE_VARIABLE, "")
 
-    # The folder is named after the installed program's mtime, so when root installs another program, there's no kept
-    # release.
+    # Downloaded releases go in a folder named after the installed program's mtime. When root installs another program,
+    # the name changes, so the old kept release is no longer used.
     releases = Releases(HOME / "upgrades" / args.node_id / str(PROGRAM.stat().st_mtime_ns))
     if is_allowed and not is_kept_release and not test_folder:
         _exec_kept_release(releases, failure)

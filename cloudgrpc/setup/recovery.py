@@ -43,7 +43,11 @@ class MissingNodes:
         self._local_ids = set(local_ids)
 
     def can_connect(self, node_ids: Iterable[str]) -> bool:
-        """Return whether any of these nodes is worth waiting for. A local node can only run on this machine."""
+        """Return whether any of these nodes may still connect, and so is worth waiting for.
+
+        A lost node can't. Nor can a node from the server's own disks (`LOCAL_NODE_ID`), unless it's running on this
+        machine.
+        """
         awaited_ids = set(node_ids) - self.lost_ids
         return any(node_id in self._local_ids or not LOCAL_NODE_ID.fullmatch(node_id) for node_id in awaited_ids)
 
@@ -219,7 +223,8 @@ def _is_blocked_by_lost_nodes(report: dict[str, Any], missing: MissingNodes) -> 
         return False
 
     def is_rest_checked() -> bool:
-        # --force would also skip reconciling the payments.
+        # The caller will use --force to stop waiting for the lost nodes. That also skips reconciling the payments, so
+        # wait until they and the other nodes have been checked.
         progress = _run_admin("reconcile")
         return (
             bool(progress) and not progress["payments_unchecked"] and {*progress["nodes_waiting"]} <= missing.lost_ids

@@ -95,7 +95,8 @@ def perform(switch: ReleaseSwitch) -> None:
     also writes a backup for a later `--back`. Deleting `JOURNAL` commits the switch. `finalise` then brings the server
     online, after rolling back if `JOURNAL` still exists.
     """
-    # From here on, every process, including `GUARD_UNIT`, can detect a reinstalled gateway by its unit file.
+    # When reinstalling an uninstalled gateway, write its unit file first. `has_server` then finds the gateway in every
+    # process, including `GUARD_UNIT`.
     if switch.has_gateway and not (UNITS / gateways.FIRST_UNIT).exists():
         machine.write(UNITS / gateways.FIRST_UNIT, (machine.FILES / gateways.FIRST_UNIT).read_bytes())
 

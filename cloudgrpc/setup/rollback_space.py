@@ -25,8 +25,8 @@ FILE_NAME = "upgrade.reserve"
 # Enough for the symlinks, the units and the first writes of the restarted services.
 BASE_BYTES = 16 << 20
 
-# A disk with less free space than this counts as full, because a failed step deletes what it wrote, which may be a
-# whole release.
+# After a failure, a disk with less free space than this is reported as full. The threshold isn't zero because the
+# failed step has already deleted what it wrote, which may be a whole release.
 MIN_FREE_BYTES = 256 << 20
 
 

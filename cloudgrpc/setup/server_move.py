@@ -53,7 +53,10 @@ def _start(args: argparse.Namespace) -> None:
 
 
 def _steps_with_disks(config: Config, backup: str) -> list[str]:
-    """Return the steps for a machine with local nodes, whose disks must move as they can't reach another gateway."""
+    """Return the instructions for moving a server that has local nodes.
+
+    Those nodes can only reach a gateway on their own machine, so their disks must move too.
+    """
     # `cloudgrpc` isn't installed on the new machine yet, but each data disk has a copy.
     stores = [store for store in map(node.get_disk, local_nodes.installed()) if store]
     copies = [store.parent / disk_readme.PROGRAM_FOLDER / NAME for store in stores]

@@ -90,7 +90,8 @@ def set_up(args: argparse.Namespace) -> None:
     had_nginx = takeover.replace_nginx(proxy)
     proxy.file(SITE, site)
     proxy.file(RESTART_FILE, RESTART_DROP_IN)
-    # Installing the Caddy package may still add its own Caddyfile.
+    # Render the Caddyfile again when the step runs, because installing the Caddy package may add its own Caddyfile
+    # before then.
     if _render_caddyfile(config) != machine.read(CADDYFILE):
         proxy.add(
             tr("add CloudGrpc's import line and options to {caddyfile}", caddyfile=CADDYFILE),
@@ -117,7 +118,7 @@ def set_up(args: argparse.Namespace) -> None:
         local_nodes.start(config, new_nodes, only_earlier=True)
         lost_ids = (args.lost or "").replace(",", " ").split()
         missing = recovery.MissingNodes(lost_ids, local_nodes.working_ids(), is_asking=not args.yes)
-        # Restore before the web app goes live, because the gateway is no longer empty after the first customer arrives.
+        # A restore needs an empty gateway, so run it before the web app goes live and the first customer arrives.
         recovery.restore_server(args.moved, missing)
     local_nodes.start(config, new_nodes)
     nightly_export.start(config)
@@ -229,7 +230,8 @@ def _collect_settings(
     was_public = address.get_reach(before) is ServerAccessMode.PUBLIC
     if old_domain not in {"", domain} and is_public and was_public and (gateways.has_run() or args.recover):
         settings.put("web", former_hosts=sorted({old_domain, *config.web.former_hosts} - {domain}))
-    # If the server has run before, its firewall is only open for one gateway, so leave this choice to the admin.
+    # Only set the number of gateway processes on a new server. One that has run before has its firewall open for a
+    # single gateway, so leave the choice to the admin.
     if config.database.host and is_public and not gateways.has_run():
         settings.put_missing("gateway", processes=gateways.recommended_count())
     return settings, questions
@@ -262,7 +264,8 @@ def render_site(config: Config, acme_url: str) -> str:
     return Template("".join(machine.read(machine.FILES / name) for name in parts)).substitute(
         port=address.plain_port(config),
         program_port=config.program_port,
-        # The plain HTTP site has already validated this header.
+        # On a server that isn't public, pass X-Forwarded-For on unchanged. plain.caddy has already replaced any value
+        # that didn't come from this machine.
         forwarded_for="" if is_public else "header_up X-Forwarded-For {header.X-Forwarded-For}",
         domain=host_names(config),
         email=config.alerts.emails[0],

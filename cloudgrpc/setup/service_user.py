@@ -139,7 +139,8 @@ def rerun_as_user(args: argparse.Namespace, argv: Sequence[str]) -> None:
 
 def _enter_home() -> Invocation:
     """Switch to the services' folder and environment, and therefore their settings, but keep root privileges."""
-    # The settings are parsed as the service user, who may not be allowed to read this copy of the program.
+    # Import the parsers now, as root. The settings are parsed later as the service user, who may not be allowed to read
+    # this copy of the program.
     for parser in ("tomllib", "cloudgrpc.config.env_file"):
         importlib.import_module(parser)
     owner = (int(os.environ.get("SUDO_UID", "0")), int(os.environ.get("SUDO_GID", "0")))

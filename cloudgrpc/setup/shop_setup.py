@@ -18,9 +18,10 @@ if TYPE_CHECKING:
 
 
 def ask(answers: SetupAnswers, settings: SettingsFile, *, is_new: bool) -> None:
-    """Ask whether to sell storage. The default is only reset to "no" when setting up a new server interactively.
+    """Ask whether to sell storage. Raises: SetupFailed.
 
-    Raises: SetupFailed.
+    The default answer is the current setting. When a new server is set up interactively and has no such setting, the
+    default is "no", unless a flag implies selling.
     """
     was_selling = settings.load([]).site.sells
     has_selling_flag = answers.has_any("campay_user") or answers.flags["photo_prices"] == "yes"
@@ -46,7 +47,8 @@ def ask(answers: SetupAnswers, settings: SettingsFile, *, is_new: bool) -> None:
 def _keep_chosen_quota(settings: SettingsFile) -> None:
     """Set `shared_space` explicitly if --set changes the quota in settings from release 0.5.0.
 
-    Otherwise, the admin's chosen quota could be mistaken for a measured one.
+    That release's `setup` calculated the quota from the nodes' capacity. Without `shared_space`, the admin's chosen
+    quota could be mistaken for such a value (see `is_measured_quota`).
     """
     saved = settings.saved().load([])
     if is_legacy_shared_space(saved) and settings.load([]).drive.new_account_mb != saved.drive.new_account_mb:

@@ -54,7 +54,8 @@ def _wait_for_node_status(config: Config) -> None:
     A node still appears to be online for a few seconds after it dies, and for two minutes after it becomes unreadable.
     """
     earlier = _list_nodes()
-    # A gateway that has just started waits for an extra `offline_after_s`.
+    # The longest it takes to mark a silent node as offline. It's doubled because a gateway that has just started waits
+    # for an extra `offline_after_s`.
     silence_s = 2 * (config.cluster.offline_after_s + config.upkeep.round_s)
     timeout_s = min(silence_s, NODES_TIMEOUT_S) + min(RUNS_PER_IDLE_PROBE * config.upkeep.round_s, NODES_TIMEOUT_S)
     machine.wait_for(

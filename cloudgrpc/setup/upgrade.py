@@ -142,7 +142,8 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Release
                 folder=BACKUPS,
             )
         )
-    # The backup has no record of the move, so two servers would end up accepting changes.
+    # Don't restore a backup during or after a server move. The backup has no record of the move, so this server would
+    # accept changes as well as the new one.
     if recovery.status().get("mode") == "moving":
         raise SetupFailed(
             reason=tr(

@@ -25,7 +25,8 @@ if TYPE_CHECKING:
 
 DAY_S = 86_400
 
-# Releases that include this migration fetch later revocations from the nodes when they restore a backup.
+# When a release with this migration restores a backup, it fetches later revocations (disabled links, removed shares and
+# closed accounts) from the nodes, so they stay in force.
 REVOCATIONS_MIGRATION = "0020_selling"
 
 
@@ -95,9 +96,11 @@ def _describe_restore_losses(backup: Path) -> list[str]:
 
 
 def _describe_lost_sales(backup_step: str) -> list[str]:
-    """Return lines describing the sales that neither the journal nor Campay can restore in an older release.
+    """Return lines warning about the sales that would be lost by going back to an older release.
 
-    `backup_step` is that release's last migration. Call this inside `open_database`.
+    That release doesn't support transfers, gifts or other currencies (see `downgrade_check`), so neither the journal
+    nor Campay can restore those sales. `backup_step` is that release's last migration. Call this inside
+    `open_database`.
     """
     if backup_step >= downgrade_check.MIGRATION or downgrade_check.MIGRATION not in schema.list_applied_migrations():
         return []

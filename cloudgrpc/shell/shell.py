@@ -110,9 +110,10 @@ class Shell:
         return Places(session, self._working_folder(sign_in.email))
 
     def _retry_s(self) -> float | None:
-        """Return how long to keep retrying, even if the gateway hasn't responded yet.
+        """Return how many seconds to keep retrying, even if the gateway hasn't responded yet, or None if unset.
 
-        A saved sign-in proves that the address is correct, so the gateway is worth waiting for.
+        A configured time always applies. Otherwise, at a terminal, retry forever if there's a saved sign-in for a
+        remote gateway: it proves that the address is correct, so the gateway is worth waiting for.
         """
         chosen_s = resolve_retry_s()
         is_known_gateway = not self._key and self._find_sign_in() and not rpc.are_loopback(self.gateway.address)
@@ -194,7 +195,8 @@ class Shell:
         self.exit_code = error.exit_code
         prefix = f"line {self._line}: " if self._line else ""
         if self._key and isinstance(error, TransferStopped) and not self.is_prompting:
-            # The usual hint suggests a command without the access key, where / would mean the whole drive.
+            # Replace the usual resume hint. Its command omits the access key, so / would mean the whole drive instead
+            # of the key's folder.
             print(
                 render.printable(f"{prefix}{error}"),
                 "To resume, run the command again with the same access key.",

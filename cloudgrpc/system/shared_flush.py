@@ -59,7 +59,7 @@ def try_syncfs(handles: Sequence[int], max_unwritten_kib: int = MAX_UNWRITTEN_KI
         return False
     # This reports write errors on any file since the first one was opened.
     _syncfs(handles[0])
-    # Without a journal, ext4 would leave the last blocks in the disk's cache.
+    # On ext4 without a journal, `syncfs` leaves the last blocks in the disk's cache, so flush that too.
     os.fsync(handles[0])
     return True
 

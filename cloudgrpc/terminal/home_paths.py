@@ -31,8 +31,8 @@ def expand_flag_value(arg: str) -> str:
 def setting_path(arg: str) -> str:
     """Return the path given in a flag that overrides a setting, in a form that won't be expanded later.
 
-    `~/data` means the same as it does in the settings file. Service managers pass it on without shell expansion, and a
-    server must not start with an empty data folder.
+    `~/data` is expanded here, as it is in the settings file, because service managers don't expand it. Taken literally,
+    it would start the server with a different, empty data folder.
     """
     if not str(Path(arg)).startswith("~"):
         return arg

@@ -37,7 +37,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 def parse_options(args: argparse.Namespace, now: Callable[[], datetime]) -> pb.AccessKeyOptions:
     """Build the key options from the arguments defined by `add_options`. Raises: UsageWrong."""
-    # An empty variable in a script must not grant access to the whole drive.
+    # Reject "", so that `--folder "$DIR"` in a script can't grant access to the whole drive if the variable is empty.
     if not args.folder.startswith("/"):
         raise UsageWrong(reason="--folder requires a path that starts with /, such as /backup")
     until = "" if args.until == "never" else dates.parse_expiry(args.until, now())

@@ -55,7 +55,11 @@ def join_units(words: Sequence[str], options: Container[str]) -> list[str]:
 
 
 def _candidate_values(text: str, *, has_prefix: bool) -> list[float]:
-    """Return a number's possible values. A single dot is always a decimal point, and bytes are whole."""
+    """Return the values that a number could mean: "1,500" may be 1.5 or 1500.
+
+    A single dot is always a decimal point. Without a unit prefix such as k or M (`has_prefix`), the number counts whole
+    bytes, so "1,500" can only be 1500.
+    """
     decimal = [float(text.replace(",", "."))] if DECIMAL.fullmatch(text) else []
     grouped = GROUPED.fullmatch(text)
     if not grouped or (decimal and "." in text):

@@ -46,8 +46,8 @@ def prepare(*, is_server: bool) -> None:
     # If another program is calling this one and has installed its own streams, leave them alone.
     if sys.stdout is not sys.__stdout__:
         return
-    # Opening the streams in this order gives each its usual descriptor, which would otherwise go to a socket or a
-    # user's file.
+    # Reopen closed streams on the null device, or a socket or a user's file would take their descriptors. Each open
+    # gets the lowest free descriptor, so this order gives them 0, 1 and 2.
     for name, mode, access in (
         ("stdin", "r", os.O_RDONLY),
         # For a client, reopen a closed stdout as read-only, so that writing to it still fails.

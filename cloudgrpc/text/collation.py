@@ -9,8 +9,8 @@ from __future__ import annotations
 import re
 import unicodedata
 
-# Replaced before decomposition, which would turn the first character into a space and make the second's key too long
-# for an index.
+# Replaced before Unicode decomposition. It would turn the acute accent (U+00B4) into a space, and expand the Arabic
+# ligature U+FDFA so much that the sort key could be too long for a database index.
 _PRE_DECOMPOSITION = str.maketrans({"\u00b4": "'", "\ufdfa": "\u0635\u0644\u0639\u0645"})
 # Characters that Unicode doesn't decompose, including the letters of Cameroon's alphabet.
 _EQUIVALENTS = {
@@ -60,9 +60,10 @@ def fold(text: str) -> str:
 
 
 def sort_key(name: str) -> str:
-    """Return a key that sorts naturally by code point: punctuation, numbers by value, then folded letters.
+    """Return a key that gives natural order when keys are compared by code point.
 
-    The key ends with the name itself, so two names only share a key if they can't coexist in a folder.
+    Punctuation sorts first, then numbers by value, then letters as normalised by `fold`. The key ends with the name
+    itself, so two names only share a key if they can't coexist in a folder.
     """
     return f"{_NON_LETTER.sub(_encode_non_letter, fold(name))} {unicodedata.normalize('NFC', name)}"
 
@@ -73,7 +74,10 @@ def path_key(path: str) -> list[str]:
 
 
 def key_parts(text: str) -> list[str]:
-    """Return runs of letters or digits that appear, in order, in the key of every name containing `text`."""
+    """Split search text into runs of letters or digits that can be looked for in sort keys.
+
+    If a name contains `text`, its `sort_key` contains all of these runs, in order.
+    """
     return _KEPT_IN_KEY.findall(fold(text))
 
 

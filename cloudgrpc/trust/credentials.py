@@ -213,7 +213,8 @@ class Credentials:
             return self._store_bundle(trusted)
 
     def _store_bundle(self, bundle: bytes) -> bool:
-        # On the CA's own machine, only the CA writes this file, because our copy of the bundle may be out of date.
+        # If the CA's key is in this folder, leave ca.crt for the CA to write, because `bundle` may be older than the
+        # file.
         if (self._folder / KEY_FILE).exists() or private_files.read(self._trusted, is_secret=False) == bundle:
             return False
         private_files.write(self._trusted, bundle)

@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-# X25519 imports this lazily. By then `setup` runs as the service user, who may be unable to read the program files.
+# Import this now, because X25519 would only import it on first use. By then `setup` runs as the service user, who may
+# be unable to read the program files.
 from cryptography.hazmat.backends import openssl  # noqa: F401
 from cryptography.hazmat.primitives import hashes, hpke
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey

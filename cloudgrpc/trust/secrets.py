@@ -124,7 +124,8 @@ def watched_master_keys(config: Config, clock: Callable[[], float] = time.monoto
     source = describe_secret_source(config, MASTER)
 
     def read(generate: Callable[[], str] | None = None) -> MasterKeys:
-        # A key that existed at startup must not disappear, because stored data may be encrypted with it.
+        # A missing file is normally an error. In particular, a key that existed at startup must not disappear, because
+        # stored data may be encrypted with it.
         if allow_missing and path and not path.exists():
             return NO_KEYS
         lines = rotation.parse_lines(_read_secret(config, MASTER, generate))

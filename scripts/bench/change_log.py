@@ -115,7 +115,8 @@ def measure_recovery(folder: Path, files: int, later_files: int) -> Iterator[Web
     settings = scale.MAINTENANCE_SETTINGS | UNTHROTTLED
     with closing(LocalCluster(folder, 2, quick=False, as_deployed=True, capacity_gb=100_000, **settings)) as cluster:
         user = cluster.start().enroll("person@example.org")
-        # The generated keys can't be unwrapped, so they would count as damaged in an account that has its own key.
+        # Give the generated files a separate account that never uploads. Their encryption keys can't be unwrapped, so
+        # they would count as damaged in an account that has its own key.
         archive = cluster.enroll("archive@example.org")
         cluster.wait(lambda: not cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NULL"), what="inventories")
         cluster.stop_gateway()

@@ -165,7 +165,7 @@ class CrowdBenchmark:
         }
 
     async def _measure_photo_costs(self) -> dict[str, float]:
-        """Return the CPU time per photo. The files are named so that they don't get previews."""
+        """Return the CPU time per photo. The files are named *.bin so that they don't get previews."""
         server = self._drive.server()
         phones = [server.app(key) for key in self._drive.customers.phones]
 
@@ -286,8 +286,8 @@ def _unpack_baseline(commit: str, folder: Path, gateways: int) -> None:
         raise BaselineUnusable(f"this clone has no commit {commit}; fetch it, or add --no-baseline")
     releases.unpack(commit, folder)
 
-    # Caddy is configured from the baseline's settings, so in both runs it would send every request to the first
-    # gateway.
+    # Caddy is configured once, from the baseline's settings. If the baseline only supports one gateway, Caddy would
+    # send every request to the first gateway, even in this checkout's run.
     if gateways > 1 and not releases.can_run_several_gateways(folder):
         raise BaselineUnusable(f"{commit} cannot run several gateways on one server; add --no-baseline")
 

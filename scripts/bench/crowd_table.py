@@ -192,7 +192,10 @@ def estimate_cores(customers: int, evening: dict[str, float], accounts: int) -> 
 
 
 def _scale_cores(full_cores: float, empty_cores: float, scale: float) -> float:
-    """Scale only the load that customers add to an empty run, and allow for headroom on each core."""
+    """Return the cores needed, with headroom, for `scale` times as many customers.
+
+    `empty_cores` is the load with no customers. Only the load above that is scaled.
+    """
     return (empty_cores + max(0, full_cores - empty_cores) * scale) / TARGET_UTILISATION
 
 

@@ -77,7 +77,8 @@ def measure(disk: Path, *, files: int, warm_up_s: int, seconds: int, steps: int)
         _poll_for(seconds, device.names)
         real_clock = _count_writes(cluster).per_day(before, seconds)
 
-        # Start the measured day nine hours later, so that it includes one complete daily window.
+        # Start the measured day nine hours later, so that it includes the whole daily window in which idle nodes do
+        # their routine disk reads.
         for _ in range(steps // 4):
             disk_activity.advance_and_maintain(cluster, 1.5 * STEP_S)
         device = cluster.login("family@example.org")

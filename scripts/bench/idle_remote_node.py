@@ -48,7 +48,7 @@ class IdleNodeTraffic:
 
     @property
     def line_bytes_a_month(self) -> float:
-        """The monthly traffic of an idle remote node, assuming that every proof reads a full chunk."""
+        """The monthly traffic of an idle remote node, if every proof (a spot check) reads a full chunk."""
         proofs_per_day = DAY_S / PROOF_S
         return MONTH_DAYS * (self.line_bytes_a_day + proofs_per_day * self.line_bytes_a_proof)
 
@@ -102,9 +102,9 @@ def _prepare_nodes(cluster: HomeCluster) -> None:
 
 
 def _measure_proof(cluster: HomeCluster, node_id: str, host: NetworkHost) -> int:
-    """Trigger the last of a new node's initial proofs and return its traffic in bytes.
+    """Trigger one proof, in which the gateway reads a random chunk back, and return its traffic in bytes.
 
-    The next proof is then not due for an hour.
+    It's the last of a new node's initial proofs, so the next is not due for an hour.
     """
     condition = f"node_id = '{node_id}'"
     before = host.traffic()

@@ -49,7 +49,7 @@ BYSTANDER_PAUSE_S = 0.05
 POLL_S = 0.5
 FILES_PER_FOLDER = 1000
 
-# Google cuts the name of a sidecar file after 46 characters, so this one fits every photo whose name begins with it.
+# Google truncates sidecar file names after 46 characters, so this one matches every photo whose name starts with it.
 TRUNCATED_NAME = "Holiday at the seaside with the whole family n"
 
 BACKGROUND_WORK = """SELECT 1 FROM job WHERE kind IN ('copy', 'deletion', 'continuation', 'side_file')
@@ -62,7 +62,7 @@ class Figures:
     operation: str
     reply_s: float
     longest_wait_s: float
-    # The gateway's CPU time in its longest write transaction. On PostgreSQL, the server's own time is missing.
+    # The gateway's CPU time in its longest write transaction. On PostgreSQL, this excludes the database server's time.
     longest_write_cpu_s: float
     extra_memory_mb: float
 
@@ -99,7 +99,10 @@ def _row(one: Figures) -> str:
 
 
 def _folder_operations(cluster: LocalCluster, options: argparse.Namespace) -> Iterator[_Operation]:
-    """Yield the operations on a folder of `options.rows` files and subfolders. Run each before you take the next."""
+    """Yield the operations on a folder of `options.rows` files and subfolders.
+
+    Run each one before requesting the next.
+    """
     owner = cluster.enroll("owner@example.org")
     member = cluster.enroll("member@example.org")
     shared_id = owner.mkdir("shared")
@@ -223,7 +226,7 @@ def _wait_until_empty(cluster: LocalCluster, query: str) -> None:
 
 
 def _measure_longest_wait_s(bystander: GrpcUser, is_finished: threading.Event) -> float:
-    """Create folders until the operation has finished, and return the longest time that one took."""
+    """Create folders until the operation finishes, and return how long the slowest one took."""
     longest_s = 0.0
     while True:
         began_s = time.monotonic()

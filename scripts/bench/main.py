@@ -164,7 +164,8 @@ def main(words: list[str]) -> int:
 
 
 def measure_transfers(options: argparse.Namespace) -> int:
-    # Each round stores two copies of its file, using up to three methods. Small files take up whole disk blocks.
+    # Estimate the disk space needed. Each round uploads its file by up to three methods, and each upload is stored
+    # twice. Small files take up whole disk blocks.
     size = options.size or 0
     count = options.files or 0
     needed = 1 << 30 if options.only == "photos" else (size * 6 + count * 131_072) * options.rounds

@@ -201,7 +201,7 @@ def _measure_metadata(folder: Path, postgres_db: Database | None, options: argpa
 def _generate_rows(database: db.Database, account_id: str, first: int, end: int) -> None:
     say(f"generating the rows of {end:,} files …")
     database.call(generated.files, account_id, first, end, NODES)
-    # Clear the tallies, as after an upgrade or a restore.
+    # Clear the audit's stored chunk totals (tallies), as after an upgrade or a restore.
     for table in ("audit_range", "range_tally", "total_tally"):
         _run_sql(database, f"DELETE FROM {table}")  # noqa: S608 - our own tables
     if db.is_postgres():
@@ -237,7 +237,7 @@ def _measure_database(database: db.Database, files: int, repair_batches: int) ->
 
 
 def _measure_repair_s(database: db.Database) -> float:
-    """Return the CPU time needed to find a batch of node1's chunks and recount their ranges."""
+    """Return the CPU time to find a batch of node1's chunks to repair and update the audit's totals."""
 
     async def batch() -> None:
         survey = await database.read(spread.take_survey, COPIES, 0)

@@ -99,7 +99,7 @@ SIZES: dict[str, dict[str, WorkloadSize]] = {
         "timeline_steps": WorkloadSize(full=3, tiny=1),
     },
     "idle": {
-        # With more than 5,000 files, the audit keeps tallies, as it would on a real server.
+        # With more than 5,000 files, the audit stores chunk totals for each range of IDs, as it would on a real server.
         "files": WorkloadSize(full=6000, tiny=2),
         "warm_up_s": WorkloadSize(full=90, tiny=0),
         "seconds": WorkloadSize(full=300, tiny=1),

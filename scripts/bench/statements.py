@@ -50,7 +50,8 @@ def measure(disk: Path, options: argparse.Namespace) -> list[WebBenchResult]:
         for name in (POLL, SCREEN):
             counts[name] = _count_per_request(postgres, requests[name], options.repeats, counts[IDLE])
 
-        # After any change, maintenance runs at every interval for a while, no matter how many saves follow.
+        # After any change, maintenance runs at every interval for a while, no matter how many saves follow. Measure
+        # that busier background rate, so that it can be subtracted from the cost of a save.
         requests[SAVE]()
         time.sleep(options.active_s / 4)
         active = _count_per_second(postgres, options.active_s)
@@ -73,7 +74,10 @@ def _count_per_second(postgres: CountingPostgres, seconds: float) -> StatementCo
 def _count_per_request(
     postgres: CountingPostgres, request: Callable[[], object], repeats: int, maintenance: StatementCounts
 ) -> StatementCounts:
-    """Return the mean counts per request, including its change log but minus the per-second `maintenance`."""
+    """Return the mean statement counts per request, including those for its change log.
+
+    `maintenance` is the background counts per second, which are subtracted.
+    """
 
     def repeat() -> None:
         for _ in range(repeats):

@@ -1,6 +1,6 @@
 """Run a gateway that logs the CPU time of each slow write transaction to the file named by WRITE_TIMES.
 
-Unlike a waiting time, CPU time hardly depends on what else the machine is doing.
+Unlike wait time, CPU time is barely affected by other load on the machine.
 """
 
 from __future__ import annotations

@@ -138,7 +138,8 @@ MEMBERS = ("member", "member's key", "member's player")
         ("share_file_for_writing", OWNERS | VISITORS | dict.fromkeys(MEMBERS, "write")),
         ("suspend_share", OWNERS | VISITORS),
         ("expire_share", OWNERS | VISITORS),
-        # The owner's sessions, keys and links are rejected earlier, before any entry is looked up.
+        # The owner still passes this check, because their sessions, keys and links are rejected earlier, before any
+        # entry is looked up.
         ("disable_owner", OWNERS | VISITORS),
         ("close_owner", OWNERS | VISITORS),
         ("trash", {}),

@@ -441,7 +441,7 @@ class FuzzCluster:
             person.folder_id = person.user.mkdir(f"more{next(_numbers)}")
             self._is_worn = True
         elif name in {"AdminService/SetQuota", "AdminService/SetUserDisabled"}:
-            # This restores the old value, but the user stays signed out.
+            # Repeating the valid request restores the old quota or enabled state, but the user stays signed out.
             call(self.gateway, name, RPCS[name].ask(person))
             self._is_worn = True
         elif name == "AdminService/ChangeNode":

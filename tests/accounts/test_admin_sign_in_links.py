@@ -164,8 +164,8 @@ def test_sharing_accepts_username_of_existing_account(drive, email, tmp_path):
     def recipients():
         return re.findall(r"\w+(?=@no-mail.invalid)", parent.run_in_process("shares"))
 
-    # A bare name in a list of email addresses stands for someone whose address is missing. A user with the same name
-    # may be a different person.
+    # In a list of email addresses, a bare name such as "Ida" is rejected. It stands for someone whose address is
+    # missing, who may not be the user with that username.
     parent.run_in_process("share", "Ida\nbob@example.org", "homework", exit_code=Exit.BAD_INPUT)
     assert "idda isn't a valid email address" in parent.run_in_process(
         "share", "idda", "homework", exit_code=Exit.BAD_INPUT

@@ -106,7 +106,8 @@ def test_each_network_gets_two_newcomer_codes_after_abuser_spends_budget(databas
     spend_open_budget(database)
     database.sql(f"DELETE FROM mailed_code WHERE rank = {EmailPriority.FIRST:d}")
     assert [mails(host) for host in ("192.0.2.1", "2001:db8:1:1::/64", "2001:db8:1:2::/64")] == [0, 2, 0]
-    # only the paying user's sign-in frees a code for a newcomer
+    # Each network gets a few sign-in codes for new users. An established (here, paying) user's sign-in refunds one of
+    # them, but a new account's doesn't.
     for person, count in ((database.enroll(), 0), (paying_user(database), 1)):
         database.run(email_budget.refund_used_code, person.email, PeerInfo(host="192.0.2.1"), [])
         assert mails("192.0.2.1") == count
@@ -160,7 +161,8 @@ def test_retried_warning_is_not_blocked_by_later_lower_ranked_notification(datab
     database.run(queue.fail, digest.attempt, "mail_failed", is_fault=False)
     database.run(notifications.handle_failure, digest)
 
-    # This notification is ranked as news, and this budget allows no news emails.
+    # This notification exceeds `MAX_PRIORITISED_PER_DAY`, so it's demoted to the "news" priority, for which this budget
+    # allows no emails.
     database.run(notifications.add, person.email, ending)
     sent = send_due(database, without_news)
     database.age("job", "due_at", HOUR)

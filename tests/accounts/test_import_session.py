@@ -1,4 +1,4 @@
-"""The session of `admin import` works with files, but can't give anyone lasting access to the account."""
+"""An `admin import` session can work with files, but can't give anyone lasting access to the account."""
 
 from __future__ import annotations
 

@@ -128,6 +128,6 @@ def test_session_list_includes_browser_and_shell_sessions(cluster: LocalCluster,
 def test_login_over_http_requires_verification_token(cluster: LocalCluster, browser: WebClient) -> None:
     cluster.enroll("proxied@example.org")
     browser.call("AuthService/VerifyOTP", email="proxied@example.org", otp=cluster.send_code("proxied@example.org"))
-    # Over gRPC this would succeed. Over HTTP it mustn't, because a proxy sends many users' requests over one
-    # connection.
+    # Over gRPC, this sign-in without a verification token would succeed, because the gateway trusts the connection that
+    # verified the code. Over HTTP it mustn't, because a proxy sends many users' requests over one connection.
     assert browser.error("AuthService/Login", email="proxied@example.org")[1]["error"] == "proof_missing"

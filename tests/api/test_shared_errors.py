@@ -1,6 +1,7 @@
-"""Test releasing a shared exception.
+"""Test that `release_frames` doesn't break other tasks that received the same exception.
 
-A failed transaction raises the same exception in every task of its batch, and an RPC is only one of those tasks.
+A failed transaction raises the same exception in every task of its batch, and the RPC that releases its traceback is
+only one of those tasks.
 """
 
 from __future__ import annotations

@@ -251,9 +251,9 @@ def test_media_search_includes_all_image_and_video_types_and_shared_files(app_on
         entry = theirs.user.resolve(name)
         theirs.user.share(entry.file.file_id or entry.folder.folder_id, app_on_each_db.user.email)
     app_on_each_db.user.answer(theirs.user.email)
-    # If the response omitted a hidden photo, the Android app would delete its local copy.
+    # A hidden photo must still appear in search results, or the Android app would delete its local copy.
     hidden_ids = [app_on_each_db.user.resolve("/c.jpg").file.file_id]
-    # Only locked photos are sensitive enough to omit anyway.
+    # Photos in "Locked Folder" are the exception: they're sensitive enough to leave out of the results.
     hidden_ids.append(app_on_each_db.user.mkdir("Locked Folder"))
     app_on_each_db.user.upload("locked.jpg", b"locked", folder=app_on_each_db.user.mkdir("Takeout", hidden_ids[-1]))
     request = pb.SetHiddenRequest(session_token=app_on_each_db.user.token, file_ids=hidden_ids, is_hidden=True)

@@ -345,7 +345,7 @@ def test_random_sync_converges_without_data_loss(
                 world.sync()
                 disruption()
                 world.check_links()
-            world.share("write")  # changes made in the share meanwhile are still waiting on the computers
+            world.share("write")  # lets the computers upload their pending changes to the share
             world.settle()
         world.share("")
         world.remove_share()

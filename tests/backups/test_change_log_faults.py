@@ -207,7 +207,7 @@ def test_hourly_restore_points_resume_after_clock_was_a_year_ahead(make_cluster)
 def test_failing_restore_tests_trigger_only_one_full_backup_per_hour(make_cluster):
     cluster = make_cluster(nodes=1, movable=True, **SETTINGS)
     upload_and_log(enroll_and_back_up(cluster), "a")
-    # A restore always rejects an account whose master key is unknown.
+    # Make every restore test fail: a restore always rejects an account whose master key is unknown.
     cluster.change("UPDATE account SET wrapped_key = '00000000:unknown'")
 
     def backup_after(minutes):

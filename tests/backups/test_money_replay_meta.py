@@ -109,7 +109,7 @@ def test_replay_restores_campay_reference_assigned_after_backup(database, alice)
 
 
 def roll_back_purchases(database):
-    """Undo all purchases as a rollback would, and return the records of the timeline that contains them."""
+    """Undo all purchases as a rollback would, and return journal records that still contain them."""
     records = database.read(journal.read_database)
     for table in ("storage_grant", "transaction_alias", "last_claim", "payment"):
         database.sql(f"DELETE FROM {table}")

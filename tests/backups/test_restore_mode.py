@@ -67,7 +67,8 @@ def test_garbage_collection_is_paused_until_reconciled(database: Meta) -> None:
     assert collect() == (0, False, [], 0)
     record_inventory(database, "pool")
     allow_writes(database)
-    # Unknown files only start to age now. Until this point, restoring a later backup could have accounted for them.
+    # The grace period for stray files (on a node but not in the database) only starts now that writes are allowed.
+    # Until then, the admin could have restored a later backup that refers to them.
     marked_count, is_stray_marked, to_delete, forgotten_count = collect()
     assert (marked_count, is_stray_marked, set(to_delete), forgotten_count) == (1, False, {doomed, aging}, 1)
     database.age("stray", "first_seen_at", 9 * DAY)
@@ -142,7 +143,10 @@ def test_copy_marked_for_deletion_is_kept_after_restore_in_case_it_is_last(
 def test_grace_period_of_upload_aborted_by_restore_starts_at_reopening(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
-    """The upload may have finished after the backup was taken, so a later backup could contain its file."""
+    """The chunks of an upload that was unfinished in the backup must outlast the restore.
+
+    The upload may have finished after the backup was taken, so a later backup could contain its file.
+    """
     alice = database.enroll()
     sent = database.send(database.begin(alice, "a.txt", 5), 0, 5)
     data = back_up(database)

@@ -204,7 +204,8 @@ def test_link_is_suspended_if_restore_brings_back_files_removed_from_it(database
         assert suspended_cases() == exposing
         assert len(restored.rows("SELECT 1 FROM notice WHERE kind = 'link_needs_check'")) == len(exposing)
 
-        # Replaying the journal from a node that reconnects late must not undo the owner's decision.
+        # The owner reactivates one suspended link. Replaying the journal again, as when a node reconnects late, must
+        # not suspend it a second time.
         restored.run(links.change, alice, link_ids["trashed"], {}, POLICY)
         restored.run(revocation_replay.replay, records)
         assert suspended_cases() == exposing[1:]

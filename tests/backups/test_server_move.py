@@ -216,8 +216,9 @@ def test_gateway_replaced_by_recovery_finds_out_from_nodes_and_stops(make_cluste
         alice.delete(file_id, permanent=True)
     admin(old, "user", "add", "bob@example.org", "Bob", "--yes", exit_code=Exit.UNAVAILABLE)
 
-    # Make node2 forge later marks. Wait for the real mark first: the old gateway may have read it from node1 before
-    # node2 received it.
+    # A mark is a signed file on a node that names a server generation; a server stops if it finds a later one. Forge
+    # marks of a later generation on node2 by copying the real mark. Wait for that first: the old gateway may have read
+    # it from node1 before node2 received it.
     ((mark, path),) = old.wait(
         lambda: [one for one in old.chunk_files_and_pieces("node2").items() if one[0].startswith(MARK_PREFIX)],
         what="the mark on node2",

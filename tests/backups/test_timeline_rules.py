@@ -36,7 +36,10 @@ def make_log_file(prefix, start, end, writer, generation, earlier):
 
 
 def make_backup(number, writer="", generation=0, **earlier):
-    """Return a full backup that starts a chain, taken while the segment up to `number + 1` was written."""
+    """Return a full backup that starts a chain.
+
+    It's taken while the change log segment that ends at `number + 1` is being written.
+    """
     file = make_log_file(BACKUP_PREFIX, number, number, writer, generation, earlier)
     file.manifest.log_end = name(number + 1)
     return file

@@ -293,7 +293,8 @@ def test_revived_server_sends_nothing_to_marked_nodes_and_never_wins_recovery(la
         assert stored_pieces(cluster, SEGMENT_PREFIX).keys() == segments
         assert warning_codes(cluster) == {"replaced"}
 
-        # The node that missed the recovery can't tell the old server about it.
+        # node2 missed the recovery, so it can't tell the old server that it has been replaced. Let the old server reach
+        # only that node.
         cluster.kill("node1")
         boot_from(cluster, old_server)
     cluster.start_node("node2")

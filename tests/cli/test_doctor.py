@@ -124,7 +124,10 @@ def test_running_cluster_passes_checks_and_is_left_unchanged(
     reports: list[DoctorRunResult] = []
 
     def is_served() -> bool:
-        """Check if the gateway accepts files. That's a second after the nodes join, once all their files exist."""
+        """Run `doctor`, and return whether it reports that the gateway accepts files.
+
+        The gateway does so a second after the nodes join, once all their files exist.
+        """
         reports.append(doctor(gateway_port=cluster.port))
         return "and accepting files" in reports[-1].text("gateway", "ok")
 

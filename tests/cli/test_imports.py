@@ -31,7 +31,7 @@ pytestmark = pytest.mark.slow
 
 PROBE = ROOT / "tests" / "cli" / "imports_probe"
 MAX_ATTEMPTS = 3
-BASELINES: list[ProcessImportReport] = []  # `import grpc` runs: the fastest is used, but each retry measures again
+BASELINES: list[ProcessImportReport] = []  # runs of `import grpc`: a first attempt uses the fastest, a retry a new one
 IGNORED_PREFIXES = ("_cython_", "_sysconfigdata_")  # depend on how Python and packages were compiled
 PROTOCOL = {"google", "msgspec"}  # in addition to the packages that gRPC imports
 CRYPTO = {"_cffi_backend", "_openssl", "cryptography"}
@@ -218,7 +218,7 @@ ROLES: list[tuple[Callable[[StartupProfiler], None], str, set[str], float]] = [
     (pay, "tiers", PROTOCOL | {"rich"}, 4),
     (admin_status, "--status", PROTOCOL, 4),
     (admin_dashboard, "admin", PROTOCOL | {"platformdirs", "rich", "textual"}, 10),
-    # Babel loads the translations of the note for heirs.
+    # The node needs Babel to translate the README that it leaves on its disk for the admin's heirs.
     (node, "node", PROTOCOL | SERVER | {"babel"}, 7),
     (gateway, "gateway", PROTOCOL | SERVER | CRYPTO | DATABASE | ZSTD | {"blake3", "fido2", "pyotp"}, 22),
     (demo_cluster, "demo-cluster", PROTOCOL, 4),

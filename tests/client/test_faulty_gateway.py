@@ -427,7 +427,8 @@ def test_batch_retry_resends_only_files_that_missed_quorum(
     outcome = TreeUpload(session, Transfers(session), Unwatched()).run(small_files)
     assert (outcome.files, [type(error) for error in outcome.failures]) == (99, [QuorumMissed])
     assert sorted(map(len, fake.batches))[-2:] == [36, 64]
-    assert sum(map(len, fake.batches)) == 100 + 2 + 5  # the retry count for "8" resets when "7" succeeds
+    # 2 retries of "7" and 5 of "8", whose count resets when "7" succeeds
+    assert sum(map(len, fake.batches)) == 100 + 2 + 5
 
 
 def test_batch_checksum_mismatch_is_reported(fake: FakeGateway, session: Session, small_files: LocalTree) -> None:

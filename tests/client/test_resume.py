@@ -217,7 +217,7 @@ def test_upload_taken_over_by_another_process_is_not_aborted(
 def test_interrupted_upload_with_no_stored_chunks_is_aborted(
     uploads: FakeUploads, transfers: Transfers, film: Path
 ) -> None:
-    """Otherwise the upload would reserve quota for days."""
+    """If it were kept for resuming, the empty upload would reserve quota for days."""
     uploads.is_away = True
     with pytest.raises(GatewayUnreachable):
         transfers.upload_file(film)

@@ -220,7 +220,7 @@ def test_writes_wait_for_standby_and_standby_serves_after_promotion(postgres: Po
             meta.run(count, "anna")
             standby._run("pg_ctl", "stop", "-D", standby.folder / "data", "-m", "fast", "-w")
             unconfirmed = threads.submit(meta.run, count, "anna")
-            wait([unconfirmed], 1.5)  # if a timeout cancelled the wait for the standby, it would look like success
+            wait([unconfirmed], 1.5)  # outlast the 1 s statement timeout, which must not make the write look successful
             primary.kill()
             assert isinstance(unconfirmed.exception(), DatabaseUnavailable)
         standby.start()

@@ -61,7 +61,8 @@ def test_plans_made_for_small_database_stay_efficient_as_it_grows(
         small = measure_calls(database, person)
         common_requests.grow(database, other, FEW, 10 * FEW, is_analysed=False)
         large = measure_calls(database, person)
-    # A search is replanned every time, and the planner needs statistics to know that other users have files.
+    # Leave out the search. It's replanned every time, and without new statistics the planner can't know that other
+    # users have files.
     del small[common_requests.SEARCH]
     assert [name for name, work in small.items() if large[name] > work + FEW] == []
 

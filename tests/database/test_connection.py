@@ -43,7 +43,7 @@ def test_read_only_server_is_unavailable_until_writable_again(
     with opened(database_settings(postgres_database), tmp_path) as meta:
         with pytest.raises(DatabaseUnavailable, match="read-only"):
             meta.sql("CREATE TABLE written ()")
-        meta.race([db.now] * 8)  # more connections to the read-only server than a call has attempts
+        meta.race([db.now] * 8)  # pool more read-only connections than one call's retries could use up
         postgres._sql(f"ALTER DATABASE {postgres_database.name} RESET ALL")
         meta.sql("CREATE TABLE written ()")
         with pytest.raises(peewee.InternalError):

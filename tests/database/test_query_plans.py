@@ -86,7 +86,8 @@ STATEMENT_PREFIXES = ("SELECT", "UPDATE", "DELETE", "INSERT", "WITH")
 CTE = re.compile(r'(?:WITH|RECURSIVE|,) "(\w+)" \(')  # names of common table expressions, which are not tables
 TABLE_ALIAS = re.compile(r'"(\w+)" AS "(t\d+)"')
 ALWAYS_FALSE = re.compile(r"WHERE \(+0 = 1\)")  # what peewee generates for an empty ID list; SQLite then reads nothing
-# A full scan of the copy_not_good index is allowed, since it contains only the rows that the query is looking for.
+# Matches a full scan in a SQLite query plan. Scans of the copy_not_good and version_extra indexes are allowed, since
+# they contain only the rows that the query is looking for.
 SCAN = re.compile(r"\bSCAN (?!(?:\d+ )?CONSTANT)(\w+)\b(?! USING (?:COVERING )?INDEX (?:copy_not_good|version_extra))")
 
 

@@ -144,7 +144,7 @@ def test_large_write_is_not_finished_inside_savepoint(sqlite: Meta) -> None:
     statements: list[str] = []
     sqlite.run(lambda: DATABASE.connection().set_trace_callback(statements.append))
     calls = [functools.partial(add_lease, "before"), large_write, functools.partial(add_lease, "after")]
-    # Only its own two statements follow the BEGIN.
+    # The large write gets a new transaction, so only its own two statements follow the BEGIN.
     assert run_in_one_batch(sqlite, [("", work) for work in calls]) == ["before", 2, "after"]
     assert len(sqlite.run(list_leases)) == meta_db.MAX_CHANGED_ROWS + 4
 

@@ -1,6 +1,7 @@
 """Update the model to match the server's tree, for operations where the server can choose the result.
 
-The invariants then check that choice: nothing may appear that the model doesn't know about, and no version may be lost.
+The invariant checks then verify the server's result: nothing may appear that the model doesn't know about, and no
+version may be lost.
 """
 
 from __future__ import annotations

@@ -125,7 +125,7 @@ class Drive:
         """Kill the gateway and restart it with the database from a snapshot."""
         self.cluster.kill_gateway()
         snapshot.restore()
-        # Apply the current moved clock to the restored database.
+        # The snapshot of a PostgreSQL database has an old clock offset. Moving the clock by zero sets the current one.
         self.cluster.jump_clock(0)
         self.start_gateway()
 
@@ -200,7 +200,10 @@ class Drive:
         return token
 
     def wait_for_payment_limit(self) -> None:
-        """Advance the clock until another payment is allowed. All histories pay from the same phone numbers."""
+        """Advance the clock until the rate limit allows another payment.
+
+        All histories (random sequences of steps) pay from the same phone numbers, so they share the limit.
+        """
         self._wait_for_rate_limit("payments", PAYMENTS_PER_HOUR)
 
     def _wait_for_rate_limit(self, subject: str, per_hour: int) -> None:
@@ -270,8 +273,8 @@ class Drive:
 
         def have_all_reported() -> bool:
             nodes = self.list_nodes()
-            # Allow one second of tolerance. A heartbeat sent before the clock moved is at least one maintenance
-            # interval older.
+            # Only accept heartbeats sent since the clock moved. One second of tolerance is safe, because a heartbeat
+            # sent before the move is at least one maintenance interval older.
             max_age_s = self.now_s - moved_at_s + 1
             return all(
                 node_id in nodes and nodes[node_id].heartbeat_age_s <= max_age_s for node_id in self.running_nodes
@@ -280,7 +283,10 @@ class Drive:
         self.cluster.wait(have_all_reported, what="a heartbeat of every running box")
 
     def eventually(self, condition: Callable[[], object], promise: str) -> None:
-        """Advance the clock one maintenance run at a time until a condition is true. Raises: Finding."""
+        """Advance the clock one maintenance run at a time until a condition is true.
+
+        Raises: InvariantViolation.
+        """
         for _ in range(MAX_MAINTENANCE_RUNS):
             if condition():
                 return

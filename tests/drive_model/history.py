@@ -1,4 +1,7 @@
-"""State shared by the steps of one history: the cluster, its model, the random number generator and the step log."""
+"""State shared by the steps of one history, which is a random sequence of steps run against a cluster.
+
+The state consists of the cluster, its model, the random number generator and the step log.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,8 @@ MIN_CONTENT_BYTES = 100
 ACTIVITY_WEIGHTS = (6, 2, 1)
 BASE_QUOTA_BYTES = (1_000_000, 1_000, 1_000_000)
 
-# A history never stops this close before a deadline, because the checks and real time also advance the clock.
+# If advancing the clock would stop this close before a deadline, `pass_time` goes past the deadline instead. Otherwise
+# it could pass unnoticed, because the checks and real time also advance the clock.
 DEADLINE_MARGIN_S = HOUR_S
 
 # The maximum difference between the model's deadlines and the gateway's, which read the clock at different points in a
@@ -124,7 +128,7 @@ class ModelHistory:
     # Choices
 
     def pick(self, choices: Sequence[T]) -> T:
-        """Return a random choice. Raises: Impossible, if there are no choices."""
+        """Return a random choice. Raises: StepNotApplicable, if there are no choices."""
         if not choices:
             raise StepNotApplicable
         return self.dice.choice(choices)

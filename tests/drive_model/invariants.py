@@ -35,8 +35,8 @@ RARELY = 0.01
 WRITE_QUORUM = 2
 WEEK_S = 7 * DAY_S
 
-# An idle node is asked for a storage proof at most every five minutes, so some of these windows must have no chunk
-# traffic.
+# The length of a window in which to look for chunk traffic. An idle node is asked for a storage proof at most every
+# five minutes, so some windows must have no traffic.
 WINDOW_S = 70
 MAX_WINDOWS = 30
 CHUNK_CALLS = ("StoreChunk", "RetrieveChunk", "CopyChunk")
@@ -80,7 +80,7 @@ class Invariants:
     def check(
         self, *, is_full: bool = False, has_time_passed: bool = False, outcome: PreviewComparison | None = None
     ) -> None:
-        """Check the invariants after a step. Raises: Finding."""
+        """Check the invariants after a step. Raises: InvariantViolation."""
         self._is_full = is_full
         if outcome:
             self.check_preview(outcome)
@@ -270,7 +270,7 @@ class Invariants:
     # 5. Without new writes, background traffic falls to its idle level.
 
     def record_outage(self, cause: str) -> None:
-        """Allow each chunk to be copied once more within a week.
+        """Record an outage, which allows each chunk to be copied once more within a week.
 
         Outages with the same cause, such as the same node, count only once.
         """

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 def compare_tables(cluster: LocalCluster) -> None:
     """Check that the change log matches the database.
 
-    Only rows still marked as unsent, such as the latest heartbeats, may differ. Raises: Finding.
+    Only rows still marked as unsent, such as the latest heartbeats, may differ. Raises: InvariantViolation.
     """
     logged = defaultdict(set)
     for part in list(read_parts(asyncio.run(_read_newest(cluster))))[1:]:

@@ -1,9 +1,9 @@
-"""Run histories of random steps, and report any failure with the seed and the steps that led to it.
+"""Run histories (random sequences of steps), and report any failure with its seed and steps.
 
-This is swarm testing: each history focuses on one topic, whose steps are picked more often. Expensive steps have weight
-0, so they only run when their topic is the focus. A random second topic is also favoured, so that rare steps from any
-two topics get combined. Histories share a cluster for speed, but each one has new users, so its seed is enough to
-reproduce it.
+This is swarm testing: each history focuses on one topic (a module in `steps`), whose steps are picked more often.
+Expensive steps have weight 0, so they only run when their topic is the focus. A random second topic is also favoured,
+so that rare steps from any two topics get combined. Histories share a cluster for speed, but each one has new users, so
+its seed is enough to reproduce it.
 """
 
 from __future__ import annotations
@@ -52,7 +52,10 @@ class ModelTestRunner:
         self.deliveries = Counter[str]()
 
     def run(self, first_seed: int, step_count: int) -> None:
-        """Run histories with consecutive seeds until they total at least `step_count` steps. Raises: Finding."""
+        """Run histories with consecutive seeds until they total at least `step_count` steps.
+
+        Raises: InvariantViolation.
+        """
         seed = first_seed
         while self.step_count < step_count:
             folder = self._folder / f"from-seed-{seed}"

@@ -198,7 +198,8 @@ def test_nothing_is_compressed_while_an_older_gateway_runs(
         return stored_size(ada, "note") < len(NOTE)
 
     def is_plain_after_a_renewal() -> bool:
-        # A lease longer than a gateway would take is treated as a clock error and expired.
+        # Keep renewing the old gateway's lease for the normal duration. A longer lease would be treated as a clock
+        # error and expired.
         until_at = time.time_ns() // 1000 + lease_us(0)
         cluster.change(f"UPDATE lease SET until_at = {until_at} WHERE holder = 'old:1'")
         return not is_compressed()

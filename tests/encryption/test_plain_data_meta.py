@@ -104,7 +104,7 @@ def find_file(database: Meta, person: Caller, file_id: str, version: int = 0) ->
 
 
 def key_fingerprint(seal: ContentCipher | None) -> bytes:
-    """Return a fingerprint that matches for two seals only if they use the same key."""
+    """Return a fingerprint that matches for two ciphers only if they use the same key."""
     assert seal is not None
     return bytes(build_chunk(seal, "00" * 16, 0, [b"mark"]).data)
 

@@ -359,7 +359,7 @@ def test_notifier_fires_only_after_commit_that_recorded_events(database: Meta, l
     with pytest.raises(Missing):
         database.run(fail)
     if database.is_postgres:
-        assert not listener.was_notified(0.3)  # on SQLite, the commit may include other callers' events
+        assert not listener.was_notified(0.3)  # not on SQLite, which may commit other callers' events in the same batch
     listener.heard.clear()
     database.run(record_nothing)
     database.read(Event.select().count)

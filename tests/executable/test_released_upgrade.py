@@ -268,8 +268,8 @@ def make_recovery_code(server):
 def roll_back(drive, earlier_names):
     """Export all files, then roll back the upgrade.
 
-    Return the files that the rollback dropped, as expected: the names of the small files, and the sizes of the others
-    by name.
+    The rollback is expected to lose the files uploaded since the upgrade. Return those as a pair: the names of the
+    small files, and a mapping from name to size for the others.
     """
     drive.server.sh("cloudgrpc export before-going-back --yes")
     output = drive.server.sh("cloudgrpc upgrade --back --yes")

@@ -1,4 +1,4 @@
-"""The export folder keeps every file that was set aside."""
+"""Test that files moved into an export's dated folder never overwrite each other."""
 
 from contextlib import closing
 

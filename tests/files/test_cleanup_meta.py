@@ -146,7 +146,8 @@ def test_duplicates_are_found_when_same_size_files_span_several_pages(database, 
     raws = database.mkdir(alice, "raws")
     for number in range(duplicates.MAX_VERSIONS_PER_PAGE // 20):
         put(f"{number}", f"raw {number:04}", parent_id=raws, attributes=FileAttributes(modified_ns=number))
-    # The copies are trashed, so they only pad the page. Copying is faster than uploading that many files.
+    # Create enough versions of the same size to fill a page. Copying is faster than uploading that many files, and
+    # trashing the copies keeps them from being reported as duplicates.
     for _ in range(20):
         copy_id = database.run(copying.copy, alice, raws, CopyTarget("", "copy"), LIMITS, KEEP).entry_id
         database.run(changes.trash, alice, copy_id)

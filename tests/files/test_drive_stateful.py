@@ -213,7 +213,7 @@ class DriveStateMachine(RuleBasedStateMachine):
     def restore_version(self, person: str, file: int, number: int, expected: int | None) -> None:
         file_id = self.pick_entry(file)
         caller, first = self.people[person], 0
-        with suppress(Missing):  # sharing/test_content_leaks.py tests the rules for these numbers
+        with suppress(Missing):  # sharing/test_content_leaks.py tests which versions are visible
             first = self.database.read(
                 lambda: shared_versions.first_visible_number(caller, tree.resolve_file(caller, file_id))
             )

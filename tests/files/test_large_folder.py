@@ -29,8 +29,8 @@ PAGE = 1000
 # The maximum growth of the gateway's own memory.
 MAX_GROWTH_MIB = 40
 
-# The readers, the writer and the event loop each have a connection to SQLite, with a cache of pages. Which of these
-# caches fill up depends on the order of the threads.
+# The readers, the writer and the event loop each have a SQLite connection with its own page cache. Which caches fill up
+# depends on thread scheduling.
 PAGE_CACHES_MIB = {"sqlite": ((SQLITE_READER_THREADS + 1) * READER_CACHE_KIB + WRITER_CACHE_KIB) / 1024, "postgres": 0}
 
 

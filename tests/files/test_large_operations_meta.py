@@ -72,7 +72,7 @@ class Interrupted:
 
 
 def make_folder(database: Meta, owner: Caller, count: int, parent_id: str = "") -> str:
-    """Create the folder "large" with this many files of one byte. The last step of a copy takes "inner/last.jpg"."""
+    """Create a folder named "large" with `count` one-byte files. "inner/last.jpg" is copied in the last step."""
     folder_id = database.mkdir(owner, "large", parent_id)
     file_id = database.put(owner, "last.jpg", 1, parent_id=database.mkdir(owner, "inner", folder_id))
     for statement in large_folder.clone_statements(file_id, [folder_id], count - 1):
@@ -245,7 +245,7 @@ def test_removing_account_during_copy_leaves_no_rows(database: Meta, alice: Call
 
 def test_large_deletion_frees_quota_immediately_and_counts_later(database: Meta, alice: Caller) -> None:
     assert database.run(changes.purge, alice, make_folder(database, alice, MANY)) == MANY
-    # This is the state after a crash. The sweep must leave the rows that haven't been counted yet.
+    # This is the state after a crash. The sweep must not delete rows that haven't been counted yet.
     assert database.run(purging.sweep, 100) == 0
     assert database.read(storage_use.get_breakdown, alice).total_files == 0
     check_ledger(database, alice, 0)

@@ -145,7 +145,8 @@ def document(idle_cluster: LocalCluster) -> SharedDocument:
 def recordings_for(writer: str) -> list[Path]:
     """Return the recordings to replay as `writer`.
 
-    Skip rclone's retry for the guest of a file, whose DELETE is rejected. rclone retries regardless.
+    The "rclone-retry" recording is skipped for a guest with whom only the file is shared, because that guest's DELETE
+    is rejected. rclone retries regardless.
     """
     return [path for path in RECORDINGS if (path.stem, writer) != ("rclone-retry", "guest of the file")]
 

@@ -28,7 +28,10 @@ def read_latest_version(database, file_id):
 
 @pytest.fixture
 def original(database, alice):
-    """A file in a folder. Its upload fills every column except the two that only a foreign symbolic link has."""
+    """A file in a folder, with a value in every copied column of its version.
+
+    The upload fills all but `link_target` and `is_foreign`, which are set directly.
+    """
     attributes = FileAttributes(modified_ns=5_000_000_000, creation_s=4, mode=0o640)
     request = replace(upload_request(alice, "a.txt", 7, parent_id=database.mkdir(alice, "docs")), attributes=attributes)
     database.run(upload_start.begin, upload_id := new_id(), request, [], HOUR, LIMITS)

@@ -43,7 +43,10 @@ def warnings(database):
 
 
 def run_failing_attempt(database, error, *, is_seen_before=False):
-    """Run a failing attempt if the job is due, and return whether its expensive part started."""
+    """Run an attempt that fails with `error` if the job is due, and return whether its main work started.
+
+    If `is_seen_before` is true, the preliminary check raises the error, rather than the main work.
+    """
     attempt = take_job(database)
     has_started = False
 

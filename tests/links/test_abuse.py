@@ -405,7 +405,8 @@ def test_admin_can_narrow_folder_takedown_to_named_files(server, owner):
     owner.upload("bad", BAD, folder=owner.mkdir("kit", folder))
     owner.upload("good", b"a wedding", folder=folder)
     link = owner.link(folder)
-    # The owner reporting a harmless file must not mask the report against the whole folder.
+    # An owner could report a harmless file in their own folder. That must not narrow the takedown when someone else
+    # reports the whole folder.
     report(f"{link.url}/good")
     report(link.url)
     assert "(2 unique files)" in moderate(owner, "take-down", link)

@@ -201,7 +201,8 @@ def test_disabling_link_stops_download_in_progress(movable_cluster):
 
 def test_download_limit_holds_under_concurrency_and_allows_resume(owner, file):
     link = owner.link(file, max_downloads=1)
-    # HEAD requests don't count as downloads. They make the gateway open all its database connections.
+    # Warm up with HEAD requests, so that the gateway has all its database connections open for the race below. They
+    # don't count as downloads.
     assert run_concurrently(50, lambda: requests.head(f"{link.url}?download=1")) == [200] * 50
     with ExitStack() as stack:
         conns = [stack.enter_context(connect(link.url)) for _ in range(50)]

@@ -136,7 +136,8 @@ def test_zone_safe_storage_depends_on_machines_and_zones(database: Any) -> None:
     assert safe_bytes() == 2020 * GB
 
 
-@pytest.mark.parametrize("is_released", [False, True])  # released versions only report the machine in heartbeats
+# True: like earlier releases, only report the machine in heartbeats
+@pytest.mark.parametrize("is_released", [False, True])
 def test_offline_disk_keeps_zone_after_host_reboot_but_moved_disk_changes_zone(
     database: Any, is_released: bool
 ) -> None:

@@ -241,7 +241,7 @@ def test_invalid_join_requests_are_rejected_with_reason(cluster: TlsCluster, tmp
     assert get_join_error(cluster, secret=secret, node_id="node4", csr=csr)[1] == "join_code_for_other"
     assert get_join_error(cluster, secret=secret, node_id="\0", csr=csr) == ("INVALID_ARGUMENT", "invalid_field")
     assert get_join_error(cluster, secret=secret, node_id="node3", csr=b"junk") == ("INVALID_ARGUMENT", "invalid_field")
-    # any older, and the code would be deleted and reported as unknown
+    # Make the code expire only a minute ago. If it were much older, it would be deleted and reported as unknown.
     a_minute_ago = int((time.time() - 60) * 1_000_000)
     newest = "SELECT digest FROM invite ORDER BY created_at DESC LIMIT 1"
     cluster.change(f"UPDATE invite SET expires_at = {a_minute_ago} WHERE digest IN ({newest})")

@@ -156,7 +156,7 @@ def test_node_does_not_offer_gateway_rpcs(nodes: InProcessNodes, method: str) ->
 
 
 def test_node_rejects_chunk_requests_before_joining(nodes: InProcessNodes) -> None:
-    """The calls run concurrently, because the node makes each one wait in case it joins."""
+    """The node holds each call for a while in case it's about to join, so make the calls concurrently."""
     node = nodes.start("node1", joined=False)
     methods = REQUESTS.keys() - {"RegisterNode", "Heartbeat"}
     for refusal in nodes.collect_errors(node, methods, with_secret()):

@@ -119,7 +119,7 @@ def wait_until_idle(cluster: LocalCluster) -> None:
 
 
 def test_drained_node_is_emptied_and_exits_after_removal(cluster: LocalCluster, alice: GrpcUser) -> None:
-    wait_until_idle(cluster)  # deleting a chunk while it's being moved would leave a file without a row
+    wait_until_idle(cluster)  # deleting a chunk mid-move would leave a chunk file with no database row
     gone = alice.upload("gone", b"x" * 100_000).file_id
     (unneeded,) = cluster.chunks_of(gone)
     alice.delete(gone, permanent=True)  # the chunk is kept for the grace period, but mustn't block the drain

@@ -328,8 +328,8 @@ def make_dishonest(cluster: LocalCluster, node: str, _rng: random.Random) -> Non
         assert not status.chunks.lost
         if not is_caught:
             return False
-        # Until the node is caught, the cluster trusts the capacity that its first node reports, because that may be the
-        # cluster's only node.
+        # Only check the capacity once the node is distrusted. Until then, the cluster believes the capacity that its
+        # first node reports, because that may be the cluster's only node.
         assert status.promisable_bytes <= len(honest) * cluster.capacity_gb * 1024 * MIB * 100
         if status.chunks.missing:
             return False

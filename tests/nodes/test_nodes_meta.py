@@ -330,7 +330,7 @@ def test_add_good_rejects_copy_or_chunk_marked_for_deletion(database: Meta, alic
     for candidate_id, node_id in ((chunk_id, "node1"), (chunk_id, "node2"), (gone, "node2"), (new_id(), "node1")):
         assert not database.run(copies.add_good, candidate_id, node_id)
     assert database.digest() == before
-    # a stray file that isn't marked for deletion becomes a copy
+    # node3's stray file (a chunk file with no copy row) isn't marked for deletion, so it can become a copy.
     assert database.run(copies.add_good, chunk_id, "node3")
     assert database.run(Stray.select().where(Stray.node == "node3").count) == 0
 

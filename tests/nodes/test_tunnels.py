@@ -294,7 +294,7 @@ def test_slow_request_is_retried_when_connection_drops(tmp_path: Path) -> None:
         async with serving(disk) as port, serving(other_disk) as other_port:
             with TcpProxy(port) as line, TcpProxy(other_port) as to_source:
                 to_source.down.hold_after(0)
-                timeout_s = 8  # a ping resets it when two thirds are left, so it tolerates a 5 s pause
+                timeout_s = 8  # a ping restarts this timeout with two thirds left, so a 5 s stall is harmless
                 store = RemoteStore("node1", *rpc.places(line.address)[0], CLUSTER_SECRET, timeout_s)
                 source = rpc.places(to_source.address)[0]
                 copying = asyncio.create_task(store.copy_from(chunk.chunk_id, chunk.checksum, *source))

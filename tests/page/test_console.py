@@ -286,7 +286,7 @@ def test_account_management_in_french_on_phone(shop, console):
     tab.page.get_by_role("row").get_by_role("button", name=tab.say("Disable link")).tap()
     tab.answer("Disable link")
     assert not aicha.links()
-    # The account's button is above that of the link, which may still be listed.
+    # The account's button is above the link's, and the link may still be listed.
     tab.page.get_by_role("button", name=tab.say("Disable"), exact=True).first.tap()
     tab.answer("Disable", {"Reason (shown to the user)": "impayé"})
     with rejected("PERMISSION_DENIED", "account_disabled"):

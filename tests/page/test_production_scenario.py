@@ -17,7 +17,8 @@ def test_customer_on_phone_signs_up_uploads_and_undoes_deletion(visit, productio
     tab.press("Undo")
     tab.lists("Lettre.txt")
 
-    # The undo toast disappears by itself. This also fails if the tests no longer control the toast's timer.
+    # Check that the undo toast disappears by itself. `expire_toast` also fails if `HOLD_TOASTS` no longer catches the
+    # toast's timer.
     tab.menu("Lettre.txt", "Delete")
     tab.lists()
     tab.expire_toast()

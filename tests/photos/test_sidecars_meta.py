@@ -25,7 +25,7 @@ NAMES = ["a.jpg.json", "a.json", ".nomedia"]
 
 @pytest.fixture
 def folder(database, alice, bob):
-    """Return a folder with one photo of Alice's, which Bob can edit."""
+    """Return a folder that Bob can edit, containing one of Alice's photos."""
     folder_id = database.mkdir(alice, "Trip")
     database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("write", None))
     database.put(alice, "a.jpg", 1, parent_id=folder_id)

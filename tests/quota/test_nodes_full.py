@@ -113,7 +113,11 @@ def test_full_nodes_reject_uploads_until_files_are_deleted_or_nodes_are_added(ti
 def test_nodes_found_full_during_upload_are_reported_as_pool_full(
     make_cluster: Callable[..., LocalCluster],
 ) -> None:
-    """The next heartbeat is a minute away, and the restarted gateway doesn't know what it has already sent."""
+    """The gateway believes that the nodes have space until it tries to store a chunk.
+
+    Their next heartbeat is a minute away, and after its restart the gateway doesn't know how much it has already sent
+    them.
+    """
     slow = {"cluster_heartbeat_s": 60, "cluster_offline_after_s": 120}
     small = {"capacity_gb": 6 / 1024, "drive_new_account_mb": 20, "drive_overcommit": 100}
     cluster = make_cluster(nodes=2, **{**small, **slow})

@@ -1,4 +1,4 @@
-"""What other people have reserved but not sent never locks the owner out of their drive."""
+"""Quota that other people have reserved but not filled never locks the owner out of their drive."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def owner(database):
 
 @pytest.fixture(params=["visitor", "member"])
 def request_of_other(request, database, owner, bob):
-    """Return a function that makes someone else's request to upload a file of some size to the owner's drive."""
+    """Return a function that builds someone else's request to upload a given size to the owner's drive."""
     folder_id = database.mkdir(owner, "Inbox")
     if request.param == "member":
         database.run(sharing.share, owner, folder_id, bob.email, sharing.Terms("write", None))

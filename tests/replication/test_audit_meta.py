@@ -210,7 +210,7 @@ def test_audit_ranges_scale_with_cluster_and_small_cluster_is_counted_exactly(da
 def test_large_cluster_without_totals_is_read_in_batches(
     database: Meta, alice: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Otherwise, after an upgrade or restore, status and repair would load every chunk into memory."""
+    """An upgrade or restore leaves no totals. Status and repair must not then load every chunk into memory."""
     kept, node_chunks = database.read(tallies.get_totals).tallies, chunks_on(database, "node1")
     for table in ("audit_range", "range_tally", "total_tally"):
         database.sql(f"DELETE FROM {table}")
@@ -349,11 +349,12 @@ def test_maintenance_reads_do_not_scale_with_cluster_size(database: Meta, alice:
         for operation in operations.values():
             database.read(
                 measure_work, operation
-            )  # warm-up: PostgreSQL reads the entries of deleted rows one more time
+            )  # warm-up: PostgreSQL's first scan still visits deleted rows' index entries
         return {name: database.read(measure_work, operation) for name, operation in operations.items()}
 
     small = measure()
     database.run(generated.files, alice.account_id, FILES, 10 * FILES, len(NODES))
     large = measure()
-    # Ranges vary randomly, so allow a margin. A full table scan would cost ten times as much.
+    # The sizes of the audit's ID ranges vary randomly, so allow a margin. A full table scan would cost ten times as
+    # much.
     assert all(0 < large[name] < 4 * small[name] for name in operations), (small, large)

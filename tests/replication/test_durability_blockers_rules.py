@@ -1,4 +1,7 @@
-"""Test which obstacles "Free up my phone" reports, and what a cluster with accepted copies promises and requires."""
+"""Test the obstacles that "Free up my phone" reports.
+
+Also test what a cluster promises and requires once its admin has accepted fewer copies.
+"""
 
 from __future__ import annotations
 

@@ -145,8 +145,8 @@ def test_empty_or_foreign_database_causes_no_deletions_on_nodes(cluster: LocalCl
     assert cluster.rows("SELECT count(*) FROM cluster WHERE restored_at IS NOT NULL") == [(1,)]
 
     cluster.kill("gateway", "node1")
-    # A database that is still waiting for a backup may adopt the node's cluster, so turn this one into a normally
-    # running server.
+    # A new database that is still waiting for a backup may take on the node's cluster ID. Make this one belong to a
+    # different, running cluster instead.
     cluster.change(f"UPDATE cluster SET cluster_id = '{'f' * 32}', restored_at = NULL")
     cluster.start_gateway()
     assert cluster.start_node("node1", ready=False).wait() == Exit.NOT_NOW

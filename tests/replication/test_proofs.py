@@ -70,7 +70,7 @@ def test_new_node_claiming_huge_capacity_gets_few_chunks_beside_proven_node(
     cluster.change("UPDATE node SET proofs = 288")
     cluster.start_node("new", capacity_gb=1_000_000)
     upload_files(cluster, 40)
-    # about two are expected; going by its claimed capacity, it would get them all
+    # The new node should get about two of the 40 chunks. If its claimed capacity were believed, it would get them all.
     assert len(cluster.chunk_files("new")) < 20
 
 
@@ -110,7 +110,7 @@ def test_online_node_that_never_serves_chunks_is_distrusted_and_uploads_continue
 
     cluster.stop_gateway()
     cluster.stop("node1")  # the node went read-only because repair couldn't overwrite those folders
-    cluster.start_gateway(cluster_proof_s=3600)  # otherwise the node would soon pass enough proofs with the new chunk
+    cluster.start_gateway(cluster_proof_s=3600)  # few proofs, or the new chunk would soon make node1 trusted again
     cluster.start_node("node1")
     assert distrusted_nodes(cluster) == ["node1"]
     truth.upload("later.bin", b"later")

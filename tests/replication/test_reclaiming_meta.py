@@ -105,9 +105,10 @@ def test_disk_usage_counts_each_byte_in_one_category(database: Meta, unsealed: N
 def trim_account(
     database: Meta, account_id: str, allowed: int, holds: reclaiming.ChunkRetentionPeriods = HOLDS
 ) -> tuple[set[str], int]:
-    """Trim the account's unused chunks. Return those marked for deletion and the remaining excess count.
+    """Trim the account's unused chunks to `allowed` chunks.
 
-    Each of these tiny chunks counts as a full block.
+    Return the chunks marked for deletion, and how many are still over the limit. Each of these tiny chunks counts as
+    `MIN_COUNTED_CHUNK_BYTES`.
     """
     excess = database.read(reclaiming.find_excess, account_id, allowed * MIN_COUNTED_CHUNK_BYTES, holds, 100)
     database.run(reclaiming.mark_excess, account_id, excess.chunk_ids, holds)

@@ -101,7 +101,7 @@ def test_time_to_distrust_node_missing_tenth_of_chunks_matches_manual() -> None:
     chances, hours = (
         {(scrub.NodeProofHistory(scrub.PROOFS_FOR_FULL_SHARE), 0): 1.0},
         {},
-    )  # keyed by trust and elapsed twelfths of an hour
+    )  # probabilities: by (proof history, 5-minute steps elapsed), and by hour of distrust
     for _ in range(200):
         before, chances = chances, defaultdict(float)
         for (trust, steps), chance in before.items():

@@ -132,7 +132,7 @@ def test_surplus_prefers_draining_nodes_then_duplicate_zones_then_fullest_nodes(
 def test_repair_fixes_shortage_and_surplus_removal_does_not_undo_it(
     holders: list[str], members: dict[str, ReplicaNode], wanted: int
 ) -> None:
-    """Otherwise the cluster would keep creating and deleting the same copy forever."""
+    """If a new copy could count as surplus, the cluster would keep creating and deleting it forever."""
     held = list(holders)
     for _ in range(len(NODES) + 1):
         lack = find_shortfall(held, members, wanted)

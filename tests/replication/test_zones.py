@@ -34,7 +34,8 @@ def upload_and_get_holders(cluster: LocalCluster, alice: GrpcUser, *names: str) 
 
 
 def test_copies_go_to_both_zones_and_avoid_unresponsive_node(make_cluster: Callable[..., LocalCluster]) -> None:
-    # Long enough that a short stop of the machine makes no other node unhealthy.
+    # Keep the default node timeouts. They're long enough that a brief stall of the test machine doesn't make the other
+    # nodes unhealthy.
     cluster = make_cluster(nodes=0, admin_key=KEY)
     for node_id, zone in ZONES.items():
         cluster.start_node(node_id, ready=False, node_zone=zone)

@@ -34,7 +34,8 @@ def test_program_has_no_unused_function_class_or_argument() -> None:
     unused = [
         item.get_report()
         for item in vulture.get_unused_code()
-        # Libraries and templates often read fields, so the only variables that are certainly unused are arguments.
+        # Fields are often read only by libraries and templates, which vulture can't see. So only report the variables
+        # that it's certain about, which are unused arguments.
         if (item.typ not in {"variable", "attribute"} or item.confidence == 100) and "pb" not in item.filename.parts
     ]
     assert unused == []

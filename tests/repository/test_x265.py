@@ -46,7 +46,8 @@ def test_x265_stub_does_not_shadow_libde265_cpp_runtime(library_copy: Path) -> N
 
 def test_build_fails_if_libheif_imports_more_from_x265(library_copy: Path) -> None:
     (libheif,) = library_copy.rglob("libheif*")
-    # x265 exports both functions, and their names are the same length.
+    # Simulate a later libheif by replacing one imported function with another that x265 exports. The names are the same
+    # length, so the binary stays valid.
     later_libheif = re.sub(rb"x265_api_get_\d{3}\0", b"x265_param_alloc\0", libheif.read_bytes())
     libheif.write_bytes(later_libheif)
     with pytest.raises(SystemExit, match="libheif now imports x265_param_alloc from x265"):

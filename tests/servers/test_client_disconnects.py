@@ -70,7 +70,7 @@ def test_response_that_cannot_be_sent_logs_nothing(caplog):
         failed = asyncio.get_running_loop().create_future()
 
         async def answer(_request, context):
-            if failed.done():  # the second call, which gRPC still considers active
+            if failed.done():  # the second call: raise the same error while gRPC thinks the call is active
                 raise failed.result()
             await write_and_wait_for_cancel(context, has_written)
             try:

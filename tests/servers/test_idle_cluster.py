@@ -57,7 +57,8 @@ def test_idle_cluster_rarely_commits_but_detects_dead_node_in_seconds(production
     for _ in range(4):
         anna.names()
         advance_intervals(cluster, 12)
-    # The timestamps may have been saved once, and an hourly task may have been due.
+    # Allow a few commits: the timestamps that the gateway keeps in memory may have been saved once, and an hourly task
+    # may have been due.
     assert disk_activity.count_commits(cluster) - before <= 3
     assert not cluster.rows("SELECT 1 FROM event WHERE kind = 'node.offline'")
 
@@ -91,7 +92,7 @@ def test_idle_disks_are_read_in_one_daily_window_and_after_overnight_shutdown(
         for _ in range(6):
             disk_activity.advance_and_maintain(cluster, STEP_S)
         watch.touched()
-        # This scrub is far behind schedule, but it still has to wait.
+        # Make a scrub far behind schedule. It must still wait for the daily window in which the disks are read.
         cluster.change("UPDATE node SET scrub_began_at = 1, scrub_after = '', scrubbed_at = NULL")
         inventory_at = stored("inventory_at")
         for step in range(21 * 3600 // STEP_S):

@@ -157,7 +157,10 @@ def test_caddy_holds_upload_during_gateway_restart_and_returns_503_on_timeout(ma
         assert rejected.elapsed.total_seconds() > 5
 
         def save():
-            """Retry only if Caddy held the request first, which happens when the gateway is slow to start."""
+            """Upload the photo, retrying after a 503 in case the gateway is slow to start.
+
+            Caddy must have held the request for more than 5 s before it returned the 503.
+            """
             while (response := session.put(f"{proxy.url}/dav/photo", data=b"photo", timeout=CALL_S)).status_code == 503:
                 assert response.elapsed.total_seconds() > 5
             return response
@@ -191,7 +194,7 @@ def admin_via_proxy(proxy):
 def test_disconnected_event_streams_free_their_slots(proxied_cluster):
     cluster, proxy = proxied_cluster
     past = cluster.admin.StreamSystemEvents(pb.StreamEventsRequest(admin_key=admin_key(cluster), after_id=0))
-    first = next(past)  # this event type occurs only once; another event would reveal which clients have disconnected
+    first = next(past)  # follow a one-off event type: sending another event would detect the disconnects
     past.cancel()
     request = pb.StreamEventsRequest(admin_key=admin_key(cluster), after_id=0, types=[first.event_type])
     with admin_via_proxy(proxy) as admin:

@@ -115,7 +115,8 @@ def stop_a_node(family):
     family.server.sh("sudo systemctl stop cloudgrpc-node@local2")
     warnings = family.wait_for_warning("local2 is offline, although its disk")
     assert "another gateway" not in str(warnings)
-    # Any alert about the days that the server was off would have appeared in the notifications before this one.
+    # Wait for the alert about local2. Any false alert about the days that the server was off would have arrived before
+    # it.
     family.wait(lambda: "local2" in str(family.notices()))
     assert len(family.notices()) == 1, family.notices()
     assert "healthy again" not in family.server.sh("journalctl -b -u cloudgrpc-gateway")

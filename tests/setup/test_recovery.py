@@ -34,8 +34,8 @@ def test_recovery_with_old_server_running_warns_of_newer_files_and_stays_read_on
     old.sh("cloudgrpc admin access-key add alice@example.org stolen 2>/dev/null")
     old.sh("cloudgrpc admin backups --now")
     old.sh("cloudgrpc admin access-key end alice@example.org stolen --yes")
-    # A voucher goes into the change log like a revocation does, but its command also waits until the log reaches the
-    # nodes.
+    # Make sure that the revocation above has reached the nodes. Creating a voucher also writes to the change log, and
+    # that command waits until the log is on the nodes.
     old.sh("cloudgrpc admin voucher add starter --yes")
     kit = old.sh(f"base64 {KIT}")
     # Simulate a file uploaded in the last few seconds, whose chunks reach the nodes before the change log does.

@@ -40,7 +40,7 @@ pytestmark = pytest.mark.slow
 RPCS_WITH_IDS = [name for name in methods_needing(RequiredCredentials.SESSION) if RPCS[name].to_others == "NOT_FOUND"]
 FAVOURITE = "FileService/SetFavourite"  # only affects the caller's own view
 READ_RPCS = methods_by_rule(effect="READS") & set(RPCS_WITH_IDS) | {FAVOURITE}
-# This includes reading shares, links, albums and payments, which is also restricted to the owner.
+# The RPCs that write, plus those that read shares, links, albums and payments, since only the owner may read these too.
 WRITE_RPCS = [
     name for name in RPCS_WITH_IDS if name not in {*methods_by_rule("SESSION_OR_KEY", effect="READS"), FAVOURITE}
 ]

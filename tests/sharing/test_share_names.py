@@ -87,7 +87,7 @@ def test_share_name_is_released_only_long_after_share_ends(database: Meta, alice
     for _ in range(3):
         advance_half_year(database)
     database.run(sharing.unshare, alice, share_id)
-    advance_half_year(database)  # the first check after unsharing, which could come right after it
+    advance_half_year(database)  # the first expiry check must keep the name: it could run right after unsharing
     share(database, alice, second := make_folder(database, alice), bob)
     advance_half_year(database)
     share(database, alice, third := make_folder(database, alice), bob)

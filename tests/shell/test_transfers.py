@@ -265,8 +265,8 @@ def test_download_resumes_after_ctrl_c(alice: ShellUser, user: GrpcUser, proxy: 
     proxy.down.count = 0
     output = alice.shell("--gateway", proxy.address, "download", "/down.bin", str(target))
     assert "was already here" in output
-    # The version is only known from the response, and gRPC may read 8 MiB ahead before the shell closes that first
-    # stream.
+    # Allow for some wasted data. The shell only learns the file's version from the response to a first stream, and gRPC
+    # may read 8 MiB ahead before the shell closes that stream and resumes.
     assert proxy.down.count < len(FILM) - size + 3 * CHUNK_BYTES
     assert target.read_bytes() == FILM
     assert list(local_dir.iterdir()) == [target]

@@ -60,7 +60,7 @@ def clone_statements(file_id: str, folder_ids: Sequence[str], count: int, name: 
     The clones are complete, and share the file's chunks as copies do. Their names are `name`, a number and ".jpg".
     """
     folders = ", ".join(f"({number}, '{folder_id}')" for number, folder_id in enumerate(folder_ids))
-    # Multiplying by a large prime scatters the IDs over the indexes, as random ones are.
+    # Multiplying by a large prime scatters the IDs across the indexes, like random IDs.
     scattered = "CAST(n * 2654435761 - n * 2654435761 / 4294967296 * 4294967296 AS TEXT)"
     series = f"""
         WITH RECURSIVE numbers (n) AS (
@@ -97,7 +97,7 @@ def clone_statements(file_id: str, folder_ids: Sequence[str], count: int, name: 
 
 
 def trash_each_statement(folder_id: str) -> str:
-    """Return the SQL that moves each entry of a folder to the trash on its own."""
+    """Return the SQL that moves each entry in a folder to the trash individually."""
     return f"""UPDATE entry
         SET parent_id = NULL, trashed_at = created_at, trashed_from_id = parent_id, trashed_path = '/'
         WHERE parent_id = '{folder_id}'"""

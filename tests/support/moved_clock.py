@@ -1,7 +1,7 @@
 """Clocks that a test can move, along with the timers of the program's event loops.
 
-The clocks follow the machine's clocks, plus two offsets. The offsets are stored in a file so that all of a cluster's
-processes share them.
+The clocks follow the machine's clocks, plus two offsets: the time that the test has let pass, and a skew of the wall
+clock. The offsets are stored in a file so that all of a cluster's processes share them.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""Fail any write transaction that changes too many rows, in the tests' own process and in their clusters' gateways.
+"""Fail any write transaction that changes too many rows, in the test process or its clusters' gateways.
 
-SQLite has one writer, so everyone waits for a large transaction. The guard can only see the data that a test has, so a
-feature whose work grows with a drive needs one test with a few thousand items. Only SQLite is checked, because it
-counts rows for free, and both databases run the same steps.
+SQLite has a single writer, so a large transaction makes everyone wait. The guard only sees the data that a test
+creates, so any feature whose work grows with the size of a drive needs one test with a few thousand items. Only SQLite
+is checked, because it counts rows for free and both databases run the same steps.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ def take_violations() -> str:
 
 
 def install(log: Path) -> None:
-    """Check every write of this process from now on. A violation is rolled back, and is added to `log`."""
+    """Check every write in this process from now on. Violations are rolled back and added to `log`."""
     run, call = Database.run, Database.call
 
     async def guarded_run(database: Database, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:

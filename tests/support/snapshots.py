@@ -120,7 +120,7 @@ def with_id(name: str, messages: Sequence[Message], entry_id: str) -> list[Messa
     """Return copies of the messages with every ID field set to `entry_id`."""
     if name == "SharingService/CreateLink":  # accepts only one of file_id, file_ids and album_id
         return with_fields(messages, file_id=entry_id)
-    if name == "HistoryService/PreviewDeletion":  # it takes only one field, and skips unknown file_ids
+    if name == "HistoryService/PreviewDeletion":  # accepts only one field, and skips unknown file_ids
         return with_fields(messages, older_versions_of=entry_id)
     fields = dict.fromkeys(ID_FIELDS, entry_id)
     if name == "SharingService/UnshareFile":

@@ -157,7 +157,8 @@ def test_sqlite_download_is_not_delayed_by_own_accounts_long_reads(
             for _ in range(MAX_READS_PER_ACCOUNT + 1)
         ]
         await async_wait_until(lambda: database.database.reads.waiting == 1)
-        # The node list is only cached for a second, so a download may need to query that too.
+        # Make the download query the node list too. This happens in practice, because the list is only cached for a
+        # second.
         gateway.nodes.invalidate_view()
         assert await downloaded(gateway, alice, file.file_id) == FILM
         assert not any(search.done() for search in searches)

@@ -181,7 +181,7 @@ def test_wrongly_encrypted_upload_is_never_served_and_marks_no_copy_bad(user: Gr
     file_id = user.cluster.uploads.FinishUpload(finish, timeout=CALL_S).file_id
     with connect_client(user) as (transfers, _), pytest.raises(DataLost):
         read(transfers, file_id)
-    user.mkdir("later")  # committed after any write that marks a copy as bad
+    user.mkdir("later")  # a later write: once it commits, any marking of bad copies has committed too
     assert copy_states(user, file_id) == ["good"] * 6
 
 

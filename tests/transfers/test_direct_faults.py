@@ -264,7 +264,7 @@ def test_interrupted_upload_and_download_commands_resume(
 @pytest.mark.skipif(sys.platform != "linux", reason="needs a second loopback address")
 @pytest.mark.parametrize("host", ["127.1", "127.2"], ids=["in reach", "silent"])
 def test_nodes_on_other_machines_are_used_if_reachable(tmp_path: Path, film: Path, host: str) -> None:
-    """Clients don't recognise these short forms as loopback addresses."""
+    """Clients don't recognise "127.1" and "127.2" as loopback addresses, so the nodes look remote."""
     with closing(TlsCluster(tmp_path / "tls", nodes=2, node_direct_host=host, **IDLE)) as cluster, ExitStack() as stack:
         user = cluster.start().enroll("alice@example.org")
         for node in call(user, "ListDirectNodes").nodes:

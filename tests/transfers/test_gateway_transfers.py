@@ -547,7 +547,8 @@ def test_cancelled_upload_does_not_abort_its_retry(database: Meta, stores: dict[
 
         rest = reader(split_into_pieces(FILM))
         second = asyncio.create_task(gateway.uploads.upload(request, read))
-        with suppress(TimeoutError):  # the retry may wait for the first attempt, which must not run after it
+        # the retry may overtake the first attempt or wait for it; the first attempt must not run after the retry
+        with suppress(TimeoutError):
             await asyncio.wait_for(sent.wait(), 0.2)
         slow.go_on.set()
         await asyncio.wait([first])

@@ -27,7 +27,8 @@ MONDAY = MONDAY_US + 2900 * 7 * DAY_US
 def simulate_saves(days: list[float], keep: int = KEEP, by_owner: set[int] | None = None) -> dict[int, bool]:
     """Simulate saving a file on the given days, counted from a Monday.
 
-    Return a mapping from the index of each kept save to whether it's an extra version.
+    Return a mapping from the index of each kept save to whether it's an extra version, meaning one that is kept beyond
+    the version limit.
     """
     kept: list[StoredVersion] = []
     for number, day in enumerate(days):

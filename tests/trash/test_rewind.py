@@ -98,7 +98,8 @@ def test_shell_mass_overwrite_on_nearly_full_drive_is_protected_and_reported(idl
 
     sync(b"g", 0)
     limit_quota(ada, (30 + free_files) * size)
-    # Uploads accepted before the protection started are still stored, so it's possible that none are rejected.
+    # Overwrite every file, and accept any exit code. Uploads accepted before the mass change protection started are
+    # still stored, so it's possible that none are rejected.
     sync(b"x", None)
     owner_filter = f"account_id = '{ada.user_id}'"
     idle_cluster.change(f"UPDATE job SET due_at = 0 WHERE kind = 'mass_change' AND {owner_filter}")

@@ -487,7 +487,7 @@ def test_rewind_into_share_hides_versions_written_outside_it(
 def test_rewind_step_taken_by_another_worker_does_not_count_as_failed(
     database: Meta, alice: Caller, seed: int, steps_ahead: int
 ) -> None:
-    """If planning takes more than a minute, the job queue starts working on the same rewind."""
+    """Two workers can apply the same steps, because the job queue joins in if planning takes over a minute."""
     rng = random.Random(seed)
     for _ in range(15):
         make_random_change(database, alice, rng, "pppfffd")

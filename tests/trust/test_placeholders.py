@@ -32,7 +32,8 @@ def placeholder_warnings(cluster, key):
 
 
 def test_new_public_server_rejects_placeholder_until_it_is_replaced(drive):
-    # Each rejection also proves that the previous attempt didn't make the server count as an existing installation.
+    # An existing installation is allowed to start with placeholders. So each rejection also proves that the previous
+    # attempt didn't make the server count as one.
     public_settings = [{"gateway_host": "0.0.0.0"}, {"web_host": "0.0.0.0", "web_port": free_port()}, BEHIND_PROXY]
     for reachable in public_settings:
         result = drive.run("gateway", "--data-dir", str(drive.data), timeout_s=60, admin_key=PLACEHOLDER, **reachable)

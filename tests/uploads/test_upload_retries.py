@@ -55,7 +55,7 @@ def test_request_id_of_failed_upload_can_be_reused(user: GrpcUser) -> None:
 
 
 def test_retry_after_lost_response_returns_that_response(anna: GrpcUser) -> None:
-    sent = content(10_000)  # small enough to send without acknowledgements, which get dropped too
+    sent = content(10_000)  # small enough not to need flow control replies, which the proxy drops too
     with gateway_proxy(anna.cluster) as proxy:
 
         def messages() -> Iterator[pb.UploadFileRequest]:

@@ -506,7 +506,7 @@ def test_concurrent_uploads_into_one_folder_do_not_deadlock(
     results = database.race(calls)
     assert all(isinstance(result, StartedUpload | UploadResult) for result in results)
     assert database.used(alice.account_id) == (80, 8) == database.recount_usage(alice.account_id)
-    assert deadlocks() == before  # PostgreSQL takes a second to detect a deadlock
+    assert deadlocks() == before  # a deadlock would cost a second before PostgreSQL detects it
 
 
 def test_uploads_into_each_others_drives_do_not_deadlock(

@@ -64,7 +64,8 @@ def test_thumbnail_and_preview_are_stored_in_one_node_request(cluster, metrics_p
     for number in range(photo_count):
         file_id = user.upload(f"{number}.jpg", jpeg()).file_id
         assert CookieClient(user).get(f"/previews/{file_id}").status_code == 200
-    # Each photo needs two requests instead of three.
+    # Each photo needs two requests instead of three: one for the original, and one for both its thumbnail and its
+    # preview.
     assert 2 * photo_count <= count_requests(metrics_ports, "Store") - stores < 3 * photo_count
 
 

@@ -36,8 +36,8 @@ def script(root: CommandNode) -> str:
 def _format_function(command: CommandNode) -> Iterator[str]:
     """Yield the lines of the zsh function that completes one subcommand.
 
-    If it has subcommands of its own (`word.words`), a second function lists them, and the rest of the command line is
-    passed to the chosen subcommand's function. Otherwise, the function completes the positional arguments.
+    If it has subcommands of its own (`command.words`), a second function lists them, and the rest of the command line
+    is passed to the chosen subcommand's function. Otherwise, the function completes the positional arguments.
     """
     name = _function_name(command)
     yield f"{name}() {{"

@@ -142,7 +142,8 @@ class Accounts:
         If the previous code is still valid, it is sent again. If `link_path` is set, the email includes a sign-in link.
 
         Neither the result nor its timing may reveal who has an account or an invitation. So addresses that aren't
-        allowed to join also get a code, and emails from the reserve are sent in the background.
+        allowed to join also get a code. And once only existing accounts get an email (from the email budget's reserve),
+        it is sent in the background.
 
         Raises: InvalidField, NoCodeByMail, TooManyCodes, MailBudgetSpent, MailBusy, MailFailed.
         """
@@ -268,7 +269,8 @@ class Accounts:
 
     async def make_pairing_code(self, caller: Caller) -> tuple[str, int]:
         """Return a code that signs in one more device, and its expiry time. Raises: PairingNotOffered."""
-        # If the user can be verified by email, someone who borrows a session mustn't be able to create more sessions.
+        # Only offer pairing to users who can't get a code by email, because it would also let someone who borrows a
+        # session create more sessions.
         if self.mails_codes and not has_no_mailbox(caller.email):
             raise PairingNotOffered
         code = encode_secret(secrets.token_bytes(SECRET_BYTES))[:PAIRING_CODE_LENGTH]
@@ -285,7 +287,9 @@ class Accounts:
         visitor = VISITOR.get()
         token = secrets.token_urlsafe(TOKEN_BYTES)
         digests = self._digest("link", link_token), self._digest("proof", token)
-        # A known device's code didn't count against any limit, so there is nothing to refund for it.
+        # `use_link` returns the key that the code was stored under. It differs from the address if the code was for a
+        # device that had verified the address before. Such a code didn't count against any limit, so there is nothing
+        # to refund.
         if await self._db.run(accounts.use_link, address, *digests, visitor) == address:
             await self._db.run(
                 email_budget.refund_used_code, address, visitor, self._get_limits_until_used(address, visitor)

@@ -301,8 +301,9 @@ def _group_timelines(
         own_points = [backup for backup in restore_points.values() if head.includes(backup.point)]
         generation = own_files[-1].manifest.generation
         if not head.writer:
-            # These files don't record their timeline. Each restore started a new chain, so anything that follows an
-            # earlier chain was written by a server that has been replaced.
+            # Files without a `writer` don't record their timeline. Each restore started a new chain of log segments, so
+            # keep only the restore points from the latest chain. Anything that continues an earlier chain was written
+            # by a server that has been replaced.
             chain_start = max(
                 (file.name for file in own_files if not file.is_segment and file.start == file.name), default=""
             )

@@ -36,12 +36,12 @@ log = logging.getLogger(__name__)
 # A segment up to this size is stored in the same piece as its manifest. A search reads that piece from every node.
 INLINE_BYTES = 32 << 10
 
-# Once a segment is safely stored, slower nodes get the same amount of time again, plus this margin. If that's not
-# enough, they catch up later.
+# Once a segment is safely stored, slower nodes get as long again as the write has taken so far, plus this margin. If
+# that's not enough, they catch up later.
 STRAGGLER_S = 2.0
 
-# Fixed values used instead of the placement's random numbers. `HOLDER_DRAW` beats any weight, so the log stays on the
-# same nodes as its backup.
+# Fixed values that replace the random numbers in `placement.order`. Nodes that already hold the backup get
+# `HOLDER_DRAW`, which ranks them first whatever their weight, so the log stays on the same nodes as its backup.
 HOLDER_DRAW = 1 - 1e-12
 OTHER_DRAW = 0.5
 
@@ -71,8 +71,8 @@ class BackupStore(BackupReader):
     async def writable_nodes(self) -> dict[str, PlacementCandidate]:
         """Return the nodes that accept chunks, plus almost full nodes as a last resort.
 
-        A node stops accepting chunks when it still has a few percent free. The names of its last files must still reach
-        it.
+        A node stops accepting chunks when it still has a few percent free. It must still be able to receive the
+        metadata, such as file names, for the last files that it stored.
         """
         almost_full = {
             node_id: replace(self._nodes.candidate(node), is_suspect=True)

@@ -93,7 +93,10 @@ class LiveKeyRepair:
         return len(check.replacements)
 
     def has_unrecoverable_keys(self, holders: Iterable[set[str]]) -> bool:
-        """Return whether keys are still damaged after searching every backup. `holders` lists each one's nodes."""
+        """Return whether keys are still damaged after searching every backup.
+
+        `holders` contains, for each backup, the IDs of the nodes that store it.
+        """
         return bool(self._unrepaired) and all(node_ids & self._searched_ids for node_ids in holders if node_ids)
 
     async def concerns(self) -> list[AdminWarning]:

@@ -40,7 +40,8 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# Runs between comparisons with the nodes, while the log is growing or the last comparison didn't succeed.
+# The number of maintenance runs between comparisons with the nodes, while the log is growing or the last comparison
+# didn't succeed.
 BUSY_INTERVAL_RUNS = 6
 
 # The comparison interval when nothing has changed. The comparison is skipped if all the nodes' disks are spun down.
@@ -266,8 +267,9 @@ class LogMaintenance:
 def _needs_new_end(series: BackupSeries, latest: str) -> bool:
     """Return whether a segment must be written even if there are no changes to ship.
 
-    Recovery uses `latest`, the highest position on the nodes. That isn't the real end of the log after a failover, or
-    if a gateway lost the race for a segment and then died.
+    Recovery takes `latest`, the highest position on the nodes, as the end of the log. That's wrong after a failover, or
+    if a gateway wrote a segment, lost the race to append it to the log, and then died. A new segment beyond `latest`
+    makes the real end the highest position again.
     """
     if latest > series.log.last_name or series.has_abandoned_segment:
         return True

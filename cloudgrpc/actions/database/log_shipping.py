@@ -35,11 +35,12 @@ log = logging.getLogger(__name__)
 # How long `flush` waits for the nodes.
 FLUSH_TIMEOUT_S = 3.0
 
-# Marks are deduplicated whenever their count has doubled and then grown by this margin.
+# Triggers add a mark for each changed row, so a row can have several. Duplicates are removed once there are more than
+# twice as many marks as the last deduplication left, plus this margin.
 DEDUPLICATION_MARGIN = 1_000
 
-# Above this many marked rows, a segment is sent even if none is urgent, for example after a year of events from
-# read-only use.
+# Above this many marked (changed) rows, a segment is sent even if no change is urgent. For example, users who only read
+# files still cause events, which can add up to this many in a year.
 MAX_NON_URGENT_MARKS = 20_000
 
 # If more marked rows than this can't be sent, the log is dropped in favour of a full backup. That many marks take about
@@ -157,7 +158,8 @@ class LogShipper:
         ranked = await self._store.rank_nodes(series.node_ids)
         with spool.opened(self._store.folder) as file:
             written = await self._db.read(change_marks.write_segment, file, __version__)
-            # The name is assigned after the snapshot, so a standby that knows the name has every change in the segment.
+            # Name the segment only after its snapshot was taken. A standby database that has replicated the name then
+            # also has every change in the segment.
             begun = await self._db.run(_begin_segment, written.start, self._writer, self._every_us, after)
             if begun is None:
                 return False

@@ -50,15 +50,15 @@ RETRY_DURATION_FACTOR = 5
 # The delay between gateway startup and the first test restore, so that nodes can reconnect and users are served first.
 FIRST_TEST_DELAY_S = 600.0
 
-# Every new full backup is tested. After that, it's retested after this many intervals if anything has changed, or after
-# `retention.RETENTION_INTERVALS` if not.
+# Every new full backup is tested. After that, it's retested after this many backup intervals (`backup_s`) if anything
+# has changed, or after `retention.RETENTION_INTERVALS` if not.
 RETEST_INTERVALS = 24
 
 # Admins are warned when changes have failed to send for `FAILING_US`, or are still being sent after `SLOW_US`.
 FAILING_US = MINUTE_US
 SLOW_US = 15 * MINUTE_US
 
-# The number of intervals after which an overdue full backup counts as missing.
+# The number of backup intervals (`backup_s`) after which admins are warned about an overdue full backup.
 OVERDUE_INTERVALS = 6
 
 
@@ -104,7 +104,8 @@ class NodeBackups:
         if self._db.damage:
             return
         async with self._lock:
-            # Merging drops a row's earlier values, so the good copy of a key doesn't stay on the nodes for long.
+            # Check the account keys once per backup interval. Merging segments drops a row's earlier values, so a
+            # damaged key must be found while its good copy is still on the nodes.
             if clock.monotonic() >= self._key_check_s:
                 self._key_check_s = clock.monotonic() + self._every_us / SECOND_US
                 await self._key_repair.run(with_files=False)
@@ -175,8 +176,8 @@ class NodeBackups:
             return True
         has_interval_passed = abs(series.read_at - base.began_at) >= self._every_us
         if series.failure:
-            # Don't saturate the network over a problem that a new backup didn't fix, such as a disk too small for test
-            # restores.
+            # After two failed test restores, wait a full interval between backups. Don't saturate the network over a
+            # problem that a new backup didn't fix, such as a disk too small for test restores.
             return has_interval_passed or not series.has_failed_two_tests
         # The terms of service promise that deleted data is removed from backups, and the old full backup can only be
         # deleted once there's a new one.
@@ -263,8 +264,8 @@ class NodeBackups:
                 manifest.writer = self._writer.writer_id
                 manifest.history = history
                 if attempt.log_start:
-                    # A segment that was already in progress may predate the snapshot. This one is guaranteed to be
-                    # later.
+                    # The backup's `log_end` must come after its snapshot. A segment that was already in progress may
+                    # predate the snapshot, so force a new one.
                     await self._shipper.force_segment()
                     manifest.log_start = attempt.log_start
                     manifest.log_end = await self._db.run(node_backups.record_log_end, attempt.name)

@@ -214,8 +214,8 @@ class ClusterRecovery:
                 if file is journals.files[0]:
                     raise
         for timeline in found.timelines:
-            # If there's no log, the unreadable backup may be why an older one was restored, and the journal has the
-            # payments.
+            # Ignore an unreadable timeline that has no log segments. Its unreadable backup may be the reason why the
+            # admin restored an older one, and the journal has its payments.
             if timeline.point.position in failures and any(file.is_segment for file in timeline.replayable_files):
                 raise failures[timeline.point.position]
 

@@ -142,7 +142,8 @@ class SealedFiles:
         files = list[SealedFile]()
         unreadable = list[str]()
         for (name, count), group in sorted(groups.items(), reverse=True):
-            # If a file is encrypted with a key that this gateway doesn't have, several nodes will have that file.
+            # A genuine file encrypted with a key that this gateway lacks would be on several nodes. If only one of
+            # several responding nodes has an undecryptable file, treat that node as a suspect instead.
             if not group.holders and len(group.closed_on) >= min(2, len(responded) or 1):
                 unreadable.append(name)
                 continue
@@ -226,7 +227,7 @@ class SealedFiles:
         try:
             manifest = await self._read_manifest(pieces[0], store)
         except ChunkMissing:
-            # The file has just been deleted, because it was merged or its series was thinned.
+            # The file has just been deleted, because it was merged or its restore point is no longer retained.
             return True
         except ChunkCorrupt:
             group.closed_on.add(store.name)
@@ -251,7 +252,10 @@ class SealedFiles:
         return manifest
 
     async def _verify_single_copies(self, pieces: dict[BackupPiece, list[ChunkStore]], suspects: set[str]) -> bool:
-        """Verify the pieces that only one node lists, or that node could make a partly written file look complete."""
+        """Return whether the pieces that only one node lists are genuine.
+
+        Without this check, a node could make a partly written file look complete by listing the missing pieces.
+        """
         for piece, (store, *others) in pieces.items():
             try:
                 if not others:

@@ -47,8 +47,8 @@ START_RETRY_S = 0.2
 # How long a probe waits for the remaining nodes after the first response. Later responses count towards the next probe.
 STRAGGLER_S = 0.5
 
-# The page size for a probe. The page lists the segments after the database's last one, followed by the marks. Each
-# restore adds a mark.
+# The page size for a probe. The page lists the segments after the database's last one, followed by the generation marks
+# (see `server_move`). Each restore adds a mark.
 PROBE_PAGE_SIZE = 100
 
 # The delay before retrying a timeline that couldn't be read. It's also retried when a node comes back online.
@@ -283,7 +283,8 @@ class Timelines:
         lost = timeline.files_outside(history)
         if not lost:
             return
-        # A replay reads a full backup, which takes minutes on a large server. Few failovers need one.
+        # A replay reads a full backup, which takes minutes on a large server. So if only segments were lost, first
+        # check whether they contain payments or revocations. Few failovers lose any.
         is_needed = True
         if row.replayed_until_at and all(file.is_segment for file in lost):
             is_needed = (await self._store.read_records(lost)).has_payments_or_revocations

@@ -71,9 +71,10 @@ class Exports:
         """Yield the parts of one chunk, refetching it if the gateway evicted it because the caller was slow."""
         offset = 0
         while offset < piece.length:
-            # `is_proof` avoids sharing a fetch with a download, whose bytes would be decrypted.
+            # `is_proof` makes this a separate fetch from the nodes. A fetch shared with a download would return
+            # decrypted bytes.
             #
-            # Only a read-ahead can be rejected, and this isn't one.
+            # The result can't be None: `hold` only rejects read-aheads, and `earlier=0` means that this isn't one.
             held = cast("DownloadBuffer", await self._fetches.hold(piece, priority=None, is_proof=True, earlier=0))
             try:
                 while offset < piece.length:

@@ -42,7 +42,7 @@ class RewindPreview:
     changes: list[RewindChange]
     counts: dict[str, int]
     amounts: dict[str, RewindAmount]
-    # Whether the rewind restores a file or folder to a link or share.
+    # Whether the rewind puts a file or folder back where others can reach it through a link or share.
     reaches_others: bool
     change_token: str
 
@@ -151,7 +151,7 @@ class Rewinds:
                 await self._run_job(job)
 
     async def _run_job(self, job: RewindJob, if_match: str = "") -> RewindResult:
-        """Plan and take steps, up to the limit of one call. Raises: RewindSuperseded, PreconditionFailed."""
+        """Plan and run steps, up to the per-request limit. Raises: RewindSuperseded, PreconditionFailed."""
         work = _RewindWork()
         left_count = 0
         is_complete = False
@@ -165,7 +165,8 @@ class Rewinds:
                         continue
                 left_count = await self._apply_plan(plan, work)
                 if left_count == 0:
-                    # A plan withholds changes that would reveal something new to a share or link.
+                    # The rewind is incomplete if a step failed, or if the plan skipped a change that would reveal
+                    # something new through a share or link (`withholds`).
                     is_complete = not plan.withholds and not work.failed_ids
                     break
                 if work.taken_count >= STEPS_PER_CALL:

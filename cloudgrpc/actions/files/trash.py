@@ -91,7 +91,10 @@ class Trash:
         await finish_deletions(self._db, person.account_id)
 
     async def preview_purge(self, person: Principal, entry_ids: Sequence[str]) -> Sequence[Loss]:
-        """Count what permanently deleting each entry would destroy, in the trash or not. Raises: InvalidField."""
+        """Count what permanently deleting each entry would destroy, whether or not it's in the trash.
+
+        Raises: InvalidField.
+        """
         if len(entry_ids) > MAX_PAGE_SIZE:
             raise InvalidField(field="file_ids", reason=f"has more than {MAX_PAGE_SIZE} IDs")
         return await self._db.read(losses.preview_entries, person, entry_ids)

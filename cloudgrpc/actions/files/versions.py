@@ -60,7 +60,7 @@ class FileVersions:
         return await self._db.read(losses.preview_previous_versions, person, entry_id)
 
     async def delete_previous(self, person: Principal, entry_id: str, if_match: str = "") -> VersionDeletionResult:
-        """Delete the older versions of a file, or of all files below a folder.
+        """Delete the previous versions of a file, or of all files under a folder.
 
         Raises: Missing, OwnerOnly, PreconditionFailed.
         """
@@ -76,7 +76,7 @@ class FileVersions:
     async def drop_extra(self) -> None:
         """Delete extra versions that no longer fit in their owner's unused quota.
 
-        Called on every maintenance run.
+        Extra versions are the daily and weekly versions kept beyond the version limit. Called on every maintenance run.
         """
         for owner_id in await self._db.read(versions.find_accounts_with_excess):
             while await self._db.run(versions.drop_extra, owner_id, PRUNE_BATCH_SIZE) == PRUNE_BATCH_SIZE:

@@ -37,7 +37,8 @@ class Albums:
     ) -> ListedAlbum:
         """Change an album's members, and rename it unless `name` is None. Raises: see `albums.change`."""
         name = "" if name is None else check_album_name(name)
-        # Removing a member of an album with a link takes several statements, so a long list goes in steps.
+        # If the album has a link, removing each member takes several statements, so long lists are processed in
+        # batches.
         *earlier_batches, last_batch = list(split_batches(removed)) or [[]]
         for batch in earlier_batches:
             await self._db.run(albums.change, person, album_id, "", [], batch)
@@ -45,7 +46,7 @@ class Albums:
 
     async def delete(self, person: Principal, album_id: str, if_match: str = "") -> None:
         while not await self._db.run(links.delete_album, person, album_id, if_match):
-            # The first step has checked the token, and changed it by disabling links.
+            # The first step already checked the token, and disabling links has changed it since.
             if_match = ""
 
     async def find(self, person: Principal, album_id: str) -> ListedAlbum:

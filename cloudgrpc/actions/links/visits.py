@@ -56,7 +56,8 @@ MAX_NOTE_CHARS = 800
 # The length of the random part of a visitor's cookie, and also of its signature.
 COOKIE_PART_CHARS = 32
 
-# Bytes are counted in steps before they're sent, so a crash or dropped connection costs a download one step.
+# If a link limits downloads, a download's bytes are counted in about this many steps (fewer for a small download), each
+# before it's sent. A crash or dropped connection then overcounts by one step.
 COUNTING_STEPS = 64
 MIN_STEP_BYTES = 1 << 20
 
@@ -272,7 +273,8 @@ class LinkVisits:
         name = name_visitor_upload(file.sender, file.name)
         if visit.is_album:
             guest = await self._db.run(visitor_uploads.prepare_album_uploader, guest, self._uploads.limits)
-        # Many people may share an IP address and choose the same `request_id`.
+        # Identify a visitor who has no cookie by more than their IP address, because many people may share one and
+        # choose the same `request_id`.
         sender = [visit.browser] if visit.browser else [VISITOR.get().host, file.sender, file.name]
         return UploadRequest(
             person=guest,

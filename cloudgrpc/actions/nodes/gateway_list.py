@@ -40,8 +40,8 @@ class GatewayList:
             return
         self.others, has_older = await self._db.run(nodes.announce_gateway, self._address, lease_us)
         if has_older:
-            # Remember this for a full lease period, because a single check may miss an older gateway with the same
-            # address.
+            # Assume for a full lease period that the older gateway is still running, because a single check may miss
+            # one that shares its address with a newer gateway.
             self._older_until = clock.monotonic() + lease_us / 1_000_000
         elif self._older_until == math.inf:
             self._older_until = 0.0

@@ -243,8 +243,8 @@ class NodeCertificates:
         if await self._db.read(certificates.is_removed, presented.serial):
             raise NodeRemoved(node_id=node_id)
 
-        # A time limit would protect nothing for a node on the server itself, where a thief could also take the CA's
-        # key.
+        # An expired certificate can normally only be renewed within `REJOIN_GRACE_US`. That limit would protect nothing
+        # for a node on the server itself, because whoever stole its key could also take the CA's key.
         has_limit = not authority.shares_folder_with(presented.identity, certificate)
         is_too_late = has_limit and (now_s - presented.expires_at) * MICROS > REJOIN_GRACE_US
         if is_too_late or not await self._db.read(certificates.is_last_used, presented.serial):

@@ -221,8 +221,9 @@ class NodeRegistry:
         """Return all registered nodes by ID, cached for up to `VIEW_S` seconds."""
         if clock.monotonic() - self._viewed_at >= VIEW_S:
             generation = self._forgotten
-            # A transfer must not queue behind its account's long reads. Other callers do use a reader thread, because
-            # the readiness check has to notice when all reader threads are stuck.
+            # Requests made for an account use `quick_read`, so that a transfer doesn't queue behind that account's long
+            # reads. Other callers use a reader thread, because the readiness check has to notice when all reader
+            # threads are stuck.
             query = self._db.quick_read if ACCOUNT.get() else self._db.read
             self._view = {node.node_id: node for node in await query(nodes.all_nodes)}
             self._read_at = clock.monotonic()
@@ -258,7 +259,11 @@ class NodeRegistry:
         )
 
     def earned_share(self, node: NodeState) -> float:
-        """Return the fraction (0 to 1) of its share of chunks that a node has earned by passing proofs."""
+        """Return the fraction (0 to 1) of its share of chunks that a node has earned by passing proofs.
+
+        In a proof, the gateway reads a random chunk back from the node. If proofs are off, every node gets its full
+        share.
+        """
         return node.proofs / PROOFS_FOR_FULL_SHARE if self.settings.proof_s else 1.0
 
     def is_congested(self) -> bool:
@@ -337,7 +342,8 @@ class NodeRegistry:
         try:
             await self.probe(round_s)
         except CloudError:
-            # Discard the failures: while the database was down, other gateways couldn't record the responses they got.
+            # Discard the probe failures. While the database is down, other gateways can't record the responses they
+            # get, so a node that only this gateway can't reach would look unreachable to all of them.
             self._watch.prune_failures(())
             raise
 
@@ -480,8 +486,8 @@ class NodeRegistry:
             return
         is_failing = self._watch.failing_s(node.node_id) > 0 or self.is_suspect(node.node_id)
         if await self._ways.review(node, is_failing=is_failing):
-            # Requests on the old route are allowed to finish. But a connection left over from an earlier use of the new
-            # route may be dead.
+            # Close any connection left over from an earlier use of the new route, because it may be dead. The old
+            # route's connection stays open so that its requests can finish.
             stale = self._stores.pop(self._key(node), None)
             self._on_node_recovered(node.node_id)
             if stale:
@@ -534,7 +540,10 @@ class NodeRegistry:
 
 
 def _exclusion_reason(node: NodeState) -> problems.NodeProblem | None:
-    """Return why a node gets no chunks even when there are too few others. Distrust for stalls doesn't count."""
+    """Return why a node gets no chunks even when there are too few others, or None.
+
+    A node that is only distrusted because its reads have stalled isn't excluded for that reason.
+    """
     if node.trust.has_only_stalled and node.draining_at is None:
         return node.write_problem
     return node.exclusion_reason

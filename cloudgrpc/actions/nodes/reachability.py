@@ -73,7 +73,8 @@ class ReachabilityMonitor:
             await asyncio.wait(new.values(), timeout=PATIENCE_S)
         for node in running:
             if node.is_online and self._watch.failing_s(node.node_id) >= self._silence_s:
-                # Another gateway that sees the node as idle only records its responses at the longer, idle interval.
+                # Wait at least one idle interval: another gateway may still reach the node, but only probe it that
+                # often.
                 await self._mark_unreachable(node, max(self._silence_s, idle_interval_s) + 2 * round_s)
 
     async def close(self) -> None:

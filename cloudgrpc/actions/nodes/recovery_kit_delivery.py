@@ -71,12 +71,12 @@ class RecoveryKitDelivery:
                 await asyncio.to_thread(secrets_backup.record_delivery, self._config, kit.record)
                 self._recorded = kit.record
             return b""
-        # A gateway that missed a new recovery code mustn't bring back the old one. A timestamp in the future is wrong,
-        # so it's ignored.
+        # Keep the node's kit if its recovery code is newer than this gateway's, or the old code would come back. If the
+        # node's code is dated in the future, the date is wrong and doesn't protect the kit.
         if kit.record.code_made_at < code_made_at <= clock.wall_us() // MICROS:
             return b""
-        # A recovery may have been started from an outdated kit, in which case the node's kit may contain the only copy
-        # of the current master key.
+        # Don't replace kits during a recovery. It may have been started from an outdated kit, in which case the node's
+        # kit may contain the only copy of the current master key.
         if await self._is_read_only():
             return b""
         return kit.sealed

@@ -48,8 +48,8 @@ class NodeUpgrades:
         node = await self._get_node(node_id)
         if node is None:
             return None
-        # The common case: nothing has changed. While an upgrade is running, the stored state never equals a reported
-        # stage.
+        # The common case: nothing has changed. This never skips a running upgrade, because its stored state never
+        # equals a stage that nodes report.
         if node.version == report.version and node.upgrade == report.stage:
             return None
 
@@ -70,7 +70,8 @@ class NodeUpgrades:
         return (await self._nodes.view()).get(node_id)
 
     async def _offer_turn(self, node_id: str) -> None:
-        # A node may send no heartbeats for the whole test period, and then needs time to restart its previous version.
+        # Allow twice the period in which the node tests the new version. It may send no heartbeats for that whole
+        # period, and then needs time to restart its previous version.
         trial_s = rules.TEST_TIMEOUT_FACTOR * self._nodes.settings.offline_after_s
         await self._db.run(upgrades.try_start_switch, node_id, patience_us=int(2 * trial_s * SECOND_US))
         self._nodes.invalidate_view()

@@ -110,7 +110,7 @@ class IncomingTransactions:
             statement_parser.read_message, text, await self._get_currency(), await self._get_own_numbers()
         )
         await self._db.run(intake.deliver, key, envelope, entry)
-        # Once the phone gets a response, it never resends the SMS.
+        # Save the change to the nodes before responding, because the phone never resends an SMS once it has a response.
         await self._save_changes()
 
     async def get_forwarder_state(self) -> ForwarderState:
@@ -154,7 +154,7 @@ def _read_forwarder_state(configured_site: SiteSettings) -> ForwarderState:
     stored = forwarder.load()
     settings = site.get_current(configured_site)
     rules = stored.rules
-    # Caps set in a previous currency don't allow any confirmations, and are no basis for new caps.
+    # Caps set in a previous currency can't be used, so turn off automatic confirmation and use the default caps.
     if rules.currency != settings.currency:
         rules = _with_default_caps(replace(rules, confirms=False, max_payment=0, max_day=0), settings)
     return ForwarderState(rules, bool(stored.key_digest), alarms.is_forwarder_silent(), forwarder.get_last_deliveries())

@@ -55,8 +55,9 @@ DAY = timedelta(days=1)
 # Cameroon's UTC offset. Campay may use Cameroon time to decide where its days start.
 CAMEROON_OFFSET = timedelta(hours=1)
 
-# An unclear payment is checked every few seconds at first, and each day of Campay's history takes a separate request to
-# search. So the eight days around the payment's date are only searched at this interval.
+# A payment is unclear while Campay's reference for it is unknown. It's checked every few seconds at first, and each day
+# of Campay's history takes a separate request to search. So the wide search, which covers the eight days around the
+# payment's date, only runs at this interval.
 WIDE_SEARCH_INTERVAL = timedelta(hours=1)
 
 

@@ -226,7 +226,7 @@ class CustomerPayments:
         return results, write_token(*cursor) if cursor else ""
 
     async def get_joined_requests(self, caller: Caller) -> dict[str, list[str]]:
-        """Map each payment to the IDs of the requests that were given it after another request started it."""
+        """Map each payment to the IDs of later requests that reused it instead of starting a new payment."""
         return await self._db.read(payment_lists.get_joined_requests, caller.account_id)
 
     async def cancel(self, caller: Caller, payment_id: str) -> Payment:

@@ -1,4 +1,4 @@
-"""Hide photos from the timeline, list hidden photos, and apply imported marks."""
+"""Hide photos from the timeline, list hidden photos, and import metadata from sidecar files."""
 
 from __future__ import annotations
 

@@ -64,8 +64,8 @@ class PreviewGenerator:
         parts = media.ranges_to_decode(claimed.kind, claimed.size_bytes)
         request = Request(claimed.size_bytes, parts, *media.size_budgets(claimed.size_bytes), is_wary=claimed.is_wary)
         check = functools.partial(self.check_nodes, claimed, parts, request.preview_bytes)
-        # Urgent attempts skip the backoff. If their faults counted, viewing a gallery a few times would make us give up
-        # on an unreadable photo.
+        # Urgent attempts skip the retry backoff, so their failures don't count towards giving up on a photo. Otherwise,
+        # viewing a gallery a few times would use up an unreadable photo's attempts.
         async with self._jobs.running(claimed.attempt, check=check, counts_faults=not is_urgent):
             await self._make(claimed, request, decoder)
         return sum(length for _, length in parts)
@@ -94,7 +94,8 @@ class PreviewGenerator:
                 version_id,
                 result.problem or f"no decoder installed for {result.needs}",
             )
-            # Only report a decoder as missing if it isn't installed, or the version would be requeued forever.
+            # A version that waits for a decoder is requeued once that decoder is installed. Recording an installed
+            # decoder as missing would therefore requeue the version forever.
             is_missing = result.needs in programs.REQUIRED_BY_FORMAT and not programs.find(result.needs)
             await self._db.run(
                 backlog.finish_undecoded, claimed, _to_metadata(result), result.needs if is_missing else ""

@@ -49,7 +49,8 @@ class PreviewImage:
     file: File
     # Empty if the caller already has the content.
     content: bytes
-    # "" for a thumbnail uploaded by a client, which the gateway will replace with its own.
+    # Identifies the image's content. It's "" for a thumbnail uploaded by a client, which the gateway will replace with
+    # its own.
     tag: str = ""
 
 

@@ -161,8 +161,8 @@ class PreviewScheduler:
             return False
         account_id = due.account_id
         self._account_id = account_id
-        # Don't carry over credit from a turn cut short by an error, or an overnight node outage would earn the account
-        # hours of extra time.
+        # A negative value is unused time from a turn that an error cut short. Discard it, or an overnight node outage
+        # would earn the account hours of extra time.
         self._owed_s[account_id] = max(self._owed_s[account_id], 0) - TURN_S
         while self._owed_s[account_id] < 0:
             # Start the turn with the job found above.

@@ -34,7 +34,7 @@ class ChunkAudit:
         self._db = database
         self._factor = factor
         self._counting = asyncio.Lock()
-        # The ID after which the search for audit notes resumes, so that busy ranges can't starve the others.
+        # The search for changed ranges resumes after this chunk ID, so that busy ranges can't starve the others.
         self._after = ""
         self._loss_after = ""
         self._rest_until = 0.0
@@ -69,7 +69,7 @@ class ChunkAudit:
         return False
 
     async def _recount(self, span: IdSpan) -> int:
-        """Recount a span, and return the number of ranges that it now has."""
+        """Recount the chunks in a span of IDs, and return the number of audit ranges now covering it."""
         result = await self._db.read(audit.recount, span)
         if result.changes_rows:
             await self._db.run(audit.store, result, self._factor)

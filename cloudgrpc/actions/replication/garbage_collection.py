@@ -103,8 +103,9 @@ class GarbageCollector:
         # A damaged database may have lost the rows for chunks that the backup still needs.
         if self._db.damage:
             return
-        # Keep these rows while an inventory is running, because its list may include files that have since been
-        # deleted. An inventory that starts later can't include them, because the nodes have already deleted them.
+        # Don't delete chunk rows while an inventory is running: it may have listed files that have since been deleted,
+        # and without their rows they would look unknown. A later inventory can't list those files, because the nodes
+        # have already deleted them.
         if not self._is_listing:
             await self._db.run(orphans.prune_chunk_rows, self._grace_us, DELETE_BATCH_SIZE)
         await self._db.run(orphans.mark_orphans_for_deletion, self._grace_us, DELETE_BATCH_SIZE)
@@ -159,7 +160,8 @@ class GarbageCollector:
     async def _compare_page(self, node: NodeState, inventory: NodeInventory) -> None:
         """Compare the next page of a node's chunk IDs with the database, and record missing and unknown files.
 
-        `bound` cuts the page short, so that an emptied node's copies aren't all updated in one transaction.
+        The page ends at the ID `bound` at the latest. Otherwise, a node that has lost all its files would return a
+        single page, and all its copies would be marked as missing in one transaction.
         """
         wanted, _ = await self._nodes.copy_counts()
         listed_at, bound = await self._db.read(orphans.begin_page, node.node_id, inventory.after, nodes.COPIES_AT_ONCE)
@@ -192,7 +194,8 @@ class GarbageCollector:
                 files,
                 node.node_id,
             )
-        # Skip a data folder's first inventory, which also reports the copies from the previous folder as missing.
+        # Count too many missing files as a failed proof, except in a data folder's first inventory, which also reports
+        # the copies from the node's previous folder as missing.
         if self._nodes.settings.proof_s and node.inventory_at and inventory.missing > files * MAX_MISSING_RATIO:
             await self._db.run(scrubs.record_loss, node.node_id)
         await self._db.run(

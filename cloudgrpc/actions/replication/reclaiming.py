@@ -54,9 +54,11 @@ class SpaceReclaimer:
             backup_us=int(config.upkeep.grace_s * 1_000_000),
         )
         self._copies = config.cluster.replication_factor
-        # An inventory that starts this long after a chunk's last use sees every file that a late sender left behind.
+        # A deleted chunk's row is kept until every node has had an inventory at least this long after the chunk's last
+        # use. Such an inventory also finds any copy that a slow sender delivered late.
         self._settled_us = int((config.upkeep.inventory_s + config.drive.upload_lease_s) * 1_000_000)
-        # Each node's last heartbeat from before it deleted chunks.
+        # The time of each node's last heartbeat before it deleted chunks. Until a newer heartbeat arrives, the node's
+        # reported usage is too high.
         self._outdated: dict[str, int] = {}
         # The time it takes for a node to report its freed space and for the gateway's cached view of the nodes to show
         # it.

@@ -144,7 +144,7 @@ class RepairThrottle:
                     pace.large -= 1
         took_s = clock.monotonic() - began
         for pace, lane in ends if is_large and succeeded else ():
-            # If this lane is known to be fast, a slow copy was caused by the other end.
+            # If this node's connection is known to be fast, the other node must have made the copy slow.
             is_quick = took_s < SLOW_COPY_S or lane.bytes_s >= 2 * SLOW_BYTES_S
             pace.bytes_s = math.inf if is_quick else length / took_s
             pace.free_at = began + length / (BANDWIDTH_SHARE * pace.bytes_s)
@@ -154,6 +154,7 @@ class RepairThrottle:
 def _connection_bytes_s(pace: _CopyRate, lane: TransferLane) -> float:
     """Return the connection's speed if it's slow, or infinity otherwise.
 
-    A slow disk alone can bring a lane's speed down to `SLOW_BYTES_S`.
+    Use the speed of the last large copy if there is one. Otherwise, use the speed of other transfers (`lane`), but only
+    if it's below half of `SLOW_BYTES_S`, because a slow disk alone can bring it down to `SLOW_BYTES_S`.
     """
     return pace.bytes_s or (lane.bytes_s if 0 < lane.bytes_s < SLOW_BYTES_S / 2 else math.inf)

@@ -47,8 +47,8 @@ REQUESTED_RUN_S = 20.0
 
 DAY_US = 86_400 * 1_000_000
 
-# The number of days by which a pass is shortened, because it may wait a day for a window at the start, before a chunk
-# and at the end.
+# A pass is scheduled to take this many days less than `scrub_days`. It may have to wait a day for an idle node's daily
+# read window at three points: at the start, before a chunk and at the end.
 WINDOW_RESERVE_DAYS = 3
 
 # A `scrub_days` shorter than this leaves no time for that reserve, so passes ignore the windows.
@@ -75,7 +75,7 @@ class _ProofState:
     """A node's proof state, kept between runs."""
 
     not_before: float = 0.0
-    # The number of proofs skipped while the disk was left idle. They're made up at the rate used for new nodes.
+    # The number of proofs skipped while the disk was left idle. They're made up at the faster rate used for new nodes.
     backlog: int = 0
     # The ID of the chunk that the node has yet to return.
     stalled_id: str = ""

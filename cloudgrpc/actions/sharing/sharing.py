@@ -203,7 +203,10 @@ class ShareManager:
         return shares, _page_token(cursor)
 
     async def delete_expired(self) -> None:
-        """Delete expired shares, notify recipients of ended shares and release old names. Run by maintenance."""
+        """Delete expired shares and notify the recipients of ended shares. Run by maintenance.
+
+        Also release the names that ended shares had reserved, once the reservations expire (see `share_names`).
+        """
         while expired_count := await self._db.run(sharing.delete_expired, EXPIRY_BATCH_SIZE):
             log.info("%d shares expired", expired_count)
         recipients, self._last_guest = await self._db.read(

@@ -22,8 +22,8 @@ if TYPE_CHECKING:
 # Transfers up to this size (saves, thumbnails and previews) use the pool for small transfers.
 SMALL_BYTES = 512 << 10
 
-# Each byte in the budget can use up to three bytes of real memory: gRPC copies a chunk for each node, and the allocator
-# holds on to freed memory.
+# The budget is the gateway's memory divided by this. Each byte in the budget can use up to three bytes of real memory:
+# gRPC copies a chunk for each node, and the allocator holds on to freed memory.
 MEMORY_PER_BYTE = 10
 MIN_BYTES = 64 << 20
 MAX_BYTES = 1 << 30
@@ -53,7 +53,7 @@ def deprioritise_if_large(size_bytes: int) -> None:
 
 
 class MemoryBudget:
-    """The memory pools for transfers. `memory_limit_bytes` is this gateway's share of the machine's memory."""
+    """The memory pools for transfers. `memory_bytes` is this gateway's share of the machine's memory."""
 
     def __init__(self, memory_bytes: int) -> None:
         total_bytes = min(max(memory_bytes // MEMORY_PER_BYTE, MIN_BYTES), MAX_BYTES)

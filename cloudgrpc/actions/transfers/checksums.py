@@ -1,6 +1,9 @@
-"""Read file contents back from the nodes, to verify claimed digests and compute missing checksums in one pass.
+"""Read file contents back from the nodes, to verify digests and compute missing checksums in one pass.
 
-This happens when a WebDAV client requests a file's checksums. It also runs in the background for claimed digests that
+The gateway doesn't see the bytes of a direct upload, so its digest is only the sender's claim until the content has
+been read.
+
+A read happens when a WebDAV client requests a file's checksums. It also runs in the background for claimed digests that
 someone other than the sender may need. See `meta.files.digests`.
 """
 
@@ -44,7 +47,8 @@ CHUNKS_PER_STEP = 8
 # How long background work runs before checking for newer uploads.
 RUN_DURATION_S = 30.0
 
-# The maximum fraction of time spent searching for claims to verify among the many private ones.
+# The maximum fraction of time spent searching for digests to verify. The search has to skip the many unverified digests
+# that only their uploader needs.
 MAX_SEARCH_FRACTION = 0.01
 
 

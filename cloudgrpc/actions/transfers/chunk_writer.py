@@ -54,8 +54,8 @@ class ChunkWriter:
     async def admit(self, lengths: Mapping[str, int]) -> set[str]:
         """Wait until the owners of these planned chunks are within their limit for unused chunks.
 
-        Return the IDs of the chunks that are still planned. If the others were stored now, there would be no record of
-        them.
+        Return the IDs of the chunks that the database still lists as planned. The others must not be stored, because
+        there would be no record of them.
 
         Raises: TooMuchDeleted.
         """
@@ -65,7 +65,8 @@ class ChunkWriter:
             due = next(filter(self._is_check_due, owners.values()), None)
             if due is None:
                 break
-            # Read the time before the check, because the result of a slow check is already out of date.
+            # Check the deadline before trimming, so that we only give up after an attempt that started past the
+            # deadline. The result of a slow attempt is already out of date when it returns.
             is_last = clock.monotonic() >= deadline
             if not await self._trim_if_due(due):
                 if is_last:

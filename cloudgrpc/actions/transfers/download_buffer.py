@@ -126,7 +126,7 @@ class DownloadBuffer:
             self._release_share()
 
     async def _wait_for_fast_readers(self) -> None:
-        """Wait for MEMORY_S, or less if no one is reading the chunk and other transfers need its memory."""
+        """Wait for MAX_IN_MEMORY_S, or less if no one is reading the chunk and other transfers need its memory."""
         for _ in range(round(MAX_IN_MEMORY_S / IDLE_S)):
             self._was_read = False
             await asyncio.sleep(IDLE_S)

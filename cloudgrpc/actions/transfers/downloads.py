@@ -58,7 +58,8 @@ MAX_HELD_CHUNKS = 5
 # A client that takes longer than this to receive a piece is sent smaller pieces.
 SLOW_WRITE_S = 1.0
 
-# The piece size used when progress is only visible per whole piece. Even a very slow client can receive one in time.
+# The piece size for a slow client when `delivered_bytes` reports nothing, so progress only shows when a whole piece has
+# been sent. Even a very slow client can receive this much before it times out.
 SLOW_PIECE_BYTES = 64 << 10
 
 
@@ -229,7 +230,9 @@ class Downloads:
                     offset += len(data)
 
     async def read_small(self, opened: OpenDownload) -> bytes | None:
-        """Return all the bytes if the file is no larger than a stalled client may hold anyway, otherwise None.
+        """Return the range's bytes if the file is at most `SLOW_PIECE_BYTES` long, otherwise None.
+
+        A stalled client may keep that much in the gateway's memory anyway.
 
         Raises: the same errors as `send`.
         """

@@ -207,9 +207,9 @@ class MultipartUploads:
     def _with_drop_check(self, upload: MultipartUpload, part: PartAttempt, read: Read) -> Read:
         """Wrap `read` so that its first call checks that the part hasn't been dropped.
 
-        By then, `UploadReceiver` has recorded the part's first chunks. Dropping the part later discards those chunks,
-        which stops `UploadReceiver`. But if the part was dropped earlier, the chunks would be stored without counting
-        against the quota.
+        By the first call, `UploadReceiver` has recorded the part's first chunks. If the part is dropped after that,
+        those chunks are discarded, which stops `UploadReceiver`. This check catches a part that was dropped before they
+        were recorded, whose chunks would otherwise be stored without counting against the quota.
         """
         is_checked = False
 

@@ -1,6 +1,7 @@
 """Receive a resumable upload sequentially, in parts of any length.
 
-Complete chunks go to nodes, and the remaining bytes go to the upload's tail.
+Complete chunks go to nodes. The remaining bytes, called the upload's tail, are kept in the database until a later part
+completes their chunk.
 """
 
 from __future__ import annotations
@@ -50,7 +51,8 @@ class OrderedUploads:
         Raises: UploadMoved, TooManySlow, and any error from `UploadSessions.put`.
         """
         part = _RequestPart(read, offset, self._silence_s)
-        # Peek to find the length of a short part, so that it doesn't require reading the whole tail.
+        # A part of unknown length is assumed to complete a chunk, which means reading the whole tail back. Peek to find
+        # the length of a short part, so that it can just be appended to the tail.
         if length is None:
             first = await part.peek(BATCH_BYTES)
             length = first if first < BATCH_BYTES else None

@@ -31,7 +31,8 @@ TTL_S = 2.0
 # Kept short, because an unresponsive node must not delay files that are stored on other nodes.
 PATIENCE_S = 0.3
 
-# The number of prefetched chunks that each read earns. This limits waste when a client reads in a different order.
+# Each small file that a client reads allows this many more chunks to be prefetched from its folder. This limits waste
+# when the client reads the files in a different order from the prefetch.
 CREDIT_PER_READ = 3
 
 MIN_CREDIT = 4 * CREDIT_PER_READ

@@ -40,7 +40,7 @@ class SmallDownloads:
         Files that don't fit, have no reachable good copy or have been taken down are left to `Downloads`, which tries
         harder or reports the reason.
 
-        Raises: Missing, MasterKeyMissing, KeyDamaged, and the same errors as `Gate`.
+        Raises: Missing, MasterKeyMissing, KeyDamaged, and the same errors as `DownloadAccessCheck.admit_all`.
         """
         candidates = list(_filter_to_batch_size(await self._db.read(small_downloads.find, person, file_ids)))
         payers = await self._gate.admit_all(person, [file for file, _ in candidates])
@@ -74,7 +74,7 @@ class SmallDownloads:
         missing = [piece for piece in pieces if contents.get(piece.chunk_id) is None]
         chunks = await self.fetch(missing) if missing else {}
         for piece in missing:
-            # If the chunk is in the cache, the cached copy is damaged.
+            # The cache gave no usable content for this chunk, so any cached copy must be damaged.
             self._cache.discard(piece.chunk_id)
             contents[piece.chunk_id] = decrypt_content(piece, chunks.get(piece.chunk_id))
             if is_kept and piece.seal and contents[piece.chunk_id]:

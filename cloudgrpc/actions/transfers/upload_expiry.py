@@ -34,7 +34,7 @@ class UploadExpiry:
         await self._db.run(uploads.delete_old_records, self._record_us)
 
     async def clean_up_lapsed(self) -> None:
-        """Abort uploads and release locks whose holders have lost access, in the next DRIVES_AT_ONCE drives."""
+        """Abort uploads and release locks whose holders have lost access, in the next DRIVES_PER_RUN drives."""
         owner_ids, self._examined_id = await self._db.read(
             revoked_uploads.find_drives, self._examined_id, DRIVES_PER_RUN
         )

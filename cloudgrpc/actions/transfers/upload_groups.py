@@ -1,8 +1,8 @@
 """Group small files that arrive in separate requests, so that they share commits and requests to nodes.
 
 As in a group commit, the first file doesn't wait. Files that arrive while it's being stored form the next group. That
-group waits briefly for the connections that have just received a response. Otherwise, the client's connections would
-stay split into two halves.
+group waits briefly, so that the connections that have just received a response can add their next files. Otherwise, the
+client's connections would stay split into two smaller groups that take turns.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ class UploadGroups:
         self._senders: weakref.WeakValueDictionary[tuple[str, str], _SenderQueue] = weakref.WeakValueDictionary()
 
     async def upload(self, file: SmallFile) -> UploadResult:
-        """Store a file of at most FILE_BYTES. Raises: the same errors as `Uploads.upload`."""
+        """Store a file of at most MAX_FILE_BYTES. Raises: the same errors as `Uploads.upload`."""
         person = file.request.person
         sender = self._senders.setdefault((person.account_id, get_key_id(person)), _SenderQueue())
         if sender.storing is None or len(sender.files) == MAX_FILES:

@@ -110,9 +110,9 @@ class ChunkRange:
 
     @property
     def is_compressible(self) -> bool:
-        """Whether the chunks can be compressed, which requires the file to be too small for tickets.
+        """Whether the chunks can be compressed, which is only allowed for files too small for direct transfers.
 
-        Clients that use tickets derive each chunk's length from the file size.
+        A client that transfers chunks directly to or from nodes derives each chunk's length from the file size.
         """
         return self.size_bytes <= DIRECT_THRESHOLD_BYTES and not self.may_grow
 

@@ -207,7 +207,8 @@ class UploadSessions:
         if isinstance(content, ReportedContent) and (
             session.seal is None or session.size_bytes <= DIRECT_THRESHOLD_BYTES
         ):
-            # These uploads aren't issued tickets, so the gateway computes the digest itself.
+            # Unencrypted or small files can't be uploaded directly to nodes, so the gateway computes their digest
+            # itself instead of trusting the client's.
             content = ContentDigest()
         if session.answer is None and isinstance(content, ContentDigest):
             await self._read_back(session, content)

@@ -97,7 +97,8 @@ class PathUploads:
         target = await self.resolve_target(request)
         store = self._spool if file.size_bytes is None else self._store
         upload_key = get_key_id(request.person), request.names
-        # Treat the upload as failed until it succeeds, because the client notices a dead connection before we do.
+        # Treat the upload as failed until it succeeds. The client notices a dead connection before we do, so its next
+        # request can arrive while this upload still seems to be running.
         self._failed_at[upload_key] = math.inf
         try:
             result = await store(request, target, file, started)

@@ -88,7 +88,8 @@ class DavResources:
         return OpenDownload(request.person, file, 0, file.size_bytes, payer, pieces[0] if pieces else None)
 
     async def make_folder(self, request: DavRequest, attributes: FileAttributes) -> WrittenEntry:
-        # rclone requests the folder before every upload, so this response shouldn't wait for other commits.
+        # rclone tries to create the folder before every upload. Check for an existing folder with a read first, so that
+        # the response doesn't wait for other commits.
         read = self._db.quick_read if request.is_cheap else self._db.read
         place = await read(path_lookup.locate, request.person, request.names)
         if place.exists and not place.has_different_encoding:

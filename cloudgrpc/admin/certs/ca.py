@@ -107,7 +107,7 @@ def use(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
         f"The gateway and running nodes will renew their certificates within {RENEWAL_S} s. Check progress with: "
         f"{PROG} list"
     )
-    # The first known CA is the signing one, so the others can be removed later.
+    # The signing CA is first in `trusted_cas`, so the others can be removed later.
     for old_ca in authority.trusted_cas[1:]:
         print(f"Once no certificates are signed by {old_ca.authority_id}, run: {PROG} ca remove {old_ca.authority_id}")
 

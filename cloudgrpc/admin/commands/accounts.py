@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 QUOTA = "quota"
-# The keyword to use instead of a size, to make a quota follow disk capacity.
+# The keyword to use instead of a size, on a server with shared space, to make a quota track the capacity of the disks.
 DISKS = "disks"
 USER = "user"
 ADJUSTMENT_PATTERN = re.compile(r"[-+]\s*\d.*", re.DOTALL)

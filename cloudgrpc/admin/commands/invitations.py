@@ -84,8 +84,8 @@ def _read_argument(argument: str) -> str:
         return typed_text.from_file(argument, "The list")
     text = typed_text.from_argument(argument, "EMAIL")
     try:
-        # If the argument is exactly one email address, take it literally. The parser always accepts an address in angle
-        # brackets.
+        # If the argument is exactly one email address, wrap it in angle brackets, so that the list parser accepts it as
+        # it is.
         return f"<{check_email(text)}>"
     except InvalidField:
         return text

@@ -62,7 +62,8 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
 
 def _disable(client: AdminClient, args: argparse.Namespace) -> None:
     """Disable one link or all of an account's links, after listing the first few for confirmation."""
-    # The link can be passed as an argument to `end`, or with --link before `end`.
+    # `end` is the subcommand that disables links. The link is either its argument (`named`) or the value of a --link
+    # option before it.
     link = args.named or args.link
     if not link and not args.user:
         raise UsageWrong(reason="specify a link, or use --user to specify an account")

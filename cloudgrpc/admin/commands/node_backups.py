@@ -102,8 +102,8 @@ def _restore(client: AdminClient, listing: pb.ListNodeBackupsResponse, args: arg
     chosen = next((item for item in listing.backups if args.restore in {NEWEST, item.name}), None)
     if args.restore == NEWEST:
         _check_is_newest(listing, args.lost)
-    # The latest restore point from an earlier listing is no longer listed once the change log has advanced, but the
-    # gateway may still be able to find it.
+    # The admin may name a restore point that is no longer listed: the latest one drops off the list as the change log
+    # grows. Pass the name on anyway, because the gateway may still be able to find it.
     name = chosen.name if chosen else args.restore
     title = f"Backup from {render.local_time(chosen.made_at)}" if chosen else f"Backup {render.printable(name)}"
     lines = [title, "The gateway must be empty. After the restore, it will be read-only."]

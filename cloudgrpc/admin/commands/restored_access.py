@@ -108,8 +108,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
     for entry in entries:
         fields = [f"{entry.kind:<7}", entry.owner_email, entry.path, entry.permission, entry.shared_with_email]
         common.print_status("  ".join(filter(None, fields)) + ("  (suspended)" if entry.is_suspended else ""))
-    # One page is enough to get the backup's time and the counts. `REVOCATION_WARNING` warns that access revoked after
-    # the backup only stays revoked if the nodes have the change log.
+    # Fetch a single entry, because only the backup's time and the counts are needed here.
     state = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
     print(f"Restored from the backup created {render.local_time(state.backup_made_at)}. {REVOCATION_WARNING}")
     print(f"Not suspended: {_format_counts(state.working)}. Suspended: {_format_counts(state.suspended)}.")

@@ -98,7 +98,7 @@ def _report_to_json(report: pb.ShopReportResponse) -> dict[str, object]:
 
 
 def _month_to_json(month: pb.ShopMonth) -> dict[str, object]:
-    """Return one month's sales in one currency. The _xaf keys are kept because they've been released."""
+    """Return one month's sales in one currency. Keys ending in _xaf are kept for backward compatibility."""
     return {
         **_pick(month, "month", "revenue_xaf", "payments", "refunded_xaf", "fees_xaf"),
         "currency": month.currency or DEFAULT_CURRENCY,

@@ -47,7 +47,8 @@ def _prepare(plan: ImportPlan, source: Source) -> None:
     if not source.attributes.link_target:
         check_inside(plan.top.path, source.path, source.state)
     source.name = plan.name_of(source.path)
-    # The owner may have uploaded a file with this name since the plan was made.
+    # Fail rather than add a version to an existing file: the owner may have uploaded one with this name since the plan
+    # was made.
     source.is_new = True
 
 

@@ -90,7 +90,8 @@ class MetadataImporter:
         wanted_ids = [entry_id for entry_id in map(self._find_entry_id, exported.members) if entry_id]
         album, member_ids = self._get_or_create_album(exported.name, wanted_ids)
         self._used_album_ids.add(album.album_id)
-        # The owner has published this album since an earlier run, so only they should decide what goes in it.
+        # If the owner has created a public link to this album since an earlier import, don't add to it. Only they
+        # should decide what gets published.
         if album.has_link:
             return
         # The gateway sorts the entries in a single request by date, so add them one at a time to preserve the order.

@@ -22,8 +22,8 @@ class ImportSpace:
     needed_bytes: int
     quota_free_bytes: int
     nodes_free_bytes: int
-    # The amount that can be fully replicated. Less than `nodes_free_bytes` if uploads can continue without a small
-    # node.
+    # How much more data fits with all its copies. This can be less than `nodes_free_bytes`, because uploads may still
+    # be accepted once a small node is full.
     replicable_bytes: int
     copies: int
 

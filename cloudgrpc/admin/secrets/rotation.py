@@ -147,10 +147,11 @@ def _check_unused_by_accounts(client: AdminClient, key_id: str) -> None:
 
 
 def _back_up_without_key(client: AdminClient, key_id: str) -> None:
-    """Create a full backup on the nodes, since their encrypted recovery kits are about to lose this key.
+    """Create a full backup on the nodes, so that recovering from them doesn't need master key `key_id`.
 
-    The backup that the gateway makes after `secrets use` isn't enough: another gateway may have appended to its log
-    using this key. Raises: SecretInUse.
+    The key is about to be removed from the encrypted recovery kits on the nodes. The backup that the gateway makes
+    after `secrets use` isn't enough, because another gateway may have used this key to append to that backup's change
+    log. Raises: SecretInUse.
     """
     if not client.status().backup_made_at and not client.node_backups().backups:
         return

@@ -51,20 +51,36 @@ def to_json(node: pb.NodeInfo) -> dict[str, object]:
     """Return a node as JSON data. Sizes are in bytes, times are in UTC, and null means never.
 
     health, error_rate: 0 to 1.
+
     way: "inbound" if the gateway connects to the node's address, "tunnel" if it uses connections the node opened.
+
     version: null before 0.4.0.
+
     upgrade: as in NodeInfo; null if only the node's owner can upgrade it.
+
     failure_zone: the same for all nodes that count as one zone, by name or by machine.
+
     offered_bytes, limit_bytes: the size the node reports, and the admin's limit. Its capacity is the smaller one.
-    earned: the fraction of its share of chunks that the node has earned through its proofs, 0 to 1.
+
+    earned: how much of its full share of new chunks the node receives, 0 to 1. It rises as the node passes storage
+    proofs, which show that it still has its chunks.
+
     reason: why the node isn't accepting new chunks, or null if it is.
+
     unreachable: the node sends heartbeats, but this gateway can't read from it. If it's offline, no gateway can.
+
     last_answer: when a gateway last recorded a successful read from the node.
+
     latency_ms: the duration of a small request, or null if it hasn't been measured.
+
     read_bytes_s, write_bytes_s: transfer speed from and to the node, or null before the first large transfer.
+
     copies_left, drain_seconds_left: the remaining work, if the node is being drained.
+
     copies_stuck: how many of copies_left are damaged and have no good copy on any node.
+
     scrub_progress: progress of the current scrub, 0 to 1.
+
     collecting: false if garbage collection is stopped on this node.
     """
     return {

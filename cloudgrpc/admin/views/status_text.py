@@ -68,9 +68,9 @@ def pool_used_bytes(status: pb.SystemStatusResponse) -> int:
 
 
 def get_allocation(status: pb.SystemStatusResponse) -> tuple[str, int]:
-    """Return the label and byte count to show against `promisable_bytes`.
+    """Return the label and byte count to show against `promisable_bytes`, the limit on the sum of quotas.
 
-    With shared space, quotas don't reserve anything.
+    On a server with shared space, quotas don't reserve anything, so show the bytes stored instead of the sum of quotas.
     """
     if status.has_shared_space:
         return "Stored", status.global_used_bytes

@@ -39,7 +39,8 @@ FOLDER_TYPE = "httpd/unix-directory"
 
 
 def capabilities(links: PublicLinks) -> object:
-    # The apps count the whole of a link's last day, so advertise one day less than the limit.
+    # The apps choose an expiry date, and the link lasts until the end of that day. Advertise one day less than the
+    # limit, so that the link can't exceed it.
     days = links.policy.max_days
     expiry = {"enabled": True, "enforced": True, "days": max(1, days - 1)} if days else {"enabled": False}
     public = {"password": {"enforced": False}, "expire_date": expiry, "upload": True, "upload_files_drop": True}

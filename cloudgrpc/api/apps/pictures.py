@@ -52,7 +52,8 @@ def routes(keys: AccessKeyRequestRunner, resources: DavResources, previews: Prev
             )
         # The apps send -1 for a side that can be any length.
         short, long = sorted(parse_number(params.get(side, "0").removeprefix("-"), side) for side in "xy")
-        # Android requests half its screen size, both for the viewer and for each tile in the media tab.
+        # A non-square size comes from Android, which requests half its screen size both for the viewer and for each
+        # tile in the media tab.
         is_screen = 1 < short < long
         size: Size = "thumbnail" if long <= MAX_TILE_PIXELS and not is_screen else "preview"
         # The last argument skips reading the image if the request's ETag shows that the app already has it.

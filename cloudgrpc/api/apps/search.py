@@ -122,7 +122,8 @@ class AppSearch:
                 return [await self._resources.find_id_by_number(dav.person, query.number)]
             return []
         resource, _ = await self._resources.find(dav, with_usage=False)
-        # A path with no entry of its own has no folder to search, but `_find_media` still searches the shares under it.
+        # If the path isn't a stored file or folder, there is no folder to search. `_find_media` still searches the
+        # shares that appear under that path.
         folder_id = resource.entry.entry_id if resource.entry else None
         end = query.skipped + query.limit
         fetch_page = _fetch_empty_page if folder_id is None else self._get_page_fetcher(dav.person, folder_id, query)

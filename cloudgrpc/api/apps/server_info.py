@@ -75,7 +75,8 @@ class ServerInfo:
                 "versioning": True,
             },
             "checksums": {"supportedTypes": ["SHA1"], "preferredUploadType": "SHA1"},
-            # Without this, the edit that loses a conflict would only exist on one computer.
+            # Make the apps upload their conflict copies. Otherwise, the edit that loses a conflict would only exist on
+            # one computer.
             "uploadConflictFiles": True,
             "files_sharing": links.capabilities(self._links),
             "notifications": {"ocs-endpoints": ["list", "delete", "delete-all"]},

@@ -73,7 +73,8 @@ class RequestMeter(grpc.aio.ServerInterceptor):
                     async for response in behaviour(request, context):
                         yield response
                 except BaseException as error:
-                    # gRPC keeps the exception, whose traceback would keep the request in memory.
+                    # Drop the reference to the request. gRPC keeps the exception, whose traceback would otherwise keep
+                    # the request in memory.
                     request = None
                     record(context, error)
                     raise
@@ -85,7 +86,8 @@ class RequestMeter(grpc.aio.ServerInterceptor):
             try:
                 response = await behaviour(request, context)
             except BaseException as error:
-                # gRPC keeps the exception, whose traceback would keep the request in memory.
+                # Drop the reference to the request. gRPC keeps the exception, whose traceback would otherwise keep the
+                # request in memory.
                 request = None
                 record(context, error)
                 raise
@@ -129,7 +131,8 @@ class ErrorInterceptor(grpc.aio.ServerInterceptor):
                 response = behaviour(check(request), context)
                 return await response if inspect.isawaitable(response) else response
             except Exception as error:  # noqa: BLE001 - the one place that turns every failure into a status
-                # gRPC keeps the exception, whose traceback would keep the request in memory.
+                # Drop the reference to the request. gRPC keeps the exception, whose traceback would otherwise keep the
+                # request in memory.
                 request = None
                 await self._fail(context, method, error)
 
@@ -141,7 +144,8 @@ class ErrorInterceptor(grpc.aio.ServerInterceptor):
                 async for response in behaviour(check(request), context):
                     yield response
             except Exception as error:  # noqa: BLE001 - the one place that turns every failure into a status
-                # gRPC keeps the exception, whose traceback would keep the request in memory.
+                # Drop the reference to the request. gRPC keeps the exception, whose traceback would otherwise keep the
+                # request in memory.
                 request = None
                 await self._fail(context, method, error)
 
@@ -151,7 +155,7 @@ class ErrorInterceptor(grpc.aio.ServerInterceptor):
         """Abort a failed call with the gRPC status for its error. An AbortError has already set a status."""
         if isinstance(error, grpc.aio.AbortError):
             raise error
-        # gRPC raises this when a write fails before it has cancelled the call.
+        # gRPC raises InternalError if writing a response fails on a lost connection before gRPC has cancelled the call.
         if isinstance(error, grpc.aio.InternalError):
             await context.abort(grpc.StatusCode.CANCELLED, "The connection was lost.")
         failure = calls.report_error(method, error, self._on_error)
@@ -162,7 +166,7 @@ class ErrorInterceptor(grpc.aio.ServerInterceptor):
 
 
 class AdmissionInterceptor(grpc.aio.ServerInterceptor):
-    """Identifies the caller and runs the admission checks in `Calls`.
+    """Identifies the caller and runs the admission checks in `calls.RequestRunner`.
 
     Must come after `ErrorInterceptor`, which converts this interceptor's errors to gRPC statuses.
     """

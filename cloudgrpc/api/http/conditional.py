@@ -70,8 +70,8 @@ def select(
     byte_range = requested_range(request.headers.get("range", ""), size_bytes)
     if byte_range is None or not conditions.allows_range(current):
         return ByteSelection(range(size_bytes), HTTPStatus.OK, headers)
-    # The range is only guarded by a date that another version shares, so the client could end up mixing parts of both
-    # versions.
+    # Reject the range if its only precondition is an If-Unmodified-Since date that another version of the file shares.
+    # The client could end up mixing parts of both versions.
     if conditions.may_mix_versions(current):
         return _precondition_failed()
     if not byte_range:

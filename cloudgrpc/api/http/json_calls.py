@@ -181,8 +181,8 @@ async def to_response(answer: Message) -> Response:
     is_large = answer.ByteSize() > LARGE_RESPONSE_BYTES
     content = await asyncio.to_thread(_encode_json, answer) if is_large else _encode_json(answer)
     response = Response(content, media_type="application/json", headers={"Cache-Control": "no-store"})
-    # Don't compress responses with links: a link's URL is a secret, and other people choose the names next to it. No
-    # other long response contains a secret.
+    # Don't compress responses that contain public links. A link's URL is a secret and other people choose the names
+    # next to it, so the compressed length could leak it (BREACH). No other long response contains a secret.
     has_links = any(field.message_type is pb.LinkInfo.DESCRIPTOR for field in answer.DESCRIPTOR.fields)
     return response if has_links else CompressedResponse(response)
 

@@ -84,7 +84,8 @@ class GatewayMetrics(_MetricsCollector):
             status = await self._reading.get_result()
         except (CloudError, TimeoutError) as error:
             log.warning("couldn't collect database metrics: %s", str(error) or "timed out")
-            # A timeout may just mean that the first count of a large database is still running.
+            # A timeout may just mean that the first count of a large database is still running, so use the readiness
+            # check to decide whether the database is up.
             is_up = isinstance(error, TimeoutError) and (await self.look()).can_answer
             from_database = []
         else:

@@ -169,11 +169,13 @@ class TusUploads:
         if not session.size_bytes:
             await self._sessions.finish(caller, session.upload_id, "")
         progress = await self._uploads.find(caller, session.upload_id)
-        # When resuming, a body that starts at offset 0 is only useful if it contains the whole file.
+        # This request's body starts at offset 0. If the upload already has data, only store the body if it's the whole
+        # file.
         is_body_useful = not progress.offset or get_content_length(request) == session.size_bytes
         if request.headers.get("content-type") == CONTENT_TYPE and session.size_bytes and is_body_useful:
             progress = await self._receive(request, caller, progress.session, 0, expected_version)
-        # A resumed upload may have started with a different expected version, so put the new one in the URL.
+        # A resumed upload may have been created with a different `expected_version`. Put this request's value in the
+        # upload URL, so that later requests use it.
         query = f"?expected_version={expected}" if expected else ""
         return progress_response(201, progress, Location=f"{PATH}/{session.upload_id}{query}")
 

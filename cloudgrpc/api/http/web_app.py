@@ -34,7 +34,8 @@ if TYPE_CHECKING:
     from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.http_calls import HttpRequestRunner
 
-# Firefox before 132 loads the icons under default-src. Safari applies a page's object-src to a PDF in its frame.
+# The Content-Security-Policy for pages. default-src is 'self' because Firefox before 132 loads the icons under it.
+# There is no stricter object-src because Safari applies a page's object-src to a PDF in its frame.
 PAGE_POLICY = (
     "default-src 'self'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; media-src 'self' blob:;"
     " form-action 'self'; base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
@@ -57,7 +58,8 @@ LINK_HEADERS = {
     "Cache-Control": "private, no-store",
 }
 
-# Gallery images are an exception: they're cached briefly so that navigating back doesn't use any data.
+# The Cache-Control value for gallery images. Unlike the rest of a public link, they're cached briefly so that
+# navigating back doesn't use any data.
 CACHE_BRIEFLY = "private, max-age=600"
 
 HSTS = "max-age=31536000"
@@ -130,7 +132,10 @@ def build_app(
 
 
 async def _handle_missed_share(_request: Request) -> Response:
-    """Handle a share target request that no service worker intercepted, for example after signing out."""
+    """Handle files shared from another app (Web Share Target) that our service worker didn't intercept.
+
+    This can happen after signing out, for example.
+    """
     return RedirectResponse("/backup?missed", 303)
 
 
@@ -168,7 +173,8 @@ class SecurityMiddleware:
                     headers.append("Set-Cookie", cookie)
             await send(message)
 
-        # These routes don't use a session that another site could exploit, and their requests don't include an origin.
+        # Public links, unsubscribe requests and the SMS forwarder skip the same-origin check. They don't use a session
+        # that another site could exploit, and their requests don't include an origin.
         is_sessionless = is_link or scope["path"] == UNSUBSCRIBE_PATH or scope["path"].startswith(forwarder.PATH)
         if is_sessionless or scope["method"] in {"GET", "HEAD"} or self._is_same_origin(Headers(scope=scope)):
             await self._app(scope, receive, guarded)

@@ -160,7 +160,7 @@ async def _read_form(request: Request) -> dict[str, list[str]]:
     text = request.url.query
     if request.method == "POST":
         text += "&" + (await read_body(request, MAX_FORM_BYTES, PATIENCE_S)).decode(errors="replace")
-    # Limit the number of these characters before parsing, because each one adds work for the parser.
+    # Count field separators and percent-escapes before parsing, because each one adds work for the parser.
     if text.count("&") + text.count("%") > MAX_SELECTED + FORM_SLACK:
         raise InvalidField(field="id", reason=f"must be specified between 1 and {MAX_SELECTED} times")
     return parse_qs(text, keep_blank_values=True)
@@ -170,7 +170,8 @@ def _to_zip_entry(path: str, entry: File | Folder) -> ZipEntry:
     modified_ns = entry.attributes.modified_ns
     is_file = isinstance(entry, File)
     seconds = entry.modified_at // 1_000_000 if modified_ns is None else modified_ns // 1_000_000_000
-    # Windows has no modes or symlinks, so unzip applies the umask to entries that are marked as created on Windows.
+    # Marking an entry as created on Windows leaves out its mode and symlink target, because Windows has neither. unzip
+    # then applies the umask to it.
     if entry.attributes.is_foreign:
         # Someone else chose this entry's mode or symlink target, so leave both out.
         return ZipEntry(path, seconds, WINDOWS, WINDOWS_FILE if is_file else WINDOWS_FOLDER)

@@ -35,7 +35,8 @@ SHARE_DEPTH = 3
 # The apps' share type for a public link.
 LINK_SHARE = 3
 
-# Android ignores a sharee without an ID or a name.
+# The recipient ("sharee") listed for an item that has a public link. The ID and name are placeholders, because Android
+# ignores a sharee without them.
 _LINK_SHAREE = (
     f"<nc:sharee><nc:id>link</nc:id><nc:display-name>Link</nc:display-name><nc:type>{LINK_SHARE}</nc:type></nc:sharee>"
 )

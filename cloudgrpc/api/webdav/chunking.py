@@ -118,8 +118,9 @@ class ChunkedUploadRoutes:
         try:
             await self._parts.put(caller, upload, number, part_name, size_bytes, read=read)
         except QuotaExceeded:
-            # Discard the stored parts to free their quota, which would otherwise block photos that do fit. Only do this
-            # for Android, the only app known to check which parts exist on every attempt.
+            # Discard the stored parts, or the quota they use would block smaller photos that do fit. Only do this for
+            # Android: it's the only app known to check which parts exist on every attempt, so it will notice that
+            # they're gone.
             if headers.is_android(request) and not upload.announced_bytes:
                 await self._parts.reset_over_quota(upload, size_bytes)
             raise

@@ -67,7 +67,8 @@ def build_dav_request(request: Request, caller: Caller, names: Names, mount: mou
     """
     is_by_app = _SYNC_APP.search(request.headers.get("user-agent", "")) is not None
     if is_by_app and caller.key and caller.key.is_for_backups:
-        # The apps delete and overwrite files unconditionally, so they need the trash and previous versions.
+        # Reject sync apps that use a backup key. They delete and overwrite files unconditionally, so they need the
+        # trash and previous versions as a safety net.
         raise DavRefused(path=mount.root, reason="sync apps can't use an access key meant for backups")
     makes_parents = request.headers.get("x-nc-webdav-auto-mkcol") == "1"
     conditions = parse_conditions(request, names)

@@ -94,8 +94,8 @@ class AccessKeyEndpoint:
                 await self.keys.access_keys.record_rejected_upload(caller, name, error)
             raise
         except Missing:
-            # Android gives up on a photo if it can't create the photo's folder. So if creating a folder would be
-            # rejected right now, let `admit` raise that error instead of returning 404.
+            # A 404 here makes Android try to create the folder, and it gives up on the photo if that fails. So if
+            # creating a folder would be rejected right now, let `admit` raise that error instead of returning 404.
             if request.method == "HEAD" and request.scope["path"].endswith("/") and headers.is_android(request):
                 await self.keys.calls.admit(request, "FileService/CreateFolder")
             raise

@@ -238,7 +238,7 @@ class DavMethods:
         return resource
 
     async def _set_android_dimensions(self, dav: DavRequest, file: File) -> None:
-        """Set an image's width and height to the stored values, before it's rotated upright."""
+        """Report an image's width and height to Android as they are in the file, without rotating it upright."""
         if file.media and file.media.is_transposed:
             file.media = replace(file.media, width=file.media.height, height=file.media.width)
             return
@@ -270,7 +270,8 @@ class DavMethods:
         """
         changes = bodies.parse_proppatch(await read_xml_body(request))
         patch = properties.build_patch(dav, changes)
-        # Apply the patch even if it's empty, so that lock and permission errors are still reported.
+        # If any change was refused, apply an empty patch instead. That changes nothing, but still raises lock and
+        # permission errors.
         allowed = properties.PropertyPatch() if patch.refused else patch
         try:
             await self._resources.patch(dav, allowed.dead, allowed.modified_ns, allowed.is_favourite)

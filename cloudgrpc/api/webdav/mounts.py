@@ -56,7 +56,8 @@ def find_mount(scope: Scope) -> DavMount | None:
 def check_user(user: str, caller: Caller) -> None:
     """Check that the account in the URL is the caller's. Raises: Missing.
 
-    Otherwise, an app that was given another account's key would replace its files.
+    Without this check, an app set up for one account but given another account's key would sync with the wrong drive
+    and replace files.
     """
     if user.lower() not in {"", caller.account_id, caller.email}:
         raise Missing(what=f"The drive for {user[:100]}")

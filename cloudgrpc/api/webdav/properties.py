@@ -90,7 +90,8 @@ def describe(dav: DavRequest, resource: DavResource, wanted: RequestedProperties
     missing = []
     live = _LIVE
     dead = resource.dead
-    # A stored `oc:id` or `oc:permissions` would mislead the apps.
+    # Hide client-stored properties in the ownCloud and Nextcloud namespaces from the sync apps, which would take a
+    # stored `oc:id` or `oc:permissions` for the server's own value.
     if dav.has_app_prefix:
         live = _LIVE_FOR_APPS
         dead = {name: xml for name, xml in dead.items() if not name.startswith((OC, NC))}

@@ -72,7 +72,7 @@ def multistatus(responses: str) -> Response:
 
 
 def response_element(root: str, names: Names, by_status: Mapping[int, Sequence[str]], *, is_folder: bool) -> str:
-    """Return the multistatus `response_element` element for one path. `by_status` maps statuses to property XML."""
+    """Return the multistatus `response` element for one path. `by_status` maps statuses to property XML."""
     groups = {status: elements for status, elements in by_status.items() if elements} or {200: []}
     parts = "".join(
         f"<d:propstat><d:prop>{''.join(elements)}</d:prop>"

@@ -154,8 +154,8 @@ def supports_attributes(session: Session) -> bool:
     try:
         session.call(session.gateway.files.SetAttributes, request, is_repeatable=True)
     except CloudError as error:
-        # These errors mean there was no response. Any rejection other than NotOffered proves that the gateway supports
-        # the RPC.
+        # `AWAY_OR_SLOW` errors mean there was no response, so they prove nothing. Any other rejection except NotOffered
+        # proves that the gateway supports the RPC.
         if isinstance(error, AWAY_OR_SLOW):
             raise
         return not isinstance(error, NotOffered)

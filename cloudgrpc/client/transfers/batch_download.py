@@ -130,6 +130,7 @@ def _flush(parts: Sequence[PartialFile]) -> None:
         flush_all([part.handle for part in parts])
     except OSError:
         for part in parts:
-            # Start the file again, because a second flush of the same data may report success without writing it.
+            # Discard the partial file's data so that it's downloaded again. After a failed flush, a second flush of the
+            # same data may report success without writing it.
             part.start_over()
         raise

@@ -20,7 +20,8 @@ if TYPE_CHECKING:
 # A second write within one tick of the file system clock can't be detected, so files changed this recently aren't
 # cached.
 TICK_NS = 20_000_000
-# FAT and some network file systems have coarse timestamps, no stable inodes and no separate change time.
+# A change time that is a multiple of this suggests FAT or a network file system. Those can have coarse timestamps, no
+# stable inodes and no separate change time, so the file isn't cached.
 COARSE_NS = 10_000_000
 
 

@@ -114,7 +114,10 @@ class DiskFolder:
         return reasons
 
     def name_error_or_clash(self, name: str) -> str:
-        """Check a single name like `find_name_errors`, listing the folder only if the name exists in another case."""
+        """Return the reason a single name can't be written here, or "", as in `find_name_errors`.
+
+        The folder is only listed if the name exists with its case swapped.
+        """
         # Only swap ASCII letters, because few file systems treat "ß" and "SS" as the same.
         swapped = name.encode().swapcase().decode()
         may_clash = not windows_name_error(name) and os.path.lexists(self._path / swapped)
@@ -126,7 +129,7 @@ class DiskFolder:
         reason = "" if sys.platform == "darwin" else windows_name_error(name)
         if reason and (sys.platform == "win32" or self.ignores_case):
             return reason
-        # Use the folder's cached value as a cheap first check before measuring the exact path.
+        # Estimate from the folder's cached `_spare_length` first, and only measure the full path if it may be too long.
         if self._spare_length - len(os.fsencode(name)) <= PART_NAME_OVERHEAD and (
             files.remaining_path_length(self._path / name) < PART_NAME_OVERHEAD
         ):

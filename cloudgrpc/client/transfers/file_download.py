@@ -243,8 +243,8 @@ class FileDownload:
             part = self._part or self._open_part(stack, path, info)
             if not part.unread:
                 return self._receive(part, info, pieces, path)
-        # We only know which partial file to resume once the gateway responds. Hash its existing bytes after closing the
-        # stream.
+        # The gateway's response revealed a partial file left by an earlier process. Now that the stream is closed, hash
+        # that file's bytes, then request only the rest.
         part.read_again(self._meter.kept)
         return self._resume(stack)
 

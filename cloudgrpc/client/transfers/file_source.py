@@ -165,7 +165,8 @@ class Source:
         Raises: FileChanged.
         """
         if self._check_for_change() and self._on_grown:
-            # A database grows too, but unlike a log it also modifies bytes that we've already read.
+            # The file has grown, so check that the bytes already read haven't changed. A log only appends, but a
+            # database also rewrites earlier bytes.
             if self.whole_checksum() != self.checksum:
                 raise FileChanged(path=self.path)
             self._on_grown(self.path, self.size)

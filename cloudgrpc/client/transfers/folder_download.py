@@ -74,7 +74,7 @@ class RemoteTree:
         """Return the reason a symlink must not be created, or "" if it's safe or the entry isn't a symlink.
 
         A symlink must point inside the downloaded folder. If someone else created it (`is_foreign`), its target must
-        also be part of the download, which `hops` checks.
+        also be part of the download, which `foreign_links.count_hops` checks.
         """
         if not entry.link_target:
             return ""

@@ -45,7 +45,7 @@ class ContentReuse:
         """Move, copy or update one remote file, and return whether that succeeded.
 
         `origin` is the remote file with the content we need. If it has changed or disappeared since it was listed, the
-        item is added to `reserve_download` for a normal upload.
+        item is added to `to_send` for a normal upload.
         """
         origin = self._drive.places[(step.origin or step.item).key].file or pb.FileEntry()
         with suppress(Missing, NameTaken, VersionMoved):
@@ -82,8 +82,8 @@ class ContentReuse:
         try:
             self._session.call(self._session.gateway.files.CopyFile, request, is_repeatable=True)
         except QuotaExceeded as error:
-            # `old` is the item being copied. --delete only helps if it was renamed, in which case it no longer exists
-            # locally.
+            # `old` is the item being copied. Only suggest --delete if `old` no longer exists locally: it was then
+            # renamed, and --delete would move it instead, using no extra storage.
             if old.key in self._local.files:
                 raise
             hint = (

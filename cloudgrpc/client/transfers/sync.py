@@ -70,7 +70,7 @@ class Up:
         """Run all steps except deletions. Return the outcome and the counts of copies, moves and updates.
 
         Folders are created first. Next, content that is already on the server is copied or moved into place. Finally
-        the remaining files are uploaded, including any whose content couldn't be reused (`reserve_download`). A fatal
+        the remaining files are uploaded, including any whose content couldn't be reused (`reuse.to_send`). A fatal
         error, such as an unreachable gateway, ends the run early.
         """
         made = self.bring(_items_with_action(steps, SyncAction.MAKE), meter)
@@ -202,8 +202,8 @@ def compared(way: Up | Down, meter: Meter, doubts: Sequence[SyncItem], *, is_del
         meter.file_done()
     remote_checksums = {item.key: item.checksum for item in way.drive.items}
     differing = {key for key, checksum in checksums.items() if not checksum or checksum != remote_checksums.get(key)}
-    # An item that the local disk can't store only appears to have been deleted. Marking it as Kind.OTHER leaves it
-    # alone.
+    # A remote item that the local disk can't store is missing locally, but no one deleted it. Marking it as
+    # SyncItemKind.OTHER makes the sync leave it alone.
     protected = sync_names.protect_unstorable(way.drive.items, way.local) if isinstance(way, Up) and is_deleting else {}
     if isinstance(way, Up):
         target = [
@@ -235,7 +235,7 @@ def compared(way: Up | Down, meter: Meter, doubts: Sequence[SyncItem], *, is_del
 
 
 def left_out_words(way: Up | Down, step: SyncStep) -> str:
-    """Return a message explaining why the item in an Action.LEAVE step is left alone."""
+    """Return a message explaining why the item in a SyncAction.LEAVE step is left alone."""
     if not step.reason:
         return way.source.left_out_words(step.item)
     path = way.drive.display_path(step.item)
@@ -261,7 +261,7 @@ class Deletions:
 
 
 def delete(way: Up | Down, comparison: SyncPlan, action: SyncAction) -> Deletions:
-    """Delete the item of every step with the given action, which is Action.CLEAR or Action.DELETE.
+    """Delete the item of every step with the given action, which is SyncAction.CLEAR or SyncAction.DELETE.
 
     CLEAR removes items that are in the way of a transfer. DELETE removes items that aren't in the source.
     """

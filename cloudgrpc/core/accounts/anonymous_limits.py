@@ -30,11 +30,13 @@ MIN_PER_HOUR = 60
 # The minimum daily email limit for an IP address, however small the email budget is.
 MIN_EMAILS_PER_DAY = 100
 
-# Daily limits per network, which apply when only the budget's reserve is left.
+# Daily limits per network (an IPv4 address or IPv6 /48), which apply when only the email budget's reserve is left: the
+# codes it can still get for any address, and the codes it can leave unused before its requests lose priority.
 FIRST_EMAILS_PER_NETWORK = 2
 MAX_UNUSED_PRIORITY_CODES = 3
 
-# Limits lower than this aren't halved, because that would block legitimate users.
+# A party normally gets half of a mailbox's hourly limit. Limits lower than this aren't halved, because that would block
+# legitimate users.
 MIN_LIMIT_TO_HALVE = 10
 
 # A mailbox gets a burst of codes from the reserve, then one every two hours. A single party has a lower, daily limit.
@@ -106,10 +108,12 @@ class UnusedEmailLimits:
     """The daily limits that stop a caller from wasting the email budget. Known devices are exempt."""
 
     of_party: list[RateLimit]
-    # Once these limits are reached, callers at the IP address are served from the reserve.
+    # The limits for the caller's IP address. Once they're reached, its callers can only get codes from the email
+    # budget's reserve.
     of_address: list[RateLimit]
     from_reserve: list[RateLimit]
-    # Once these limits are reached, the network's codes from the reserve rank below receipts.
+    # Once these limits are reached, the network's requests for codes from the reserve are cut off earlier, to leave
+    # enough emails for receipts.
     before_receipts: list[RateLimit]
 
     @property
@@ -139,7 +143,10 @@ def unused_email_limits(email: str, visitor: PeerInfo, budget: int) -> UnusedEma
 
 
 def first_email_limit(visitor: PeerInfo) -> RateLimit:
-    """Return the limit on codes to any address that a network still gets once the open part is used up."""
+    """Return the daily limit on the codes a network can still get when only the email reserve is left.
+
+    These codes can go to any email address, whether or not it has an account.
+    """
     return per_day(f"first mails at {_network(visitor)}", FIRST_EMAILS_PER_NETWORK)
 
 

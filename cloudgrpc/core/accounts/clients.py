@@ -2,7 +2,7 @@
 
 SHELL_PREFIX = "shell "
 
-# The client name of an import's session, which the gateway sets itself. A client that claims it only restricts itself.
+# The client name that the gateway gives an import session. A client that uses this name only restricts itself.
 IMPORT_CLIENT = "cloudgrpc admin import"
 
 

@@ -65,8 +65,8 @@ class EmailPriorityRule:
     cap: EmailPriorityCap | None = None
 
 
-# YOUNG leaves far more of the reserve than the ranks above it, because an abuser will use up whatever is available on a
-# quiet day, and the next day may be busy.
+# YOUNG (accounts less than 30 days old) is cut off with far more of the reserve left than the ranks above it. An abuser
+# will use up whatever is available on a quiet day, and the next day may be busy.
 RULES = {
     EmailPriority.OWN_DEVICE: EmailPriorityRule("sign-in codes for paying accounts on a device they've used before", 0),
     EmailPriority.PAYING: EmailPriorityRule("other sign-in codes for paying accounts", 5),
@@ -171,7 +171,8 @@ class CodeRequestRoute(Enum):
 
     # Email the code, whether or not the address has an account.
     OPEN = auto()
-    # Like OPEN, but counted as one of the first codes of the day for the caller's network.
+    # Like OPEN, but uses one of the few codes a day that each network still gets after the budget's open part is used
+    # up.
     FIRST = auto()
     # Email the code because the address has an account.
     RESERVE = auto()
@@ -190,7 +191,7 @@ class CodeRequest:
     is_known_device: bool
     # Whether the caller's IP address still has some of its share of the open part left.
     may_use_open_part: bool = True
-    # Whether the caller's network still has any of its first codes of the day left.
+    # Whether the caller's network has any codes left in its daily allowance for the FIRST route.
     may_be_first: bool = True
     # Whether both the caller and the mailbox still have some of their share of the reserve left.
     may_use_reserve: bool = True
@@ -220,7 +221,8 @@ def choose_route(request: CodeRequest, budget: EmailBudget, sent: SentCounts) ->
         if request.may_use_open_part:
             return CodeRequestRoute.OPEN
     elif request.may_be_first and budget.allows(EmailPriority.FIRST, sent):
-        # If a known device can get its code from the reserve, save the network's first codes for newcomers.
+        # If a known device can get its code from the reserve, save the network's few FIRST codes for people who have no
+        # account yet.
         needs_first_code = not (request.is_known_device and is_own_rank_open)
         if needs_first_code:
             return CodeRequestRoute.FIRST
@@ -240,7 +242,8 @@ def reserve_limits(request: CodeRequest, budget: EmailBudget) -> list[EmailLimit
     """
     if request.is_known_device:
         return budget.limits(request.own_rank or EmailPriority.NEWCOMER)
-    # Otherwise, someone who knows many customers' email addresses could block receipts and everyone else's codes.
+    # Cut off a network that leaves its codes unused earlier than others. Otherwise, someone who knows many customers'
+    # email addresses could drain the reserve, blocking receipts and everyone else's codes.
     if request.is_wasteful:
         return [budget.total_limit(EmailPriority.YOUNG)]
     return budget.limits(EmailPriority.PAYING)
@@ -255,7 +258,8 @@ def counted_rank(request: CodeRequest, route: CodeRequestRoute, budget: EmailBud
     own_rank = request.own_rank
     if own_rank is not None and route is CodeRequestRoute.RESERVE:
         return own_rank
-    # The caps are meant for newcomers, so sign-ins by established accounts don't count towards them.
+    # The caps on the FIRST and NEWCOMER ranks are meant for people without an established account. Count a paying or
+    # old account's code under its own rank, so that it doesn't use up those caps.
     if own_rank is not None and own_rank < EmailPriority.YOUNG and budget.allows(own_rank, sent):
         return own_rank
     return EmailPriority.FIRST if route is CodeRequestRoute.FIRST else EmailPriority.NEWCOMER

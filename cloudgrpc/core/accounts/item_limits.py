@@ -95,7 +95,8 @@ def find_exceeded_limit(
     limit = ENTRIES.for_quota(quota_bytes)
     if added.entries > 0 and held.entries + added.entries > limit:
         return "entries", limit
-    # One version per entry doesn't count, so that files can still be replaced in a drive that has too many of them.
+    # Only previous versions count, so subtract one version per entry. This way, files can still be replaced in a drive
+    # that has too many entries.
     added_previous = 0 if pushes_out else added.versions - added.entries
     limit = PREVIOUS_VERSIONS.for_quota(quota_bytes)
     if added_previous > 0 and held.versions - held.entries + added_previous > limit:

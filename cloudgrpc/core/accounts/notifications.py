@@ -184,7 +184,9 @@ class LinkNeedsCheck(Notification):
 
 
 class FilesSharedAgain(Notification):
-    """`path` is either a file that has reappeared in a share, or a shared folder in which a whole subfolder has
+    """Tells an owner that restoring the server from a backup put removed files back in their shares.
+
+    `path` is either a file that has reappeared in a share, or a shared folder in which a whole subfolder has
     reappeared.
     """
 
@@ -468,7 +470,10 @@ class OrderPlaced(Notification):
 
 
 class ClaimRejected(Notification):
-    """At most one of `is_missing`, `is_used` and `returned_amount` is set. `reason` is written by the admin."""
+    """The admin didn't confirm a payment that the customer reported.
+
+    At most one of `is_missing`, `is_used` and `returned_amount` is set. `reason` is written by the admin.
+    """
 
     code = "claim_refused"
     page = "/storage"

@@ -1,8 +1,9 @@
 """Decide what fits in an account's quota, and limit the total quota across all accounts.
 
-Every version counts towards the quota, even in the trash, except for the extra versions. A change is charged for what
-it adds, minus the old versions that it evicts. An unfinished upload reserves its full size, and gets a credit for the
-versions that its commit will evict. The credit ends as soon as the file loses a version in any other way.
+Every version counts towards the quota, even in the trash, except for the extra daily and weekly versions (see
+`files.retention`). A change is charged for what it adds, minus the old versions that it evicts. An unfinished upload
+reserves its full size, and gets a credit for the versions that its commit will evict. The credit ends as soon as the
+file loses a version in any other way. The upload then has an "ended credit": space that it must find when it commits.
 
 A new version uploaded by the owner may exceed the quota by the total size of the file's versions, including the one it
 replaces. With `auto_free`, any change by the owner may also exceed the quota by the size of the trash and all previous
@@ -28,7 +29,8 @@ class QuotaBalance:
     used_bytes: int = 0
     reserved_bytes: int = 0
     credit_bytes: int = 0
-    # The credit of uploads that will have to find the space when they commit.
+    # The space that unfinished uploads must find when they commit, because their credit has ended or they started with
+    # an overdraft.
     ended_credit_bytes: int = 0
     auto_free: bool = False
 
@@ -69,7 +71,8 @@ class QuotaBalance:
     def can_replace(self, size_bytes: int, yielding_bytes: int) -> bool:
         """Return whether `size_bytes` more would fit after evicting the file's versions.
 
-        Each upload repays its own overdraft.
+        `yielding_bytes` is the size of those versions. Other uploads' overdrafts (`ended_credit_bytes`) aren't held
+        against this one, because each upload repays its own.
         """
         return 0 < yielding_bytes >= size_bytes - self.left_bytes - self.ended_credit_bytes
 
@@ -92,7 +95,7 @@ class QuotaBalance:
         )
 
     def releasing(self, size_bytes: int, credit_bytes: int, *, has_credit_ended: bool) -> QuotaBalance:
-        """Return the balance without an unfinished upload."""
+        """Return the balance after releasing an unfinished upload's reservation."""
         if has_credit_ended:
             return replace(
                 self.with_reservation(-size_bytes, 0), ended_credit_bytes=self.ended_credit_bytes - credit_bytes

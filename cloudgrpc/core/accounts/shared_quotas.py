@@ -40,7 +40,8 @@ def has_shared_quotas(config: Config) -> bool:
 
 def is_legacy_shared_space(config: Config) -> bool:
     """Return whether the settings are the ones that release 0.5.0 wrote for a server that doesn't sell."""
-    # On a server that has always sold storage, the admin may have chosen this factor deliberately.
+    # Only recognise `LEGACY_OVERCOMMIT` on a home server. On a server that has always sold storage, the admin may have
+    # chosen that factor deliberately.
     is_home_setup = config.cluster.accepted_copies > 0 or not config.site.sells
     return is_home_setup and config.drive.overcommit == LEGACY_OVERCOMMIT and not config.drive.shared_space
 

@@ -23,8 +23,9 @@ if TYPE_CHECKING:
 ACCOUNT = "account"
 VERSION = "version"
 
-# The number of file keys to test a replacement account key against. It must unwrap at least one. After a restore, an
-# account that didn't have a key yet gets a different one, and the nodes may still have the original.
+# The number of an account's file keys to test a replacement account key against. It must unwrap at least one, because
+# it may be the wrong key: an account restored from before it had a key gets a new one, while backups on the nodes may
+# still contain the original.
 SAMPLE_SIZE = 8
 
 _MASTER_ID = re.compile(rf"[0-9a-f]{{{FINGERPRINT_DIGITS}}}:")

@@ -127,7 +127,10 @@ def get_serial(name: str) -> str:
 
 
 def next_generation(last: int, now_us: int) -> int:
-    """Return a generation higher than `last`. Using the clock orders two restores of the same backup."""
+    """Return a generation (the number that ranks timelines) higher than `last`.
+
+    It's based on the clock, so that if the same backup is restored twice, the later restore gets the higher one.
+    """
     return int(next_name(f"{last:08x}", now_us // 1_000_000, ""), 16)
 
 

@@ -15,14 +15,16 @@ if TYPE_CHECKING:
 
 KEPT_PER_STRIDE = 3
 
-# With hourly restore points, these strides cover the last few hours, the last day and the last week.
+# For each stride N, the states after the last `KEPT_PER_STRIDE` multiples of N intervals are kept. With hourly restore
+# points, these strides cover the last few hours, the last day and the last week.
 STRIDES = (1, 8, 64)
 
-# The maximum number of intervals that permanently deleted data stays in the series.
+# The maximum number of intervals that permanently deleted data stays in the restore points.
 RETENTION_INTERVALS = KEPT_PER_STRIDE * STRIDES[-1]
 
-# The number of intervals between a permanent deletion and the next full backup. When the earlier backup has to be
-# removed, the series still goes back two of the longest strides.
+# The number of intervals between a permanent deletion and the next full backup. The earlier backup still contains the
+# deleted data, so it must go after `RETENTION_INTERVALS`. By then, the new backup is two of the longest strides old, so
+# a restore can still go back that far.
 INTERVALS_AFTER_ERASURE = STRIDES[-1]
 
 # The maximum number of full backups that may be running on different gateways. Any earlier unfinished attempts were

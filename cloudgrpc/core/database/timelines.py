@@ -31,7 +31,8 @@ ANY_WRITER = ""
 # Limits the size of the history, which adds about 26 bytes per writer to every manifest.
 MAX_WRITERS = 64
 
-# The longest span of segments that can be lost in a failover under a running gateway without stopping the server.
+# If the database fails over while a gateway is running, it may lose up to this much of the change log without the
+# server stopping.
 FAILOVER_US = 30 * SECOND_US
 
 # How long to keep a timeline that is discovered after the retention period, so the admin can respond to the alert.
@@ -118,12 +119,13 @@ def find_heads(points: Iterable[LogPoint]) -> list[LogPoint]:
 def is_brief_loss(lost: Sequence[LogFile], known_positions: set[str], running_since_at: int) -> bool:
     """Return whether the database is missing so little of a timeline that it can carry on without an admin.
 
-    The limit is one segment, or a few seconds of the log if the gateway was already running when they were written. A
-    gateway survives a database failover, but not a rollback of its own machine.
+    The limit is one segment, or `FAILOVER_US` of the log if the gateway was already running when those segments were
+    written. That condition tells a database failover, which the gateway process survives, from a rollback of the
+    gateway's own machine, which it doesn't.
     """
     segments = sorted((file for file in lost if file.is_segment), key=lambda file: file.point.position)
-    # A merged segment represents many segments. And if there's a gap before the first segment, more of the log may be
-    # on offline nodes.
+    # The loss may be larger than it looks in two cases. A gap before the first segment means that more of the log may
+    # be on offline nodes. A merged segment, whose name differs from its position, represents many segments.
     if (
         not segments
         or segments[0].start not in known_positions

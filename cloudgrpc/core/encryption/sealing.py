@@ -41,7 +41,7 @@ ZSTD = b"zstd"
 
 SEALED_PREFIX = "sealed:"
 
-# How many recently used seals to cache. Clients often request the same content again straight away.
+# How many recently used `ContentCipher` objects to cache. Clients often request the same content again straight away.
 SEAL_CACHE_SIZE = 128
 
 # How many unwrapped account keys to cache.

@@ -14,7 +14,8 @@ MAX_COPIES = 3
 # A browser may request the whole file, and then hand over to a download manager that requests it again.
 MAX_FULL_COPIES = 2
 
-# An interrupted download never stops before this offset, because a single packet carries more than this.
+# The lowest offset at which a request counts as resuming a download. An interrupted download never stops earlier,
+# because a single packet carries more than this.
 MIN_RESUMED_BYTES = 64
 
 
@@ -57,5 +58,6 @@ def is_continuation(sent: VisitorDownloadCount, portion: DownloadPortion, *, may
         return sent.has_allowance(portion.length, portion.size_bytes)
     if may_restart:
         return sent.has_allowance(portion.length, portion.size_bytes, MAX_FULL_COPIES)
-    # A download can only be resumed if it hasn't been sent in full.
+    # A request that starts within the first `MIN_RESUMED_BYTES`, but not at 0, only continues a download that hasn't
+    # been sent in full.
     return portion.start > 0 and sent.has_allowance(MIN_RESUMED_BYTES, portion.size_bytes, 1)

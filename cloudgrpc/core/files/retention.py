@@ -83,10 +83,11 @@ def _last_per_period(newest_first: Sequence[StoredVersion], period_us: int, coun
 
 
 def first_current_since(versions: Sequence[tuple[int, int]], moment: int) -> int:
-    """Return the lowest version number from which every version has been current since `moment`.
+    """Return the lowest version number from which every version was current at or after `moment`.
 
-    A version qualifies if it was current at any point in that time. `versions` contains each version's number and
-    creation time. If there's a gap in the numbers, a deleted version may have been the current one.
+    `versions` contains each version's number and creation time. The result is normally the last version created by
+    `moment`. If the version after that one has been deleted, it may have been the current one at `moment`, so its
+    number is returned instead.
     """
     numbers = {number for number, _ in versions}
     last = max((number for number, created_at in versions if created_at <= moment), default=0)

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 Action = Literal["reverted", "restored", "moved", "trashed", "lost", "withheld", "kept"]
 
-# The other actions leave an entry as it is.
+# The other actions leave the entry unchanged.
 CHANGING_ACTIONS = frozenset({"reverted", "restored", "moved", "trashed"})
 
 
@@ -59,9 +59,9 @@ def list_changes(simulation: RewindSimulation, unchanged: Mapping[str, RewindAmo
 
 
 def affected_states(simulation: RewindSimulation) -> list[tuple[object, ...]]:
-    """Return the present state of each entry that a rewind changes, with the action, in a fixed order.
+    """Return the current state and the action for each entry that a rewind changes, in a fixed order.
 
-    Entries that stay as they are don't count, so a phone that is backing up photos doesn't outdate a preview.
+    Unaffected entries are left out, so that a phone backing up photos doesn't invalidate the preview.
     """
     affected: list[tuple[object, ...]] = []
     for entry_id in sorted(simulation.after.states):

@@ -30,7 +30,8 @@ if TYPE_CHECKING:
 
 REWIND_DAYS = 30
 
-# Why an entry doesn't return to its earlier state: it can't, it would be exposed to others, or it's a new photo.
+# Why an entry doesn't return to its earlier state. "lost": it can't. "withheld": a link or share would expose it to
+# others. "kept": it's a new photo.
 Reason = Literal["lost", "withheld", "kept"]
 
 
@@ -91,7 +92,7 @@ class RewindSimulation:
     # The drive at the restore point.
     target: DriveTree
     left_out: dict[str, Reason]
-    # Whether a file or folder is restored to a link or share.
+    # Whether a restored file or folder becomes visible to others through a link or share.
     reaches_others: bool
 
 
@@ -145,8 +146,8 @@ class RewindPlanner:
         for entry_id in self._rewound_ids:
             self._set_goal(entry_id)
 
-        # One pass is enough here. A chain of renamed files would need one pass per file, and numbering the names
-        # resolves it sooner.
+        # Run the EXACT stage only once. Repeating it would take one pass per file when each file needs the name of the
+        # next, and the NUMBER_NAMES stage resolves such a chain sooner.
         self._take_possible_steps(_Stage.EXACT)
         stages = [_Stage.NUMBER_NAMES, _Stage.EMPTY_FOLDERS]
         if self._request.options.reveals:
@@ -224,7 +225,8 @@ class RewindPlanner:
         return self._request.folder_id
 
     def _was_live(self, entry_id: str) -> bool:
-        # There's no record of where a purged folder was, so give its contents the benefit of the doubt.
+        # There's no record of where a purged (permanently deleted) folder was, so assume that its contents were in the
+        # drive at the restore point.
         return self._target.is_live(entry_id) or self._target.is_purged(entry_id)
 
     def _will_be_live(self, folder_id: str) -> bool:
@@ -237,7 +239,8 @@ class RewindPlanner:
     def _record_missed_goals(self) -> None:
         missed_ids = {entry_id for entry_id, goal in self._goals.items() if not self._is_nearly_reached(goal)}
 
-        # An entry can also miss its goal because a withheld entry stays in the trash or blocks it.
+        # A withheld entry can make others miss their goals, by staying in the trash or blocking them. So if any entry
+        # is withheld, report every missed goal as "withheld" rather than "lost".
         for entry_id in missed_ids | self._withheld_ids:
             self._left_out[entry_id] = "withheld" if self._withheld_ids else "lost"
 

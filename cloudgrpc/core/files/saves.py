@@ -64,10 +64,10 @@ class SaveLeftover(Enum):
 
 
 def is_ordinary_version(sizes: Sequence[int]) -> bool:
-    """Return whether a new version is definitely an ordinary one, given the two newest versions' sizes.
+    """Return whether a new version is definitely not a step in a save, given the two newest versions' sizes.
 
-    A version needs further checks if it's the file's first, follows an empty version, or may duplicate the previous
-    content.
+    A version needs further checks if it's the file's first, follows an empty version, or has the same size as the
+    previous one and so may duplicate its content.
     """
     if len(sizes) != 2:
         return False

@@ -151,8 +151,8 @@ def compare(
 def protect_links(drive: Iterable[SyncItem], local: Iterable[SyncItem]) -> list[SyncItem]:
     """Return the local items, marking as OTHER the symbolic links that a download sync must not touch.
 
-    A folder without a mode was uploaded by a program that skips links. If a link is missing from such a folder on the
-    server, that doesn't mean someone deleted it.
+    If a folder on the server has no mode (Unix permissions), it was uploaded by a program that skips links. A local
+    link that is missing from such a folder may never have been uploaded, so it must not be treated as deleted.
     """
     in_drive = {item.key: item.attributes for item in drive}
 

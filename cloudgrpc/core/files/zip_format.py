@@ -24,7 +24,8 @@ WINDOWS = 0
 MIN_DOS_TIME_S = 315_532_800
 MAX_DOS_TIME_S = 4_354_819_198
 
-# The range is wider than 32 bits because readers can tell from the DOS date whether the number is signed.
+# The timestamps that the 32-bit UTC field can store. The range covers both signed and unsigned values, because readers
+# can tell from the DOS date which is meant.
 UTC_RANGE_S = range(-(1 << 31), 1 << 32)
 
 BLOCK_BYTES = 0xFFFF
@@ -110,7 +111,8 @@ class ZipWriter:
     def begin(self, entry: ZipEntry, size_bytes: int) -> bytes:
         """Start streaming a file. Pass exactly `size_bytes` bytes to `add` before calling `end`."""
         stored_bytes = size_bytes + (-(-size_bytes // BLOCK_BYTES) + 1) * _BLOCK_HEADER.size
-        # Readers disagree on whether this exact length needs zip64, so add padding to avoid it.
+        # Readers disagree on whether a stored length of exactly _MAX_32 needs zip64, so add an empty block to get past
+        # that length.
         padding = _block_header(0) if stored_bytes == _MAX_32 else b""
         self._streamed = _ZipRecord(entry, self._offset, size_bytes, stored_bytes + len(padding), is_streamed=True)
         self._streamed_bytes = 0

@@ -172,8 +172,8 @@ class NodeOfflineWarning(AdminWarning):
         "Check its power and network connection.[ If it's permanently lost, run: cloudgrpc admin node remove --lost "
         "{lost_id}]"
     )
-    # Only set after a day, and only while other nodes are online. Otherwise the node may be working for a server that
-    # has replaced this one.
+    # The node's ID, which adds the advice to remove the node as lost. Only set after a day offline, and only while
+    # other nodes are online. If none is, the node may be working for a server that has replaced this one.
     lost_id: str = ""
 
 

@@ -197,7 +197,11 @@ def observe(state: AlertState, warnings: Collection[AdminWarning], now: int, res
 
 
 def _update_text(alert: Alert, warning: AdminWarning) -> Alert:
-    """Update an alert's text from a warning. Facts that don't affect the text must not cause a write."""
+    """Update an alert's text from a warning.
+
+    If the code and text are the same, the alert is returned unchanged even if the warning's parameters differ, so that
+    it doesn't have to be saved again.
+    """
     advice = warning.fill(warning.extra_hint)
     if (alert.code, alert.message, alert.advice) == (warning.code, warning.message, advice):
         return alert

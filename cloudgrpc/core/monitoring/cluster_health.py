@@ -73,7 +73,7 @@ class NodeHealthInputs:
     is_unreachable: bool = False
     is_distrusted: bool = False
     is_long_gone: bool = False
-    # No chunk has been read back from the node for a long time.
+    # No chunk has been read back from the node as a spot check (a proof) for a long time.
     is_unproven: bool = False
     registered_at: int = 0
     # Only set if the node has a problem and its disk is in the gateway's machine.

@@ -16,7 +16,8 @@ if TYPE_CHECKING:
 
 WINDOW_US = 10 * MINUTE_US
 
-# If an admin configures inventories or proofs to run more often than this, they run throughout the day.
+# If an admin sets the interval between inventories or proofs (spot checks) below this, they run throughout the day
+# instead of waiting for a window.
 MIN_INTERVAL_S = 3600
 
 

@@ -32,7 +32,10 @@ class PaymentNumber(Struct, frozen=True):
 
     @property
     def place_id(self) -> str:
-        """An ID derived from the name and number, so an order never goes to a number the customer didn't see."""
+        """An ID derived from this payment number's name and number.
+
+        Editing either one changes the ID, so an order never goes to a number that the customer didn't see.
+        """
         return hashlib.sha256(f"{self.name}\n{self.number}".encode()).hexdigest()[:ID_DIGITS]
 
 

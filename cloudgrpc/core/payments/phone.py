@@ -77,7 +77,7 @@ def _parse(typed: str, country: str) -> PhoneNumber | None:
     """Parse a number, or return None if it's invalid. `country` applies if there's no country code."""
     import phonenumbers
 
-    # The library would convert letters to keypad digits, or drop them.
+    # Reject letters here, because the phonenumbers library would convert them to keypad digits or drop them.
     digits = SEPARATORS.sub("", clean_number(typed).removeprefix("tel:"))
     if len(typed) > MAX_LENGTH or not re.fullmatch(r"\+?[0-9]+", digits):
         return None

@@ -33,8 +33,9 @@ LOOKALIKES = str.maketrans("OI", "01")
 # An ID consists of letters and digits. Single dots, hyphens or underscores may join its parts.
 ID = r"[A-Z0-9]+(?:[._-][A-Z0-9]+)*"
 
-# Networks omit the space after a full stop. So within a sentence, a dot only joins on a part that starts like a number,
-# and never extends an Orange ID or a long number.
+# Matches an ID inside a sentence. Mobile networks omit the space after a full stop, so a dot may be the end of the
+# sentence. It only counts as part of the ID if what follows starts like a number, and never after a complete Orange ID
+# or a long number.
 ID_IN_SENTENCE = (
     r"(?>[A-Z]{2}[0-9]{6}\.[0-9]{4}\.(?:[0-9]{7,12}|[A-Z0-9]{6})|[0-9]{9,40}(?=\.)"
     r"|[A-Z0-9]{1,40}(?:(?:[_-]|\.(?=[A-Z]?[0-9]))[A-Z0-9]{1,40}){0,5})"
@@ -154,7 +155,8 @@ def _labelled_ids(plain: str, text: str) -> list[str]:
 def _typed_id(plain: str) -> list[str]:
     """Return the whole text as a single ID, if it's an ID typed with or without spaces."""
     groups = plain.strip().rstrip(".").split()
-    # A phone selects "17650000321.Nouveau" as one word.
+    # Drop a word attached by a full stop, because a phone selects "17650000321.Nouveau" as one word when the customer
+    # copies the ID.
     joined = re.sub(r"(?<=[0-9]{5})\.[A-Z]+$", "", "".join(groups))
     if _is_letters_only_id(joined):
         # Unlike words in a sentence, the groups in an ID are all the same length, except that the last may be shorter.

@@ -103,8 +103,8 @@ async def plan_stripping(name: str, mime_type: str, size_bytes: int, read: ReadA
     The format is detected from the first bytes. Files that aren't photos or videos need no changes. Neither do BMPs,
     which have no tags.
 
-    Raises: Uncleanable if the file is damaged, is a photo's sidecar file, or may contain a location in an unsupported
-    format.
+    Raises: LocationNotRemovable if the file is damaged, is a photo's sidecar file, or may contain a location in an
+    unsupported format.
     """
     file = _MediaFile(read, LocationStrippingPlan(size_bytes))
     head = await read(0, 16)
@@ -173,7 +173,7 @@ async def _strip_jpeg(file: _MediaFile) -> None:
 
     The only EXIF tags kept are the orientation and the date.
 
-    Raises: Uncleanable.
+    Raises: LocationNotRemovable.
     """
     at = 2
     while at < file.copy.size_bytes:
@@ -291,7 +291,7 @@ async def _iter_boxes(file: _MediaFile, at: int, end: int) -> AsyncIterator[tupl
     A box length of 1 means that the real length follows as a 64-bit number, and 0 means that the box extends to `end`.
     Any bytes after the last box are blanked.
 
-    Raises: Uncleanable if a box doesn't fit inside its parent.
+    Raises: LocationNotRemovable if a box doesn't fit inside its parent.
     """
     while at + 8 <= end:
         head = await file.read(at, 16)
@@ -313,7 +313,7 @@ async def _strip_boxes(file: _MediaFile, parent: bytes, start: int, end: int) ->
     "free" box, which players skip. A "meta" box of type "pict" describes a HEIF image, so only its EXIF and XMP are
     blanked.
 
-    Raises: Uncleanable, including when a track may contain location data.
+    Raises: LocationNotRemovable, including when a track may contain location data.
     """
     async for kind, at, content, stop in _iter_boxes(file, start, end):
         # These boxes indicate fragmented tracks, or dashcam locations stored between the frames.
@@ -340,7 +340,11 @@ async def _read_box(file: _MediaFile, start: int, end: int, kind: bytes, *inner:
 
 
 async def _check_track(file: _MediaFile, start: int, end: int) -> None:
-    """Reject a track that isn't video or audio, unless it labels its data the way iPhone tracks do."""
+    """Reject a track that isn't video or audio, because it may contain a location.
+
+    The exception is an iPhone-style metadata track ("mebx"), which labels its data. It's allowed if no label mentions a
+    location.
+    """
     if (await _read_box(file, start, end, b"hdlr"))[8:12] not in {b"vide", b"soun", b"tmcd", b"pict", b"auxv"}:
         description = await _read_box(file, start, end, b"minf", b"stbl", b"stsd")
         if description[12:16] != b"mebx" or b"location" in description.lower():
@@ -353,8 +357,8 @@ async def _strip_heif(file: _MediaFile, start: int, end: int) -> None:
     The "iinf" box lists each item's type, and "iloc" says where its bytes are stored. The orientation is a property of
     the image, so it's preserved.
 
-    Raises: Uncleanable if the file has a second item table or entries in an old format version, or if a metadata item
-    isn't located by a plain offset and length within this file.
+    Raises: LocationNotRemovable if the file has a second item table or entries in an old format version, or if a
+    metadata item isn't located by a plain offset and length within this file.
     """
     if file.has_items:
         raise LocationNotRemovable

@@ -20,8 +20,8 @@ KINDS = ("picture", "video", "screenshot")
 MONTHS = 12
 MAX_DAY = 31
 
-# The first character after the Latin, Greek, Cyrillic and Armenian blocks. Many later scripts attach articles to words,
-# or don't use spaces at all.
+# The first character after the Latin, Greek, Cyrillic and Armenian blocks. Search words in later scripts may match in
+# the middle of a word, because many of those scripts attach articles to words or don't use spaces at all.
 _FIRST_UNSPACED = "\u0590"
 
 

@@ -1,16 +1,17 @@
-"""Match the side files (sidecars) of Google Takeout with their photos, and read when a photo was taken.
+"""Match Google Takeout sidecar files to their photos, and read when each photo was taken.
 
-Google names them by these rules:
+Google names sidecar files as follows:
 
-- `a.jpg` has `a.jpg.supplemental-metadata.json`, or in older exports `a.jpg.json`.
-- A photo that was uploaded without an ending has `a.json`, although Google names it `a.jpg`.
-- A name is cut to 51 characters, keeping ".json".
-- The number of a duplicate moves to the end: `a(1).jpg` has `a.jpg(1).json`.
-- An edited copy shares the side file of its original. Its name has a hyphen and a word in the user's language, such as
-  `a-edited.jpg` or `a-bewerkt.jpg`. Any word counts, but a photo's own side file always comes first.
-- The video of a Live Photo shares the side file of its picture.
+- The sidecar file for `a.jpg` is `a.jpg.supplemental-metadata.json`, or `a.jpg.json` in older exports.
+- A photo uploaded without a file extension gets `a.json`, even though Google names the photo `a.jpg`.
+- Names are truncated to 51 characters, keeping ".json".
+- A duplicate's number moves to the end, so `a(1).jpg` gets `a.jpg(1).json`.
+- An edited copy shares the original's sidecar file. Its name includes a hyphen and a word in the user's language, such
+  as `a-edited.jpg` or `a-bewerkt.jpg`. Any word is accepted, but a photo's own sidecar file always takes priority.
+- A Live Photo's video shares the still image's sidecar file.
 
-The page applies the same rules before an import, in `sidecar_names.ts`. Both are tested with one table of cases.
+The web app applies the same rules before an import, in `sidecar_names.ts`. Both implementations are tested against the
+same table of cases.
 """
 
 from __future__ import annotations
@@ -27,15 +28,15 @@ MAX_BYTES = 1 << 20
 
 # The minimum number of bytes before ".json" in a truncated name.
 MIN_TRUNCATED_BYTES = 45
-# A name that was cut has at most this many characters before ".json".
+# The maximum number of characters before ".json" in a truncated name.
 MAX_CUT_LETTERS = 51
 # Larger timestamps are centuries away, and would overflow the database column.
 MAX_TIMESTAMP_S = 1 << 33
 
 _SUFFIX = ".supplemental-metadata"
-# A name has at most this many suffixes such as "-edited", as in "a-EFFECTS-edited.jpg".
+# The maximum number of suffixes such as "-edited" in one name, as in "a-EFFECTS-edited.jpg".
 _MAX_EDITS = 2
-# No name contains this last character of Unicode, so it ends a range of names with the same prefix.
+# The last Unicode character. No name contains it, so it works as the upper bound for names with a given prefix.
 _LAST_CHARACTER = "\U0010ffff"
 _STILL_EXTENSIONS = (".HEIC", ".heic", ".JPG", ".jpg")
 
@@ -79,10 +80,10 @@ def is_sidecar(name: str, size_bytes: int) -> bool:
 
 
 def sidecar_names(name: str, *, is_motion: bool = False) -> dict[str, bool]:
-    """Return every name that a photo's sidecar file may have, the likeliest first.
+    """Return the possible names of a photo's sidecar file, most likely first.
 
-    The value says whether the photo's name is truncated in it, so that it may fit other photos too. `is_motion` means
-    that the file is the video of a Live Photo.
+    Each value says whether that name truncates the photo's name, in which case it may match other photos too.
+    `is_motion` means that the file is a Live Photo's video.
     """
     names: dict[str, bool] = {}
     for original, number in _candidate_names(name, is_motion=is_motion):
@@ -97,24 +98,24 @@ def sidecar_names(name: str, *, is_motion: bool = False) -> dict[str, bool]:
 
 
 def photo_ranges(sidecar_name: str) -> list[tuple[str, str]]:
-    """Return the ranges of names that contain every photo a sidecar file fits. Each range excludes its end."""
+    """Return name ranges that cover every photo a sidecar file matches. Each range excludes its end."""
     match = _SIDECAR_NAME.fullmatch(sidecar_name)
     if match is None:
         return []
     stem, number = match.groups("")
     ranges = [truncated_range(sidecar_name)] if _may_be_truncated(stem) else []
-    # The photo's own stem is what remains without Google's suffix and the file extension. Either may be missing.
+    # Strip Google's suffix and the file extension to get the photo's stem. Either may be missing.
     before_last_part, _, last_part = stem.rpartition(".")
     photo_stems = [stem, before_last_part]
     if _SUFFIX.startswith(f".{last_part}"):
         photo_stems.append(before_last_part.rpartition(".")[0])
     for photo_stem in filter(None, photo_stems):
-        # The second range has the edited copies, and skips numbered names such as "IMG-0001.jpg".
+        # The second range covers edited copies, but skips numbered names such as "IMG-0001.jpg".
         ranges += [(f"{photo_stem}.", f"{photo_stem}/"), (f"{photo_stem}-A", f"{photo_stem}.")]
         if number:
             ranges.append((photo_stem + number, photo_stem + number + _LAST_CHARACTER))
         else:
-            # This is a photo without a file extension.
+            # Match a photo that has no file extension.
             ranges.append((photo_stem, f"{photo_stem} "))
     return ranges
 
@@ -127,7 +128,7 @@ def truncated_range(sidecar_name: str) -> tuple[str, str]:
 
 
 def is_same_shot(name: str, other_name: str) -> bool:
-    """Return whether two names differ only as those of a photo, its edited copies and its Live Photo video do."""
+    """Return whether two names belong to the same shot: a photo, its edited copies or its Live Photo video."""
     stems = {_name_parts(_unedited_names(one)[-1])[0] for one in (name, other_name)}
     return len(stems) == 1
 
@@ -155,7 +156,7 @@ def _candidate_names(name: str, *, is_motion: bool) -> list[tuple[str, str]]:
     for unedited in _unedited_names(name):
         stem, number, extension = _name_parts(unedited)
         originals += [(unedited, ""), (stem + extension, number)]
-        # An edited copy may have another format than its original, such as a GIF that was made from a JPEG.
+        # An edited copy may be in a different format from the original, such as a GIF made from a JPEG.
         if is_motion or unedited != name:
             originals += [(stem + still_extension, number) for still_extension in _STILL_EXTENSIONS]
         originals += [(stem, number), (stem + number, "")]
@@ -173,7 +174,7 @@ def _may_be_truncated(stem: str) -> bool:
 
 
 def _unedited_names(name: str) -> list[str]:
-    """Return a name, followed by the names of the photos that it may be an edited copy of."""
+    """Return the name, followed by the names of any originals that it could be an edited copy of."""
     names = [name]
     for _ in range(_MAX_EDITS):
         last = _LAST_WORD.search(names[-1])
@@ -185,6 +186,6 @@ def _unedited_names(name: str) -> list[str]:
 
 
 def _is_word(text: str, *, min_letters: int) -> bool:
-    """Return whether a text has only letters of any script, their combining marks, and spaces between them."""
+    """Return whether the text contains only letters (in any script), combining marks and spaces between them."""
     has_only_letters = all(letter == " " or unicodedata.category(letter)[0] in "LM" for letter in text)
     return has_only_letters and len(text) >= min_letters and text[0] != " "

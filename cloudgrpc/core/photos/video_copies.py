@@ -28,7 +28,7 @@ MAX_QUOTA_FRACTION = 0.2
 SHORT_MS = 60_000
 SHORT_BYTES = 128 << 20
 
-# The length of the buffer by which the encoder may exceed its bit rate.
+# Extra duration that `max_bytes` allows for, because the encoder's buffer lets it briefly exceed its bit rate.
 BUFFER_MS = 3000
 
 BASE_CPU_S = 60

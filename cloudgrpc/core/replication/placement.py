@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-# The fraction of its normal share that an unproven node gets. It needs some chunks before it can pass any proofs.
+# The fraction of its normal share of chunks that a new node gets. It isn't 0, because a node needs some chunks before
+# it can pass any proofs (spot checks, see `scrub`).
 NEW_NODE_SHARE = 0.05
 
 
@@ -54,8 +55,9 @@ def wanted_copies(factor: int, staying: int) -> int:
 def promised_copies(factor: int, staying: int, accepted: int) -> int:
     """Return how many copies a chunk has in a healthy cluster.
 
-    See `wanted_copies` for `factor` and `staying`. An admin who has `accepted` fewer copies is promised that number,
-    and more as soon as there are enough nodes.
+    See `wanted_copies` for `factor` and `staying`. `accepted` is the lower number of copies that the admin has agreed
+    to, or 0 if there is none. If it's set, the result is one copy per staying node, but at least `accepted` and at most
+    `factor`.
     """
     return min(factor, max(staying, accepted)) if accepted else factor
 
@@ -92,9 +94,9 @@ def order(
     instead, because the power evaluates to 0.0 for every small node next to a huge one. `draws` contains one random
     number u in (0, 1) per candidate.
 
-    A new node starts with FIRST_SHARE of its weight, and the free space it claims is capped at the highest free space
-    of any other node. Each proof multiplies the weight by the same factor, so claiming a huge capacity gives no early
-    advantage.
+    A new node starts with NEW_NODE_SHARE of its weight, and the free space it claims is capped at the highest free
+    space of any other node. Each proof (spot check) that it passes multiplies the weight by the same factor, so
+    claiming a huge capacity gives no early advantage.
     """
     suitable = [(node, draw) for node, draw in zip(candidates, draws, strict=True) if node.free_bytes >= max(length, 1)]
     runner_up_bytes = min(sorted(node.free_bytes for node, _ in suitable)[-2:], default=0)

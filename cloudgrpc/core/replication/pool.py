@@ -29,7 +29,8 @@ MIN_UNUSED_BYTES = 32 << 20
 # The minimum size that an unused chunk counts as, because even a tiny chunk takes up a disk block and database rows.
 MIN_COUNTED_CHUNK_BYTES = 4 << 10
 
-# How many times a gateway counts an account's unused chunks while the account uploads that limit's worth of data.
+# A gateway recounts an account's unused chunks each time the account has uploaded `unused_limit_bytes` divided by this
+# number.
 CHECKS_PER_LIMIT = 8
 
 
@@ -99,7 +100,11 @@ def _required_count(capacities: Sequence[int], copies: int, accepted: int) -> in
 
 
 def _storable_on_all(capacities: Collection[int], copies: int, accepted: int) -> int:
-    """Return how much content fits if every node is required, as long as they don't outnumber the copies."""
+    """Return how much content fits if all these nodes are used.
+
+    Unless there are more nodes than `copies`, each node must store a copy of everything, so the smallest limits the
+    result.
+    """
     distinct_copies = min(copies, len(capacities))
     promised = promised_copies(copies, len(capacities), accepted)
     return min(sum(capacities) // promised, _storable_separately(capacities, distinct_copies))

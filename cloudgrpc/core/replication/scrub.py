@@ -31,12 +31,14 @@ PROOFS_FOR_FULL_SHARE = 288
 # How many times more often a node is checked until it has earned its full share.
 NEW_NODE_RATE_FACTOR = 12
 
-# A single failure may just be a bad sector. A node that is missing a tenth of its chunks has a 99.5% chance of failing
-# again within 50 proofs.
+# How many proofs a node must pass in a row after a failure. It isn't distrusted at once, because a single failure may
+# just be a bad sector. A node that is missing a tenth of its chunks has a 99.5% chance of failing again within 50
+# proofs.
 OWED_AFTER_FAILURE = 50
 OWED_AFTER_DISTRUST = 100
 
-# It takes two failures to distrust a node. If fewer chunks than that were lost, stalls caused the distrust.
+# It takes two failed proofs to distrust a node. If it has lost fewer chunks than this, stalls (see
+# `ProofResult.STALLED`) made up the rest.
 LOSSES_FOR_DISTRUST = 2
 
 # A distrusted node with no chunks can't pass any proofs, so it's put on probation after this long.
@@ -55,7 +57,7 @@ class ProofResult(Enum):
 class NodeProofHistory:
     """A node's trust state, based on its proof results."""
 
-    # The number of proofs passed since the node joined or last failed one, capped at FULL_PROOFS.
+    # The number of proofs passed since the node joined or last failed one, capped at PROOFS_FOR_FULL_SHARE.
     proofs: int = 0
     # The number of proofs that the node still has to pass. If it fails again before then, it's distrusted.
     owed: int = 0

@@ -80,14 +80,14 @@ class CopyDistribution:
     wanted: int
 
     def with_offline_nodes(self, node_ids: Collection[str]) -> CopyDistribution:
-        """Return a copy of the survey with the given nodes marked as offline."""
+        """Return a copy of this snapshot with the given nodes marked as offline."""
         offline = {
             node_id: replace(self.members[node_id], is_online=False) for node_id in node_ids if node_id in self.members
         }
         return replace(self, members={**self.members, **offline})
 
     def without_targets(self, node_ids: Collection[str]) -> CopyDistribution:
-        """Return a copy of the survey in which the given nodes don't accept new copies."""
+        """Return a copy of this snapshot in which the given nodes don't accept new copies."""
         excluded = {
             node_id: replace(self.members[node_id], takes=False) for node_id in node_ids if node_id in self.members
         }

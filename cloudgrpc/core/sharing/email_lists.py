@@ -122,7 +122,8 @@ def _table_shape(lines: list[str]) -> tuple[str, int] | None:
     """Return the usual separator and separator count if the lines form a table, or None otherwise."""
     rows = [line for line in lines if line.strip()]
     shapes = Counter(map(_row_shape, rows))
-    # Several addresses with the same typo look like a two-column table, but have no header row or capitalised names.
+    # A list in which every address has the same typo, such as a comma for a dot, looks like a two-column table. So a
+    # table must also have a row without an address, a row that doesn't start in lower case, or a third column.
     has_names = any("@" not in row or not row[0].islower() or _row_shape(row)[1] > 1 for row in rows)
     usual = [shape for shape, count in shapes.items() if count > 1 and 2 * count >= len(rows)]
     return min(usual) if usual and has_names else None

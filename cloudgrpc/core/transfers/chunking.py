@@ -6,7 +6,8 @@ from __future__ import annotations
 # as with 1 MiB chunks.
 CHUNK_BYTES = 4 << 20
 
-# Files up to this size pass through the gateway, because tickets would cost more than they save.
+# Files up to this size pass through the gateway. Transferring them directly to or from the nodes needs signed tickets
+# (see `tickets`), which would cost more than they save.
 DIRECT_THRESHOLD_BYTES = 8 << 20
 
 

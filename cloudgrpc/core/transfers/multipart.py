@@ -35,7 +35,8 @@ class PartAttempt:
     start_bytes: int
     # The ID of the lead (the chunk whose bytes start this part's first chunk), or "" if there isn't one.
     lead_id: str
-    # The `UploadChunk.position` of the part's first chunk. Slots are never reused within an upload.
+    # The slot of the part's first chunk. A slot (`UploadChunk.position`) is the number of a chunk that the upload has
+    # stored, and is never reused within the upload.
     first_slot: int
     is_whole: bool = False
 

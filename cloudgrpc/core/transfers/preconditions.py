@@ -104,7 +104,11 @@ class Preconditions:
         return not self.range_validator or self.range_validator in current.etags
 
     def may_mix_versions(self, current: Validators) -> bool:
-        """Return whether a range request's only guard is a date that another version also has."""
+        """Return whether a range request could receive bytes from a different version than it expects.
+
+        That can happen if its only precondition is If-Unmodified-Since, with a date that a version with other content
+        has.
+        """
         return not (self.match or self.range_validator) and self.unmodified_since_s in current.history.other_dates_s
 
 

@@ -52,7 +52,7 @@ class StepFailed(Exception):
 class LiveTestDialogue:
     """Prompts the admin, and shows and records the results of the smoke test.
 
-    Every prompt raises EOFError if the input is closed, and Skipped if there's no terminal.
+    Every prompt raises EOFError if the input is closed, and StepSkipped if there's no terminal.
 
     `step_name` is the current step. `connections` closes the gateway connection when the smoke test ends.
     """
@@ -109,7 +109,7 @@ class LiveTestDialogue:
         return self._user.confirm(question)
 
     def ask_consent(self, question: str) -> None:
-        """Ask for confirmation, and return only if the admin says yes. Raises: Skipped."""
+        """Ask for confirmation, and return only if the admin says yes. Raises: StepSkipped."""
         if not self.confirm(question):
             raise _declined_error()
 
@@ -126,7 +126,10 @@ class LiveTestDialogue:
         return self._user.ask(prompt)
 
     def ask_valid(self, subject: str, check: Callable[[str], T]) -> T:
-        """Prompt until `check` accepts the input, and return its result. Raises: Skipped if the input is empty."""
+        """Prompt until `check` accepts the input, and return its result.
+
+        Raises: StepSkipped if the input is empty.
+        """
         prompt = tr("{subject} (press Enter to skip this step): ", subject=subject)
         while typed := self.ask(prompt):
             try:
@@ -162,7 +165,7 @@ class LiveTestDialogue:
     def account(self) -> str:
         """Return the email address of the account to use for the payment and the photos.
 
-        The admin is only asked once. Raises: Skipped.
+        The admin is only asked once. Raises: StepSkipped.
         """
         subject = tr("Your account's email address or username")
         while not self._account:

@@ -33,7 +33,7 @@ class CampayCheckResult:
 def probe(settings: Settings) -> CampayCheckResult:
     """Request a token from Campay, without making any other request.
 
-    This blocks for up to `timeout_s`. Raises: SettingsWrong, in the same cases as `Campay`.
+    This blocks for up to `timeout_s`. Raises: SettingsWrong, in the same cases as `CampayTransport`.
     """
     http = CampayTransport(settings)
     error_message = ""

@@ -100,7 +100,7 @@ class CampayClient:
         `payment_id`: our ID, which Campay stores as `external_reference`. `phone`: 237 followed by nine digits.
 
         Raises: PhoneWrong, AmountRefused, PaymentRefused, PaymentThrottled or MobileMoneyDown if the customer
-        definitely won't be charged; otherwise Unclear.
+        definitely won't be charged; otherwise CollectOutcomeUnknown.
         """
         request = {
             "amount": str(amount_xaf),
@@ -200,7 +200,7 @@ class CampayClient:
         """Interpret Campay's response to a collect request.
 
         A CloudError is only raised if the customer definitely won't be charged. Any other response without a reference
-        raises Unclear, because they may still be charged.
+        raises CollectOutcomeUnknown, because they may still be charged.
         """
         reference = responses.parse_reference(answer.body)
         if 200 <= answer.status < 300 and reference:
@@ -239,7 +239,7 @@ class RequestThreadPool:
     async def run(self, work: Callable[[], T]) -> T:
         """Run `work` in a thread and return its result.
 
-        Raises: Unanswered, with `was_sent` false, if no thread becomes free in time; anything that `work` raises.
+        Raises: NoCampayResponse, with `was_sent` false, if no thread becomes free in time; anything that `work` raises.
         """
         if not self._slots.acquire(blocking=False):
             raise NoCampayResponse(f"{MAX_PENDING_REQUESTS} requests are already in progress", was_sent=False)
@@ -284,7 +284,7 @@ class CampayToken:
     def get(self, refused: str = "") -> str:
         """Return a valid token. `refused`: a token that Campay has rejected.
 
-        Raises: Unanswered, with `was_sent` false.
+        Raises: NoCampayResponse, with `was_sent` false.
         """
         requested_at = time.monotonic()
         with self._lock:
@@ -302,7 +302,10 @@ class CampayToken:
             return self.now
 
     def _renew(self) -> tuple[str, float]:
-        """Fetch a new token, and return it with the monotonic time at which to renew it. Raises: Unanswered."""
+        """Fetch a new token, and return it with the monotonic time at which to renew it.
+
+        Raises: NoCampayResponse.
+        """
         started = time.monotonic()
         response = self._http.exchange("POST", "/token/", body=self._credentials)
         body = response.body if isinstance(response.body, dict) else {}

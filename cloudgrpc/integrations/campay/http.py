@@ -68,7 +68,7 @@ class CampayTransport:
     ) -> CampayResponse:
         """Send one request and return the response. Redirects are returned, not followed.
 
-        `path`: includes the leading and trailing slashes. Raises: Unanswered.
+        `path`: includes the leading and trailing slashes. Raises: NoCampayResponse.
         """
         with self._open_connection() as connection, requests.Session() as session:
             # Otherwise requests would replace our token with a password from .netrc.
@@ -113,9 +113,11 @@ class CampayTransport:
 
     @contextlib.contextmanager
     def _open_connection(self) -> Iterator[CampayConnection]:
-        """Yield a new connection that a timer aborts at the request's overall deadline. Raises: Unanswered.
+        """Yield a new connection that a timer aborts at the request's overall deadline.
 
         The connection is tracked while in use, so that the gateway can also abort it when shutting down.
+
+        Raises: NoCampayResponse.
         """
         connection = CampayConnection(self._timeout_s)
         with self._lock:
@@ -223,8 +225,8 @@ def _create_https_pool(connection: CampayConnection, *args: Any, **kwargs: Any) 
 def _read_response(response: requests.Response, connection: CampayConnection) -> CampayResponse:
     """Read the whole response.
 
-    Raises: OSError, including when `cut` has aborted the connection. Without that check, a truncated response could
-    look complete.
+    Raises: OSError, including when the connection has been aborted (`cut_for` is set). Without that check, a truncated
+    response could look complete.
     """
     content = b""
     for piece in response.iter_content(READ_BYTES):

@@ -93,10 +93,11 @@ def rename(user: str, full_name: str, email: str, operator: str, visitor: PeerIn
 
 
 def remove(user: str, confirmation: str, operator: str, visitor: PeerInfo, if_match: str = "") -> None:
-    """Remove an account and the shares that it received.
+    """Remove an account and the shares it has received.
 
-    Unlike closing by the owner, this has no grace period. `confirmation` is the account's address, which the operator
-    types as a guard against removing the wrong account.
+    Unlike when the owner closes the account, there's no grace period. `confirmation` is the account's email address,
+    which the admin types to avoid removing the wrong account.
+
     Raises: UserUnknown, InvalidField, PreconditionFailed, PaymentOpen.
     """
     # No payment can start while this lock is held.

@@ -65,7 +65,7 @@ class Caller:
     key: KeyScope | None = None
     # The same as `session_id` if the session was opened by the shell or the library, otherwise "".
     shell_id: str = ""
-    # The session was opened by an admin, for `admin import`.
+    # Whether an admin opened the session for `admin import`.
     is_import: bool = False
 
 
@@ -171,8 +171,8 @@ def issue_code(
         raise TooManyCodes(seconds=ceil_seconds(wait))
     grant = spend() if spend else EmailGrant.MAIL
     if grant is EmailGrant.NO_MAIL:
-        # A code that isn't emailed must never match. It could only be matched by guessing, and the email limits don't
-        # count guesses.
+        # Store a digest that no code matches. A code that isn't emailed could only be found by guessing, and the email
+        # limits don't count guesses.
         digest = "unsent"
         seed = ""
         link_digest = ""
@@ -242,7 +242,8 @@ def verify_code(
     subject = anonymous_limits.subject_key(email, visitor)
     sent = _sent_code(subject)
     verdict = otp.check_code(sent, digest, now_us)
-    # The code may have been requested on another device.
+    # Also try the code stored under the plain email address, because it may have been requested on a device that hasn't
+    # verified the address before.
     if subject != email and (sent is None or verdict is CodeVerdict.WRONG):
         other_code = _sent_code(email)
         if sent is None or otp.check_code(other_code, digest, now_us) is CodeVerdict.OK:
@@ -267,7 +268,8 @@ def use_link(email: str, link_digest: str, proof_digest: str, visitor: PeerInfo)
     Raises: SignInLinkWrong.
     """
     now_us = now()
-    # Try both subjects, because the link could be opened in any browser.
+    # The link could be opened in any browser, so try both keys that its code may be stored under: the one for known
+    # devices, and the plain email address.
     for subject in (anonymous_limits.known_device_key(email), email):
         row = _lock_code(subject)
         if row and row.link_digest == link_digest and now_us < row.expires_at:

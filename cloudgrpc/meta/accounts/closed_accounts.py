@@ -114,7 +114,7 @@ def erase(account: Account, **cause: Any) -> None:
 
 
 def erase_contents(account_id: str, root_id: str = "") -> None:
-    """Take one step of `erase`: abort uploads, delete the drive and its trash, and remove the account's jobs."""
+    """Run one step of `erase`: abort uploads, delete the drive and its trash, and remove the account's jobs."""
     tree.lock([account_id])
     is_its = (Upload.account == account_id) | (Upload.actor_id == account_id)
     open_uploads = Upload.select(Upload.upload_id).where(is_its & (Upload.state == "open"))
@@ -140,7 +140,7 @@ def delete_emptied(limit: int) -> bool:
     return False
 
 
-# These tables may have too many rows of one account for its deletion to cascade to them.
+# An account may have too many rows in these tables to remove with a cascading delete.
 _LARGE_TABLES: tuple[Any, ...] = (FormerState, Original, Favourite, Upload, DavLock, Album)
 
 # False for a removed account whose rows are still being deleted.

@@ -164,7 +164,8 @@ def record_rejected(person: Principal, name: str, error: errors.CloudError) -> N
     elif account_files.count() >= MAX_MISSING_FILES:
         if was_reported:
             return
-        # A new reason needs a row, or it would be reported on every rejection, so evict the oldest row.
+        # The list is full, so evict its oldest row. Without a row that records this new reason for rejection, the owner
+        # would be notified on every retry.
         account_files.order_by(MissingFile.refused_at).get().delete_instance()
     MissingFile.create(
         account=person.account_id,

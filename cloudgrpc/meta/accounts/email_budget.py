@@ -34,7 +34,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.core.nodes.peers import PeerInfo
 
-# The percentage of a limit on newcomers at which the admin is warned.
+# The admin is warned when this percentage of a limit on NEWCOMER emails has been used. These are sign-in codes for
+# addresses that don't have an account.
 WARNING_PERCENT = 75
 
 # The warning to show when each rank's codes are cut off, most severe first.
@@ -120,18 +121,21 @@ def take_for_code(budget: EmailBudget, mail_id: str, email: str, visitor: PeerIn
     if route in {CodeRequestRoute.OPEN, CodeRequestRoute.FIRST}:
         return EmailGrant.MAIL
 
-    # Codes are refunded when they're used, so this limit counts the codes that the network has wasted.
+    # Count the code against the caller's network. Used codes are refunded, so only wasted ones add up. Once the limit
+    # is reached, the network's codes from the reserve rank below receipts.
     rate_limits.take(caller.unused.before_receipts)
-    # The budget still has emails for newcomers, so the caller was only blocked by the limit on their IP address.
+    # The budget still allows codes for addresses without an account, so only the limit on the caller's IP address kept
+    # them out of its open part.
     if not request.may_use_open_part and budget.allows(EmailPriority.NEWCOMER, sent):
         _report_limited_host(visitor.host, sent)
     return EmailGrant.RESERVE if route is CodeRequestRoute.RESERVE else EmailGrant.NO_MAIL
 
 
 def refund_used_code(email: str, visitor: PeerInfo, rules: Sequence[RateLimit]) -> None:
-    """Refund a code to these limits once it has been used.
+    """Refund a sign-in code to these rate limits once it has been used.
 
-    An established account on a new device also refunds its network's first code, since those are meant for newcomers.
+    Each network also has a small daily allowance of codes (`first_email_limit`) that is meant for people without an
+    account. It's refunded too if an established (paying or old) account used the code on a new device.
     """
     refunded = list(rules)
     account_seniority = None if visitor.has_verified(email) else get_seniority(email)
@@ -213,7 +217,10 @@ def _closed_warning(budget: EmailBudget, sent: SentCounts) -> warnings.AdminWarn
 def _budget_spent_error(
     request: CodeRequest, caller: _CallerLimits, budget: EmailBudget, sent: SentCounts
 ) -> MailBudgetSpent:
-    """Build the error that tells this caller when the open part or the reserve will next have a code for them."""
+    """Build the error that tells this caller when the email budget will next allow them a sign-in code.
+
+    The code may come from the budget's open part (for any address) or its reserve (for existing accounts).
+    """
     open_part_us = max(_wait_us(budget.limits(EmailPriority.NEWCOMER), sent), caller.open_part_wait_us())
     reserve_us = max(_wait_us(email_priority.reserve_limits(request, budget), sent), caller.reserve_wait_us())
     seconds = max(1, ceil_seconds(min(open_part_us, reserve_us)))

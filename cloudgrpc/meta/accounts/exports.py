@@ -29,7 +29,7 @@ Row = dict[str, Any]
 # A pagination cursor: the position that a page starts after, or None for the first page.
 Cursor = Any
 
-# A page's rows and the `Cursor` cursor for the next page, which is None if there are no more pages.
+# A page's rows and the cursor for the next page, which is None if there are no more pages.
 Page = tuple[list[Row], Cursor]
 
 Section = Callable[[Principal, Cursor, int], Page]

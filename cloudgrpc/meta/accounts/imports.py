@@ -10,7 +10,10 @@ from cloudgrpc.meta.events import events
 
 
 def begin(user: str, session: accounts.NewSession, folder_name: str, operator: str) -> None:
-    """Open the session, and note that in the owner's history. Raises: UserUnknown, AccountDisabled, AccountClosed."""
+    """Open the session and record it in the owner's history.
+
+    Raises: UserUnknown, AccountDisabled, AccountClosed.
+    """
     caller = accounts.store_session(users.find(user), session)
     if caller.closes_at is not None:
         raise AccountClosed(closes_at=format_day(caller.closes_at))

@@ -26,10 +26,11 @@ def record_new_address(account_id: str, email: str) -> None:
 
 
 def backfill() -> None:
-    """Backfill mailboxes for accounts from releases that didn't track them or ignored all dots.
+    """Backfill mailboxes for accounts from releases that didn't track them or ignored all dots in addresses.
 
-    The accounts keep their storage. An empty table means that mailboxes weren't tracked, so each one is assigned to its
-    oldest account. Otherwise, any digest of an address with its dots removed is replaced with the current digest.
+    A mailbox stands for all the addresses that deliver to one inbox, and only some providers ignore dots. The accounts
+    keep their storage. An empty table means that mailboxes weren't tracked, so each one is assigned to its oldest
+    account. Otherwise, any digest of an address with its dots removed is replaced with the current digest.
     """
     owners = dict(rows(Mailbox.select(Mailbox.digest, Mailbox.account)))
     accounts = Account.select(Account.email, Account.account_id).where(Account.root_id != "")

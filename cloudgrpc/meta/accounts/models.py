@@ -284,7 +284,8 @@ class DeletingKey(Table):
     held_at = BigIntegerField(null=True)
     # Changes before this time don't count, because the owner has already responded to them.
     counts_from_at = BigIntegerField(default=0)
-    # Number of this key's uploads to existing files that were rejected for lack of storage during the hold.
+    # Number of this key's uploads to existing files that were rejected for lack of storage during the hold (see
+    # `held_at`).
     refused_count = BigIntegerField(default=0)
 
     class Meta:

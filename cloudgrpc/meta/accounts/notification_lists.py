@@ -98,7 +98,11 @@ def list_unread(account_id: str) -> Any:
 
 
 def mark_read(account_id: str, numbers: Sequence[int]) -> None:
-    """Mark notifications as read. Reading a deletion warning allows its countdown to expire."""
+    """Mark notifications as read.
+
+    If one of them warns that data will be deleted, record that the owner has seen it. This allows the countdown to that
+    deletion to expire.
+    """
     is_newly_read = _has_number(account_id, numbers) & ~ListedNotice.is_read
     read_kinds = ListedNotice.select(ListedNotice.kind).where(is_newly_read)
     has_unseen_warning = (Countdown.account == account_id) & (Countdown.warnings > 0) & Countdown.seen_at.is_null()

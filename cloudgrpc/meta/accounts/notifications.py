@@ -41,8 +41,8 @@ if TYPE_CHECKING:
 
 MAX_LINES_PER_EMAIL = 10_000
 
-# Beyond this, an account's notifications of the same kind are ranked as news. Otherwise a single account could delay
-# everyone else's receipts.
+# Beyond this many per day, an account's notifications of the same kind drop to the low NEWS rank. Otherwise a single
+# account could delay everyone else's receipts.
 MAX_PRIORITISED_PER_DAY = 5
 
 # Emails are sent in rank order. Within a rank, announcements to all customers go last.
@@ -190,7 +190,8 @@ def handle_failure(digest: NotificationDigest) -> None:
 def get_backlog() -> tuple[int, int]:
     """Return the number of queued notifications, and how long the oldest has waited in microseconds.
 
-    Shares from strangers and failed emails are excluded, because a mistyped address doesn't need an admin's attention.
+    Failed emails and share notifications from new free accounts are excluded, because a mistyped email address doesn't
+    need an admin's attention.
     """
     is_matching_job = (Job.kind == EMAIL.name) & (Job.subject == Notice.notice_id)
     query = Notice.select(fn.COUNT(SQL("*")), fn.MIN(Notice.created_at)).join(Job, on=is_matching_job)

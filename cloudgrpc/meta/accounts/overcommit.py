@@ -39,8 +39,8 @@ class OvercommitPolicy:
     accepted_copies: int = 0
     # Whether accounts share the cluster's space, in which case the total quota is unlimited.
     has_shared_quotas: bool = False
-    # Whether the settings come from release 0.5.0, in which case `new_account_bytes` may just be the cluster's initial
-    # capacity.
+    # Whether the settings come from release 0.5.0. If so, `new_account_bytes` may be the capacity that `setup`
+    # measured, rather than a quota that the admin chose.
     is_unnamed: bool = False
 
 
@@ -147,8 +147,8 @@ def limit_bytes(policy: OvercommitPolicy) -> int:
         accepted = min(policy.accepted_copies or policy.copies, max(1, len(staying)))
         return storable_bytes([node.capacity_bytes for node in staying], policy.copies, accepted)
     if policy.accepted_copies:
-        # This kind of cluster keeps accepting uploads while a node is offline, so a sleeping remote node mustn't reduce
-        # its capacity.
+        # A cluster whose admin has accepted fewer copies keeps accepting uploads while a node is offline. So count
+        # offline nodes too: a sleeping remote node mustn't reduce the capacity.
         capacities = [node.capacity_bytes for node in staying if node.is_trusted]
         return int(storable_bytes(capacities, policy.copies, policy.accepted_copies) * policy.overcommit)
     fitting_bytes = storable_bytes([node.capacity_bytes for node in staying], policy.copies)

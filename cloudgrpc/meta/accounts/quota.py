@@ -37,7 +37,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Principal
 
-# One claim aborts at most this many uploads, to keep its transaction short. A retried upload aborts the next ones.
+# The maximum number of uploads that one claim aborts, to keep its transaction short. Retrying the upload aborts the
+# next batch.
 MAX_ABORTED_UPLOADS = 200
 
 
@@ -65,7 +66,7 @@ class ItemAddition:
     pushes_out: bool = False
     # The account making the change, if known.
     actor_id: str = ""
-    # Other people's unfinished uploads don't count against the owner's limit on uploads.
+    # Other people's unfinished uploads don't count towards the owner's upload limit.
     is_by_owner: bool = False
 
 
@@ -83,7 +84,10 @@ def get_shortage(owner_id: str, waiting_bytes: int = 0) -> QuotaShortage:
 
 
 def calculate_credit(owner_id: str, file_id: str, size_bytes: int, freed_bytes: int) -> int:
-    """Return the credit for a new version that will displace `freed_bytes` of the file's old versions."""
+    """Return the credit for a new version that will displace `freed_bytes` of the file's old versions.
+
+    The credit is the part of the new version's size that is covered by deleting those old versions.
+    """
     promised_bytes = _get_promised_credit(owner_id, file_id) if freed_bytes else 0
     return credit_for(size_bytes, freed_bytes, promised_bytes)
 
@@ -122,11 +126,12 @@ def cancel_purged_credits(owner_id: str) -> None:
 
 
 def reserve(claims: Sequence[QuotaClaim]) -> list[QuotaClaim | CloudError]:
-    """Reserve quota for each claim that still fits, in order. Return it as it was granted, or the error.
+    """Reserve quota for each claim that still fits, in order. Return the granted claim or an error for each.
 
-    A claim's credit is the size of the old versions that its commit will push out. A claim that does not fit may still
-    overdraw the quota, if older data can be deleted for it at its commit. It is then granted with the uncovered bytes
-    as a credit that has ended. Before that, other people's unsent uploads give way to the owner's claim.
+    A claim's credit is the size of the previous versions that its commit will push out. If the owner's claim doesn't
+    fit, other people's unsent uploads are aborted first to make room. A claim that still doesn't fit may overdraw the
+    quota, provided that older data can be deleted when it commits. In that case, it's granted with the shortfall as its
+    credit, and with `has_credit_ended` set.
     """
     before = {owner_id: get_balance(owner_id) for owner_id in {claim.owner_id for claim in claims}}
     after = dict(before)
@@ -304,7 +309,7 @@ def _can_overdraw(balance: QuotaBalance, claim: QuotaClaim, size_bytes: int, cre
     if not claim.is_by_owner:
         return False
     newest_bytes, all_bytes = trash_and_versions.get_replaceable_bytes(claim.file_id)
-    # Without this bound, uploads to a single file could pile up.
+    # All open uploads together must fit in the quota. Otherwise uploads to a single file could pile up.
     is_bounded = balance.reserved_bytes + size_bytes <= balance.quota_bytes
     if is_bounded and balance.can_replace(size_bytes + credit_bytes, all_bytes):
         return True
@@ -337,8 +342,9 @@ def _build_quota_error(
     """Build the error for a claim that exceeds the quota.
 
     The owner is told what is using their storage, when their plan expired, and how much more quota would be `enough`.
-    They are also told about any hold, because it stops previous versions and the trash from being deleted to free space
-    as usual. Other users are told whose storage is full, but not what is using it. Link visitors get LinkFull instead.
+    They are also told about any hold (see `files.holds`), which preserves previous versions and the trash for a rewind
+    instead of deleting them to free space. Other users are told whose storage is full, but not what is using it. Link
+    visitors get LinkFull instead.
     """
     left = SizeFact(size_bytes=max(0, left_bytes))
     quota = SizeFact(size_bytes=balance.quota_bytes)
@@ -350,8 +356,8 @@ def _build_quota_error(
     ended_at = Plan.select(Plan.ended_at).where(Plan.account == owner_id).scalar()
     trash_bytes = past_usage.trash_bytes + past_usage.held_trash_bytes
     enough_bytes = _calculate_shortage(owner_id, balance, claim.size_bytes, name).needed_bytes
-    # Even without a hold, only the replaced file's own versions are deleted to free space, unless the owner has turned
-    # on `auto_free`.
+    # Only mention a hold if space would have been freed without it. That requires either `auto_free`, or an upload that
+    # replaces a file, whose own versions can be deleted.
     usually_frees_storage = balance.auto_free or claim.file_id is not None
     is_held = usually_frees_storage and bool(holds.list_timestamps(owner_id))
     return QuotaExceeded(

@@ -51,8 +51,9 @@ HEARTBEAT = LivenessTimestamp(Node.last_heartbeat_at, Node.node_id)
 PROBE_RESPONSE = LivenessTimestamp(Node.answered_at, Node.node_id)
 CLOCK_CHECK = LivenessTimestamp(Clock.seen_at, Clock.name)
 
-# A span runs from the value that was stored when deferring began to the latest value. It only applies while the stored
-# value is within it, so it survives a rolled-back save but is overridden by a restore or any later write.
+# Maps a column and row ID to a span: the value that was stored when deferring began, and the latest value. The latest
+# value only applies while the database's value lies within the span. It therefore survives a rolled-back save, but is
+# overridden by a restore or any later write.
 _Spans = dict[tuple[LivenessTimestamp, str], tuple[int, int]]
 _SPANS_BY_ENGINE: WeakKeyDictionary[object, _Spans] = WeakKeyDictionary()
 

@@ -1,5 +1,6 @@
 """Track the timelines on the nodes that this database doesn't follow, and when each one expires.
 
+A timeline is a branch of the change log, such as one left by a database rollback (see `core.database.timelines`).
 Timelines don't expire while the server is read-only, because the admin may still choose to restore one.
 """
 
@@ -101,7 +102,10 @@ def report_undecided() -> None:
 
 
 def start_expiry(grace_us: int, hold_id: str) -> None:
-    """Abandon the undecided timelines now that the server accepts writes. `hold_id` protects their chunks."""
+    """Start the expiry of the timelines found while the server was read-only, now that it accepts writes.
+
+    `hold_id` is the ID of the `Backup` row that protects their chunks.
+    """
     expires_at = now() + grace_us
     for row in list_undecided():
         events.record(kinds.TimelineAbandoned(made_at=row.made_at, expires_at=expires_at))

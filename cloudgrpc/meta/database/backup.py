@@ -104,7 +104,8 @@ INCLUDED_TABLES = [table for table in TABLES if table not in EXCLUDED_TABLES]
 # Backups on the nodes also include access keys and passkeys, because the change log stored with them records which ones
 # have been revoked.
 TABLES_WITH_KEYS: list[type[Table]] = [*INCLUDED_TABLES, AccessKey, Passkey]
-# Extra tables that are only included in the final backup before a move, where they can't become out of date.
+# Extra tables that are only included in the final backup before a move to another server. Their rows can't become out
+# of date in that backup.
 MOVE_ONLY_TABLES: list[type[Table]] = [
     Session,
     DeletingKey,

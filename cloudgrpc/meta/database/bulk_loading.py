@@ -156,7 +156,8 @@ class _PostgresLoader:
     """
 
     def __init__(self) -> None:
-        # Dropping a foreign key also locks the referenced table, and the status check needs to read accounts and nodes.
+        # Keep the foreign keys to accounts and nodes. Dropping one also locks the referenced table, and the status
+        # check needs to read both.
         self._postponed = copy_target.drop_indexes_and_foreign_keys(
             [get_table_name(table) for table in LARGE_TABLES],
             keep_references_to=[get_table_name(Account), get_table_name(Node)],

@@ -1,8 +1,9 @@
 """Track the change log's position, and start a new chain when the current one can't be continued.
 
-The position is stored in the same database as the change marks, and both are updated in one transaction. This keeps
-them consistent after a crash, and on a standby that is missing the latest commits. A gateway only advances the position
-if it still matches the one in its snapshot (compare-and-swap), so any gateway can write a segment.
+A chain is an unbroken run of log segments that starts at a full backup. The position is stored in the same database as
+the change marks, which identify the rows changed since the last segment, and both are updated in one transaction. This
+keeps them consistent after a crash, and on a standby that is missing the latest commits. A gateway only advances the
+position if it still matches the one in its snapshot (compare-and-swap), so any gateway can write a segment.
 """
 
 from __future__ import annotations
@@ -33,7 +34,10 @@ WRITER_DIGITS = 8
 
 @dataclass
 class LogWriterIdentity:
-    """A process's ID in the log history, and the last name assigned to it. Both are initially empty."""
+    """A gateway process's writer ID, and the last backup or position name assigned to it.
+
+    Both are initially empty. See `core.database.timelines` for how they're used.
+    """
 
     writer_id: str = ""
     last_name: str = ""
@@ -105,13 +109,17 @@ def get_history(log: ChangeLog) -> History:
         return history
     # Earlier releases kept no history, and releases before 0.6.0 only recorded names with their backups.
     last_name = max(log.last_name, NodeBackup.select(fn.MAX(NodeBackup.name)).scalar() or "")
-    # If there's no name at all, the database is new or was restored by an earlier release. Treat everything older as
-    # leading up to it.
+    # If no backup or position has been named yet, the database is new or was restored by an earlier release. Treat
+    # every file on the nodes from before `created_at` as part of its history.
     return {ANY_WRITER: last_name or next_name("", log.created_at // SECOND_US, "")}
 
 
 def adopt_history(point: LogPoint | None, made_at: int) -> None:
-    """Continue a restored point's history. A backup file has no history, so include everything older than it."""
+    """Make the restored point's history (see `core.database.timelines`) this database's history.
+
+    A backup file has no history, so `point` is None. Everything on the nodes from before `made_at` then counts as
+    leading up to this database.
+    """
     history = point.history if point else {ANY_WRITER: next_name("", min(made_at, now()) // SECOND_US, "")}
     ChangeLog.update(history=json.dumps(history)).execute()
 
@@ -121,8 +129,8 @@ def allocate_point(writer: LogWriterIdentity | None = None, after: str = "") -> 
     log = lock_state()
     writer = writer or LogWriterIdentity()
     history = get_history(log)
-    # If the database doesn't have the writer's last name, it was rolled back. Reusing the writer ID would hide the fact
-    # that names were lost.
+    # If the history doesn't include the last name assigned to this writer, the database was rolled back. Take a new
+    # writer ID, because reusing the old one would make the lost backups and positions look like part of the history.
     if not writer.writer_id or history.get(writer.writer_id, "") < writer.last_name:
         writer.writer_id = new_id()[:WRITER_DIGITS]
     name = next_name(max(log.last_name, after, *history.values()), now() // SECOND_US, new_id())

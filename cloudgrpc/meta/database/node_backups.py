@@ -145,11 +145,11 @@ def begin(
 ) -> NodeBackup:
     """Record a full backup attempt, with a name that sorts after `after`.
 
-    No log follows the final backup of a move.
+    `is_last` marks the final backup of a move to another server. No change log follows that backup.
 
     This transaction fails on a read-only server, because its backup would become the newest one on the nodes. That
     would supersede the final backup of a move, or hide a lost cluster's backup behind an empty one. The move itself
-    passes `is_stopped`.
+    skips this check by passing `is_stopped`.
 
     Raises: DriveMoving, DriveRestored.
     """
@@ -164,7 +164,10 @@ def begin(
 
 
 def record_log_end(name: str) -> str:
-    """Return the current position, which is after this backup's snapshot, and protect it from being merged."""
+    """Save the log's current position as this backup's `log_end`, and return it.
+
+    The position is after the backup's snapshot. Saving it protects it from being lost when segments are merged.
+    """
     position = str(change_log.lock_state().position)
     NodeBackup.update(log_end=position).where(NodeBackup.name == name).execute()
     return position

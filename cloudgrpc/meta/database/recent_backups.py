@@ -49,8 +49,8 @@ def refers_to_chunk(grace_us: int) -> Any:
 def was_used_in_backup() -> Any:
     # If a chunk appears to have been created after its last use, the clock was ahead when it was created.
     existed = (Chunk.created_at <= _MADE_AT) | (Chunk.created_at > Chunk.unreferenced_at)
-    # Encryption replaces the chunks of live files. The snapshot may have missed a replacement that started just before
-    # it.
+    # Allow an extra minute for unencrypted chunks. Encrypting a live file replaces its chunks, and the snapshot may
+    # have missed a replacement that started just before it.
     was_used = Chunk.unreferenced_at + Case(None, [(Chunk.is_sealed, 0)], MINUTE_US) >= Backup.began_at
     return existed & was_used
 

@@ -148,7 +148,10 @@ def await_backup(cluster_id: str) -> None:
 
 
 def await_other_cluster(cluster_id: str) -> bool:
-    """Remove the registered nodes and wait for this cluster's backup instead. Return False if it's too late."""
+    """Remove the registered nodes and wait for the backup of the cluster `cluster_id` instead.
+
+    Return False, changing nothing, if this database is no longer waiting for a backup.
+    """
     locked(Cluster.select()).get()
     if not is_awaiting_backup():
         return False
@@ -197,7 +200,8 @@ def allow_writes(operator: str, grace_us: int, *, sells: bool, force: bool) -> R
         raise NotReconciled(waiting=pending)
     Cluster.update(restored_at=None, generation=next_generation(row.generation, now())).execute()
     _start_grace_periods(row.restored_at)
-    # This row represents the restored backup and all later ones, which the admin may still want to restore instead.
+    # This `Backup` row is a placeholder for the restored backup and all later ones, because the admin may still want to
+    # restore one of them instead.
     hold = Backup.create(backup_id=new_id(), began_at=row.backup_made_at or 0, made_at=now())
     abandoned_timelines.start_expiry(grace_us, hold.backup_id)
     reconciled = kinds.ClusterReconciled(
@@ -245,7 +249,7 @@ def may_differ_at_campay(backup_made_at: int) -> Any:
     """Return the condition for payments whose state at Campay may differ from the backup."""
     is_recent = Payment.created_at > backup_made_at - LOOK_BACK_US
     may_have_been_sent = Payment.is_unclear | Payment.reference.is_null(False)
-    # Matches a rebuilt payment that an admin has closed.
+    # A payment rebuilt from Campay's history has no account. Once an admin closes it, it's no longer polled.
     is_settled = (Payment.account_id == "") & Payment.look_at.is_null()
     may_succeed_late = Payment.state.in_(CREDITABLE) & is_recent & may_have_been_sent & ~is_settled
     return IS_CAMPAY_PAYMENT & ((Payment.state == PaymentState.PROCESSING) | may_succeed_late)

@@ -171,9 +171,9 @@ def read_later_backup(file: BinaryIO) -> LaterBackup:
 
 
 def apply_later_backup(later: LaterBackup, operator: str) -> AccessCounts:
-    """Apply a later backup's restrictions to links, shares and accounts, and count those that it ends.
+    """Apply a later backup's restrictions to links, shares and accounts, and count those revoked or disabled.
 
-    Raises: NotRestored once the drive accepts writes, BackupUnreadable.
+    Raises: NotRestored once the server accepts writes, BackupUnreadable.
     """
     cluster = locked(Cluster.select()).get()
     if cluster.restored_at is None:
@@ -208,8 +208,8 @@ def _path(kind: str, row_id: str, entry_id: str) -> str:
 def _apply_later_terms(table: Any, name: str, later: LaterBackup) -> int:
     """Give each link or share the stricter of its restored and later terms (see `core.database.revocations`).
 
-    Delete it if the later backup lacks it, or if the two sets of terms have no right in common.
-    Return how many were deleted. `name` is the table's key in TERMS. What is suspended now stays suspended.
+    Delete it if it's missing from the later backup, or if the two sets of terms have no permissions in common. Return
+    the number deleted. `name` is the table's key in TERMS. Anything that's already suspended stays suspended.
     """
     key = getattr(table, TERMS[name][0])
     tighten = _tighten_link if table is Link else _tighten_share

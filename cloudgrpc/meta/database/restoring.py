@@ -87,8 +87,8 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     _lock_tables()
     check_empty()
     if not is_postgres():
-        # SQLite can't disable triggers, so they would mark every row. The first backup after the restore recreates
-        # them.
+        # SQLite can't disable triggers, so drop the ones that track changes, or they would mark every restored row as
+        # changed. The first backup after the restore recreates them.
         schema.drop_change_triggers()
     own_keys = [name for (name,) in rows(AdminKey.select(AdminKey.name))]
     # Even an empty database has rows from the gateway's first start and from waiting nodes.
@@ -109,7 +109,9 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     _update_sequence_and_statistics()
     schema.fill_restored(header.schema)
     schema.fill_derived()
-    # If nothing has changed, the log may have ended months ago without anything having been lost since.
+    # Estimate how long a period of changes was lost. Usually that's the backup's age. But `with_keys` means that the
+    # change log on the nodes has nothing newer, so the server may just have been idle for months. In that case, assume
+    # at most a day.
     age_us = now() - header.made_at
     lost_us = min(age_us, DAY_US) if with_keys and CHANGE_LOG_MIGRATION in header.schema else age_us
     has_numbers = ENTRY_NUMBERS_MIGRATION in header.schema

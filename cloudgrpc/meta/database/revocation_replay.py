@@ -51,8 +51,9 @@ EMAIL_CHANGED_REASON = "its email address was changed after the restored backup 
 def replay(records: JournalRecords, *, unseen_after_at: int = 0) -> None:
     """Apply the revocations that are newer than those in this database.
 
-    `unseen_after_at` is when the file's timeline diverged from this database, or 0. Anyone who changed a subject in
-    this database after that didn't know about the file's later revocations, so their change can't override one.
+    `unseen_after_at` is when the history in `records` diverged from this database, or 0. Revocations recorded there
+    after that time were unknown here. So even if this database has a later change to the same subject, their
+    restrictions still apply (see `RESTRICT_HANDLERS`).
 
     Raises: BackupUnreadable.
     """
@@ -294,7 +295,10 @@ def _remove_passkey(passkey_id: str, _records: JournalRecords) -> bool:
 
 
 def _revoke_certificate(serial: str, records: JournalRecords) -> bool:
-    """Store the whole row: a certificate issued after the backup is accepted unless it's listed as revoked."""
+    """Revoke a node's certificate by copying its whole row from `records`.
+
+    A certificate issued after the backup has no row here to update, and is accepted unless it's listed as revoked.
+    """
     later = records.rows[Certificate].get(serial)
     if later is None:
         return False

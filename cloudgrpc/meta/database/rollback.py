@@ -117,7 +117,8 @@ def clear_for_restore() -> JournalRecords:
 
     Raises: NoNewerState.
     """
-    # Otherwise the restore would request this later, and the deletion would run twice.
+    # The restore needs temporary files, and requesting them reruns the transaction. Request them now, so that the
+    # deletion doesn't run twice.
     require_temp_files()
     disable_timeouts()
     locked(Cluster.select()).get()
@@ -157,10 +158,11 @@ def _wait_for_admin(divergence: TimelineDivergence, state_at: int) -> None:
     Cluster.update(restored_at=now(), backup_made_at=state_at).execute()
     Node.update(inventory_at=None).execute()
     change_log.begin_after_restore()
-    # A day's worth of numbers is plenty, and the replay moves receipt numbers past the last one issued.
+    # Skip the entry and receipt numbers that the lost changes may have used. A day's worth is plenty, and the replay of
+    # payments moves receipt numbers past the last one issued.
     restoring.skip_lost_changes(min(now() - state_at, DAY_US))
     restoring.reset_unfinished_work(state_at)
-    # A customer may have paid since a countdown to deletion began.
+    # Deletion countdowns are cleared too, because the lost changes may include a payment that cancelled one.
     for table in (*UNLOGGED_CREDENTIALS, Countdown):
         table.delete().execute()
     abandoned_timelines.add(divergence, is_reported=True)

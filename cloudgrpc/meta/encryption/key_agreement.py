@@ -46,9 +46,9 @@ def check_master_claim(ids: frozenset[str], *, is_beginning: bool) -> str:
         return claimed
     needed = find_required_master_keys()
     check_master_keys(ids)
-    # This process doesn't have the recorded key. If there are account keys and it can unwrap them all, the record is
-    # just out of date. If there are none, it may record its own key, unless a gateway with the recorded key is still
-    # running. With SQLite, there are no other gateways.
+    # This process doesn't have the recorded master key. If there are account keys, the check above has shown that it
+    # has their master keys, so the record is just out of date. If there are none, it may record its own key, unless a
+    # gateway with the recorded key is still running. With SQLite, there are no other gateways.
     others_may_run = is_postgres() and (not is_beginning or _has_valid_lease())
     if not needed and others_may_run:
         raise MasterKeyElsewhere(key_id=claimed)

@@ -1,7 +1,7 @@
 """Unwrap the account keys and data keys stored in the database, using this process's master keys.
 
-All functions except `bind` must be called in a transaction. A data key never changes, so a Seal stays valid. The data
-key is only rewrapped when a copy gets a different owner.
+All functions except `bind` must be called in a transaction. A data key never changes, so its `ContentCipher` (called a
+seal) stays valid. The data key is only rewrapped when a copy gets a different owner.
 
 Versions that share chunks also share a data key. When assigning them their first key, lock the drives of all their
 owners. Copying a file takes the same locks, so a new copy can't be missed.
@@ -99,7 +99,7 @@ def check_can_create_key() -> None:
 
 
 def new_data_key(owner_id: str, account_wrapped: str) -> tuple[str, ContentCipher | None]:
-    """Create a data key for new content in this account, and return the wrapped key and its Seal.
+    """Create a data key for new content in this account, and return the wrapped key and its cipher.
 
     Return "" and None if new content isn't encrypted. `account_wrapped` is the wrapped key from the account's row,
     which the caller must have locked. Raises: MasterKeyMissing, KeyDamaged.
@@ -148,7 +148,7 @@ def unwrap_data_key(account_wrapped: str, wrapped: str) -> bytes:
 
 
 def get_seal(account_wrapped: str, wrapped: str) -> ContentCipher | None:
-    """Return the Seal for some content, or None if the content isn't encrypted. Raises: as `unwrap_data_key`."""
+    """Return the cipher for some content, or None if it isn't encrypted. Raises: as `unwrap_data_key`."""
     if wrapped and not account_wrapped:
         raise Missing(what="The encryption key for this content")
     return keyring().seal(account_wrapped, wrapped) if wrapped else None
@@ -178,7 +178,7 @@ def rewrap_data_key(wrapped: str, account_wrapped: str, to: AccountKey) -> str:
 
 
 class Rewrapper:
-    """Wraps the data keys of copied files with the key of the account that gets the copies."""
+    """Rewraps the data keys of copied files with the destination account's key."""
 
     def __init__(self, source_account_id: str, target_account_id: str) -> None:
         self._source_account_id = source_account_id

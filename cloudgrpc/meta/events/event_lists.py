@@ -141,7 +141,8 @@ def _to_record(
     """
     details = json.loads(packed)
     by = details.pop("by", email or "")
-    # These details contain the message for someone who isn't allowed to see as much as an admin.
+    # "seen" and "seen_facts" are the restricted form of the event, for a user who acted in someone else's drive. Admins
+    # get the full form, so drop them.
     details.pop("seen", None)
     details.pop("seen_facts", None)
     # Events from before 0.4.0 have no code, so their code and facts are recovered from the English message.

@@ -184,7 +184,8 @@ class ExportSnapshot:
             seen.add(top_id)
             orphan_folder_id = self._ensure_orphan_folder(account_id, folder_name, modified_at)
             if top_id in path:
-                # A missing move has left two folders inside each other.
+                # The parent chain forms a cycle, because the backup lacks a folder move. Break the cycle by moving one
+                # of its folders into the orphan folder.
                 self._db.execute("UPDATE entry SET parent_id = ? WHERE entry_id = ?", (orphan_folder_id, top_id))
             else:
                 self._add_folder(top_id, orphan_folder_id, top_id, modified_at)

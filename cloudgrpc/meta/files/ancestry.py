@@ -63,7 +63,7 @@ class Ancestry:
 
 @prepared.rows(tuple[str, str, str | None, int])
 def _select_entries(ids: Sequence[str]) -> Any:
-    # The only other entry without a parent that is neither trashed nor purged is a root folder, which has no name.
+    # Root folders are the only other parentless entries that aren't trashed or purged, and they have no name.
     is_unfinished_copy = Entry.parent.is_null() & Entry.trashed_at.is_null() & (Entry.name != "")
     query = Entry.select(Entry.entry_id, Entry.name, Entry.parent, Entry.purged_at.is_null(False) | is_unfinished_copy)
     return query.where(Entry.entry_id.in_(ids))

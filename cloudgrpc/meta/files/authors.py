@@ -29,8 +29,8 @@ def visible_email(made_by: str | None, person: Principal | None) -> str:
 
 
 def update_email(account_id: str, old_email: str) -> None:
-    """Update the versions that an account made under an address that it has just given up, or lost by its removal."""
-    # A `.nomedia` only hides photos while its author is the owner, so these files can't wait for a later step.
+    """Update the author of an account's versions after its email address changes or the account is removed."""
+    # A `.nomedia` file only hides photos while its author is the owner, so these files can't wait for a later step.
     markers = Entry.select(Entry.entry_id).where(Entry.account == account_id, Entry.name_key == SQL("'.nomedia'"))
     is_outdated = Version.entry.in_(markers) & (Version.made_by.concat("") == old_email)
     email = Account.get_by_id(account_id).email
@@ -39,8 +39,9 @@ def update_email(account_id: str, old_email: str) -> None:
 
 
 def update_versions(account_id: str, old_email: str, until_at: int | None) -> None:
-    """Take one step of `update_email`. Versions after `until_at` may have been made by the next owner of the
-    address.
+    """Run one step of `update_email`.
+
+    Versions created after `until_at` may have been made by the next owner of the email address.
     """
     account = Account.get_or_none(Account.account_id == account_id, Account.root_id != "")
     author = account.email if account else REMOVED_AUTHOR

@@ -1,8 +1,9 @@
 """Free storage for new data by deleting previous versions and, if the owner has opted in, the oldest items in the
 trash.
 
-The ledger lets such a change exceed the quota. `free_file_versions` and `repay_overdraft` then run in the transaction
-that stores the data, so a change that is rejected or aborted deletes nothing.
+The quota check lets such a change exceed the quota; the excess is called the overdraft. `free_file_versions` and
+`repay_overdraft` then run in the transaction that stores the data, so a change that is rejected or aborted deletes
+nothing.
 """
 
 from __future__ import annotations
@@ -56,7 +57,8 @@ def free_file_versions(owner_id: str, file_id: str) -> None:
         for version_id, size, is_newest in trash_and_versions.list_freeable_versions(file_id)
         if not is_newest
     ]
-    # The second pass runs backwards: if a large version has to go anyway, smaller ones before it may be kept.
+    # Take the oldest versions that cover the overdraft, then select again among those, newest first. If a large version
+    # has to go anyway, this may spare smaller ones before it.
     if chosen := enough(enough(previous)[::-1]):
         size = changes.delete_versions(owner_id, [version_id for version_id, _ in chosen])
         event = kinds.VersionsDropped(
@@ -66,26 +68,27 @@ def free_file_versions(owner_id: str, file_id: str) -> None:
 
 
 def repay_overdraft(person: Principal, owner_id: str, path: str) -> None:
-    """Bring a locked drive back into its quota, if the person's change at `path` has overdrawn it.
+    """Bring a locked drive back within its quota if the person's change at `path` has overdrawn it.
 
-    This permanently deletes the drive's past, which is its trash and its older versions, the oldest first. It acts only
-    on the owner's own change, and only with `auto_free`. `path` appears in the event. If many items have to go, the
-    drive stays overdrawn for a few seconds while later steps delete the rest.
+    This permanently deletes trash and previous versions, oldest first. It only applies to the owner's own changes, and
+    only if `auto_free` is on. `path` appears in the event. If there are many items to delete, the drive stays overdrawn
+    for a few seconds while later steps delete the rest.
     """
     balance = quota.get_balance(owner_id)
     if person.account_id != owner_id or not balance.auto_free or not balance.overdraft_bytes:
         return
     items = trash_and_versions.find_oldest(owner_id, balance.overdraft_bytes, ITEMS_PER_STEP)
     is_covered = sum(item.size_bytes for item in items) >= balance.overdraft_bytes
-    # If the quota was lowered, the trash and previous versions may not cover the overdraft. In that case the change
-    # itself needed no storage.
+    # Delete nothing unless the trash and previous versions can cover the whole overdraft. If they can't, the overdraft
+    # comes from a lowered quota, and the change itself needed no storage.
     if is_covered or (len(items) == ITEMS_PER_STEP and trash_and_versions.can_free(owner_id, balance.overdraft_bytes)):
         _delete(owner_id, items, balance.overdraft_bytes, path)
 
 
 def continue_repaying(owner_id: str, owed_bytes: int, path: str) -> None:
-    """Take the next step of `repay_overdraft`. It frees no more than `owed_bytes`, even if the quota has been lowered
-    since.
+    """Run the next step of `repay_overdraft`.
+
+    It frees no more than `owed_bytes`, even if the quota has been lowered in the meantime.
     """
     tree.lock([owner_id])
     if not Account.select().where(Account.account_id == owner_id, Account.root_id != "", Account.auto_free).exists():
@@ -96,7 +99,7 @@ def continue_repaying(owner_id: str, owed_bytes: int, path: str) -> None:
 
 
 def _delete(owner_id: str, items: Sequence[trash_and_versions.FreeableItem], owed_bytes: int, path: str) -> None:
-    """Permanently delete items of a drive's past, and queue the next step if they don't cover `owed_bytes`."""
+    """Permanently delete trash and previous versions. Queue another step if they don't cover `owed_bytes`."""
     size = sum(item.size_bytes for item in items)
     by_file = defaultdict[str, list[str]](list)
     for item in items:
@@ -109,5 +112,5 @@ def _delete(owner_id: str, items: Sequence[trash_and_versions.FreeableItem], owe
     freed = kinds.StorageFreed(path=path, entries=len(trashed), versions=len(items) - len(trashed), bytes=size)
     events.record(freed, account_id=owner_id, by="")
     if size < owed_bytes:
-        # A job's subject is indexed, and a whole path could be too long for that.
+        # Job subjects are indexed, and a full path could be too long for the index.
         continuations.add(Step.FREE_STORAGE, owner_id, owed_bytes - size, path[-MAX_QUEUED_PATH_LENGTH:])

@@ -47,7 +47,7 @@ class DeleteConditions:
     is_of_folder: bool = False
     # Whether a folder must be empty.
     only_empty: bool = False
-    # The change token that the entry must have. "" allows any.
+    # The change token that the entry must have, or "" to skip the check.
     if_match: str = ""
 
     @property
@@ -126,9 +126,9 @@ def move(
 
 
 def trash(person: Principal, entry_id: str, conditions: DeleteConditions = NO_CONDITIONS) -> bool:
-    """Move a file, or a folder with everything in it, to its owner's trash. Return False if it was purged instead.
+    """Move a file or folder, with its contents, to its owner's trash. Return False if it was purged instead.
 
-    Raises: Missing (also if the entry is already in the trash), InvalidField for the root folder, ReadOnlyShare,
+    Raises: Missing (including when the entry is already in the trash), InvalidField for the root folder, ReadOnlyShare,
     OwnerOnly, VersionMoved, FolderNotEmpty, PreconditionFailed.
     """
     entry = lock_entry(person, entry_id, conditions.kind_label).check_movable("file_id")
@@ -274,7 +274,7 @@ def _check_path_limits(moved: AccessibleEntry, target: AccessibleEntry, name: st
 
 
 def check_removal(entry: Entry, conditions: DeleteConditions) -> None:
-    """Check that an entry meets the conditions of its deletion. The caller must have locked the drive.
+    """Check that an entry meets the conditions for deleting it. The caller must have locked the drive.
 
     Raises: Missing, VersionMoved, PreconditionFailed, FolderNotEmpty.
     """

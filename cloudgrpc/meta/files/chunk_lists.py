@@ -51,8 +51,8 @@ class VersionChunk:
 def list_chunks(version_id: str, after: int, limit: int, seal: ContentCipher | None = None) -> list[VersionChunk]:
     """Return up to `limit` chunks of a version in order, starting after position `after` (-1 for the start).
 
-    `seal` is the version's Seal, or None if the version wasn't encrypted when the file was looked up. If it has been
-    encrypted since then, its Seal is loaded here.
+    `seal` is the version's cipher, or None if the version wasn't encrypted when the file was looked up. If it has been
+    encrypted since then, its cipher is loaded here.
     """
     rows = _copies_between(version_id, after, last=after + limit)
     if seal is None and any(is_sealed for *_, is_sealed, _node_id, _state in rows):
@@ -64,8 +64,8 @@ def list_chunks(version_id: str, after: int, limit: int, seal: ContentCipher | N
 def get_chunks_at(position: int, seals: Mapping[str, ContentCipher | None]) -> dict[str, VersionChunk]:
     """Return the chunk at `position` of each version that has one.
 
-    Both `seals` and the result are keyed by version ID. This function never loads a Seal. A caller that only fetches
-    the stored bytes passes None, so it isn't affected by damaged keys.
+    Both `seals` (the versions' ciphers) and the result are keyed by version ID. This function never loads a cipher. A
+    caller that only fetches the stored bytes passes None, so it isn't affected by damaged keys.
     """
     return dict(_rows_to_chunks(_copies_at(position, list(seals)), seals))
 

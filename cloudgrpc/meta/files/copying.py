@@ -54,11 +54,11 @@ class EntryCopyResult:
 def copy(person: Principal, entry_id: str, to: CopyTarget, limits: DriveLimits, keep: int) -> EntryCopyResult:
     """Copy a file, or a folder with everything in it. Only the newest version of each file is copied.
 
-    If the copy replaces an existing file, `keep` is the number of versions that this file may have.
+    If the copy replaces an existing file, `keep` is the maximum number of versions that file can have.
 
     Raises: Missing, ReadOnlyShare (the target folder), NameTaken, VersionMoved, FolderCycle, CopyNeedsSteps,
-    CopyInterrupted, QuotaExceeded, TooDeep, PathTooLong, InvalidField, TooManyEntries, TooManyVersions, and as
-    `access_check.check_copy`.
+    CopyInterrupted, QuotaExceeded, TooDeep, PathTooLong, InvalidField, TooManyEntries, TooManyVersions, and anything
+    `access_check.check_copy` raises.
     """
     tree.lock([tree.resolve_entry(person, entry_id).owner_id, tree.resolve_folder(person, to.folder_id).owner_id])
     source = tree.resolve_entry(person, entry_id)
@@ -206,7 +206,7 @@ def _copy_folder(person: Principal, source: AccessibleEntry, target: AccessibleE
     is_foreign = _is_foreign(source, target)
     request = FolderCopy(person, source, target, name, is_foreign, now(), folder.stamp, folder.total_bytes)
     if folder_copies.needs_steps(request):
-        # This rejects a copy that can't fit before any work is done. The charge is rolled back.
+        # Reject a copy that won't fit before doing any work. The charge is rolled back.
         quota.charge(person, target.owner_id, name, request.source_bytes)
         raise CopyNeedsSteps(request)
     quota.add_items(target.owner_id, item_limits.NEW_FOLDER, actor_id=person.account_id)
@@ -221,7 +221,8 @@ def begin_draft(request: FolderCopy, listing: Listing) -> Draft:
     owner_id = request.target.owner_id
     tree.lock([request.source.owner_id, owner_id])
     tree.resolve_entry(request.person, request.source.entry_id)
-    # The steps count the contents. They're only admitted here, so that a copy that can't fit fails right away.
+    # The steps add the contents to the item count. Here we only check the limit, so that a copy that won't fit fails
+    # immediately.
     quota.add_items(
         owner_id, item_limits.ItemCounts(entries=listing.entry_count + 1), actor_id=request.person.account_id
     )

@@ -59,10 +59,11 @@ class File:
     is_shared: bool
     version_id: str
     chunk_count: int = 0
-    # None if the file isn't encrypted, or if the caller doesn't need the seal.
+    # The cipher that decrypts the content. None if the file isn't encrypted, or if the caller doesn't need it.
     seal: ContentCipher | None = field(default=None, repr=False, compare=False)
     attributes: FileAttributes = NO_ATTRIBUTES
-    # Another person's unverified claim goes here instead of in `digest`. The worst it can do is make a download fail.
+    # A digest that another uploader reported and the gateway hasn't verified goes here instead of in `digest`. The
+    # worst a false one can do is make a download fail.
     claimed_digest: str = ""
     is_favourite: bool = False
     is_hidden: bool = False

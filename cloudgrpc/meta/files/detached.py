@@ -1,10 +1,10 @@
-"""Find the folders that a large operation is still working on. They're outside the tree, so no client can reach them.
+"""Find the folders that a large operation is still working on.
 
-Such a folder has no parent, and is the subject of a job. Its contents count in the drive's limits on items and in its
-totals until the job is finished.
+They're outside the tree, so no client can reach them. Each has no parent and is the subject of a job. Its contents
+count towards the drive's item limits and totals until the job finishes.
 
-- An unfinished copy has a COPY job, see `folder_copies`. It's neither trashed nor purged, so it uses quota as well.
-- A large folder that was permanently deleted has a DELETION job, see `large_deletions`.
+- An unfinished copy has a COPY job (see `folder_copies`). It's neither trashed nor purged, so it also uses quota.
+- A large folder that was permanently deleted has a DELETION job (see `large_deletions`).
 """
 
 from __future__ import annotations

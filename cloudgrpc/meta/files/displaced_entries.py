@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 # After this long, the owner is used to the new location, so the entry stays there.
 MOVE_BACK_WINDOW_US = 3_600_000_000
 
-# One transaction may restore 25 folders, each with this many followers.
+# One transaction can restore 25 folders, and move this many displaced entries back into each.
 FOLLOWERS_PER_STEP = 20
 
 
@@ -39,12 +39,13 @@ def remember(person: Principal, entry_id: str, folder_id: str, name: str, trashe
 
 
 def pop_for_folder(person: Principal, folder_id: str) -> list[DisplacedEntry]:
-    """Return and forget entries that were restored elsewhere while this folder was in the trash.
+    """Remove and return the records of entries restored elsewhere while this folder was in the trash.
 
-    If there are more than `FOLLOWERS_PER_STEP`, queue a step for the rest.
+    This includes entries that belong in its subfolders. The caller moves them back. If there are more than
+    `FOLLOWERS_PER_STEP`, a step is queued for the rest.
 
-    That includes those that belong in its subfolders. The caller moves them back to their places. Entries that were
-    changed since their restore, or were restored more than FOLLOWS_US ago, stay where they are.
+    Entries that have changed since they were restored, or were restored more than `MOVE_BACK_WINDOW_US` ago, stay where
+    they are.
     """
     is_own = DisplacedEntry.actor_id == person.account_id
     is_recent = DisplacedEntry.restored_at >= now() - MOVE_BACK_WINDOW_US

@@ -137,7 +137,10 @@ class RevertVersion:
 
 @dataclass(frozen=True)
 class RewindVersion:
-    """Give a previous version the next number. This needs no storage, and works in the trash too."""
+    """Make a previous version the newest again, by giving it the next version number.
+
+    This needs no storage, and works in the trash too.
+    """
 
     owner: Principal
     file_id: str
@@ -153,7 +156,10 @@ class RewindVersion:
 
 @dataclass(frozen=True)
 class AbsorbFile:
-    """Give a file the only version of `carrier`, and delete the carrier. The caller has moved the version's row."""
+    """Give a file the only version of `carrier`, and delete the carrier.
+
+    A carrier is a file that an editor created only to deliver the new content. The caller has moved the version's row.
+    """
 
     person: Principal
     file: AccessibleEntry
@@ -164,7 +170,8 @@ class AbsorbFile:
 class TakePlace:
     """Move a document that an editor has just renamed or deleted into its successor's place.
 
-    The successor is left without a folder, so the caller must absorb or drop it in the same transaction.
+    The successor is the new file that the editor put at the document's name. It's left without a folder, so the caller
+    must absorb it (`AbsorbFile`) or drop it in the same transaction.
     """
 
     person: Principal
@@ -176,7 +183,7 @@ class TakePlace:
 
 @dataclass(frozen=True)
 class AttachCopy:
-    """Put the finished copy of a large folder into its target. For a rewind, it didn't have a place until now."""
+    """Attach the finished copy of a large folder to its target. Rewinds treat it as not existing until now."""
 
     person: Principal
     entry_id: str
@@ -195,16 +202,16 @@ class RepairName:
 
 @dataclass(frozen=True)
 class DetachFolders:
-    """Mark folders as purged whose quota has already been freed, such as the subfolders of purged folders."""
+    """Mark folders as purged when their quota has already been freed, such as subfolders of purged folders."""
 
     folder_ids: Sequence[str]
 
 
 @dataclass(frozen=True)
 class EraseDrive:
-    """Permanently delete the root folder and the trash of a removed account. The caller resets its counters.
+    """Permanently delete a removed account's root folder and trash. The caller resets the account's counters.
 
-    This takes up to `ROWS_PER_STEP` entries of the trash, so the caller must repeat it until none are left.
+    This deletes up to `ROWS_PER_STEP` trash entries, so the caller must repeat it until none are left.
     """
 
     account_id: str
@@ -382,11 +389,11 @@ class _Placement(TypedDict, total=False):
 
 
 def _placement(update: MoveEntry | RestoreEntry, former_folder_id: str | None) -> _Placement:
-    """Return the column that says who chose an entry's name and folder, or nothing if it stays as it is."""
+    """Return the column update that records who chose an entry's name and folder, or nothing if unchanged."""
     has_new_place = (update.folder.entry_id, update.name) != (former_folder_id, update.entry.name)
     if update.entry.kind == "file" and has_new_place:
         return _Placement(is_foreign=not update.folder.is_own)
-    # For a folder, the column also says who chose its mode. So it's only set for a name that would hide photos.
+    # For a folder, the column also records who set its mode, so only set it for a name that would hide photos.
     if (
         update.name != update.entry.name
         and update.name in hidden_filter.THUMBNAIL_FOLDER_NAMES
@@ -443,9 +450,10 @@ def _set_version(update: SetVersion, batch: _Batch) -> None:
 
 
 def _hiding_source_id(update: SetVersion) -> str:
-    """Return the ID of the file whose hidden mark is inherited with the content, or "" if there is none.
+    """Return the ID of the source file whose `is_hidden` flag is inherited with its content, or "".
 
-    A mark that a member has set in their own drive must not hide the owner's photo.
+    If a share member overwrites the owner's photo with a file from another drive, that file's flag must not hide the
+    photo.
     """
     source = update.source
     if source and update.owner_id in {source.owner_id, update.person.account_id}:
@@ -456,7 +464,8 @@ def _hiding_source_id(update: SetVersion) -> str:
 def _rewind_version(update: RewindVersion, batch: _Batch) -> None:
     batch.record_state(update.owner, update.file_id)
     if update.is_extra:
-        # An extra version is stored in the free part of the quota, so it always fits.
+        # An extra version (one kept beyond the version limit) counts towards the quota once it's the newest again.
+        # Extra versions only occupy unused quota, so it always fits. Releasing a negative size charges it.
         quota.release(update.owner.account_id, -update.size_bytes)
         quota.count(update.owner.account_id, item_limits.NEW_VERSION)
     prepared.update_row(

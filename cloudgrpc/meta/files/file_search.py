@@ -192,7 +192,7 @@ def _list_descendant_ids(folder_id: str) -> list[str] | None:
 
 
 def _is_not_hidden(owner_id: str) -> Any:
-    """Return the condition that `Entry` is no hidden photo, and none of the owner's sidecar files from Google."""
+    """Return the condition that `Entry` is neither a hidden photo nor one of the owner's Google sidecar files."""
     photo = Media.select(Media.version).where(Media.version == Entry.version_id, Media.kind != "pdf")
     sidecar = SideFile.select(SideFile.version).where(SideFile.version == Entry.version_id)
     is_sidecar = fn.EXISTS(sidecar.where(SideFile.taken_at.is_null(False), is_owners_own(Entry)))

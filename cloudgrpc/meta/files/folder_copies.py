@@ -38,20 +38,20 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
-# A folder that is copied may contain this many files and folders. Their list takes about 18 MB.
+# The maximum number of files and folders in a folder being copied. A listing of this size takes about 18 MB.
 MAX_ENTRIES = 100_000
 
-# With the triggers' rows, each file changes about 30 rows, and each of its chunks two more.
+# Including rows changed by triggers, each file changes about 30 rows, plus two per chunk.
 ENTRIES_PER_STEP = 250
 BYTES_PER_STEP = 8 << 30
 
-# An unfinished copy is discarded after this time without a step.
+# An unfinished copy is discarded if no step runs for this long.
 ABANDONED_US = 60_000_000
 
 
 @dataclass(frozen=True)
 class FolderCopy:
-    """A request to copy the folder `source` into the folder `target`, which has passed its checks."""
+    """A validated request to copy the folder `source` into the folder `target`."""
 
     person: Principal
     source: AccessibleEntry
@@ -59,7 +59,7 @@ class FolderCopy:
     name: str
     is_foreign: bool
     requested_at: int
-    # `Entry.stamp` and `Entry.total_bytes` of the source at that time.
+    # The source's `Entry.stamp` and `Entry.total_bytes` at the time of the request.
     source_stamp: int
     source_bytes: int
 
@@ -87,7 +87,7 @@ _BATCH_DECODER = msgspec.msgpack.Decoder(list[Original])
 
 
 class Listing:
-    """The contents of a folder, split into steps. They're packed, which saves over half of the memory."""
+    """A folder's contents, split into steps. They're stored packed, which more than halves the memory use."""
 
     def __init__(self, originals: Iterable[Original]) -> None:
         self.entry_count = 0
@@ -106,21 +106,21 @@ class Listing:
 class StepResult:
     file_count: int
     size_bytes: int
-    # The IDs of the new folders, by the IDs of their originals.
+    # Maps the ID of each original folder to the ID of its copy.
     folder_ids: dict[str, str]
 
 
 @dataclass
 class Draft:
-    """A copy that is being filled. A transaction may be retried, so only its caller adds the result."""
+    """A copy in progress. Transactions may be retried, so only a transaction's caller should add its result."""
 
     request: FolderCopy
     top_id: str
-    # True if the copy only fits once its request has deleted something, such as the oldest trash with `auto_free`.
+    # True if the copy will only fit after the request deletes something, such as the oldest trash with `auto_free`.
     may_overdraw: bool = False
     file_count: int = 0
     size_bytes: int = 0
-    # As in `StepResult`, without the top folder.
+    # The same as in `StepResult`. Excludes the top folder.
     folder_ids: dict[str, str] = field(default_factory=dict)
 
     def add(self, result: StepResult) -> None:
@@ -193,7 +193,10 @@ def fill(draft: Draft, originals: Sequence[Original]) -> StepResult:
 
 
 def take_step(draft: Draft, originals: Sequence[Original]) -> StepResult:
-    """Copy the next entries into a detached draft. Raises: Missing if access has ended, and as `fill`."""
+    """Copy the next entries into a detached draft.
+
+    Raises: Missing if the person no longer has access, and anything `fill` raises.
+    """
     request = draft.request
     tree.lock([request.source.owner_id, request.target.owner_id])
     _check_not_discarded(draft)
@@ -204,20 +207,21 @@ def take_step(draft: Draft, originals: Sequence[Original]) -> StepResult:
 
 
 def postpone_discarding(top_id: str) -> None:
-    # Without an account, the job survives the removal of the drive's owner, whose rows it must still let go.
+    # The job has no account, so that it survives the removal of the drive's owner. It still has to release the owner's
+    # rows for deletion.
     queue.schedule(jobs.COPY, top_id, now() + ABANDONED_US, account_id="")
 
 
 def attach(draft: Draft, source: AccessibleEntry, target: AccessibleEntry, name: str) -> None:
-    """Make a finished draft visible. The caller must have locked the drives, and then repays an overdraft.
+    """Make a finished draft visible. The caller must lock the drives first, and repay any overdraft after.
 
-    `source`, `target` and `name` are what the request names now. Raises: CopyInterrupted, QuotaExceeded.
+    `source`, `target` and `name` are what the request refers to now. Raises: CopyInterrupted, QuotaExceeded.
     """
     request = draft.request
     _check_not_discarded(draft)
     if (source.entry_id, target.entry_id) != (request.source.entry_id, request.target.entry_id):
         raise CopyInterrupted(name=request.source.name)
-    # Charging again decides about an overdraft exactly as for a small copy.
+    # Charge again, so that an overdraft is handled exactly as it is for a small copy.
     quota.release(target.owner_id, draft.size_bytes)
     quota.charge(request.person, target.owner_id, name, draft.size_bytes)
     entry_updates.apply([AttachCopy(request.person, draft.top_id, target, name)])
@@ -225,7 +229,7 @@ def attach(draft: Draft, source: AccessibleEntry, target: AccessibleEntry, name:
 
 
 def check_source_unchanged(request: FolderCopy) -> None:
-    """Check that a move doesn't delete anything that its copy lacks. Raises: CopyInterrupted."""
+    """Check that a move won't delete anything that's missing from the copy. Raises: CopyInterrupted."""
     source_id = request.source.entry_id
     refresh_stamps()
     may_have_changed = Entry.get_by_id(source_id).stamp != request.source_stamp
@@ -239,7 +243,7 @@ def discard(top_id: str) -> None:
     if top is not None:
         tree.lock([top.account_id])
     if top is not None and queue.get_state(jobs.COPY, top_id) is not None:
-        # Removing an account has reset its counters.
+        # If the account was removed, its counters have already been reset.
         is_removed = not Account.get_by_id(top.account_id).root_id
         entry_updates.apply([DetachFolders([top_id]) if is_removed else DropEntries(top.account_id, [top_id])])
     queue.remove(jobs.COPY, top_id)
@@ -251,10 +255,11 @@ def _check_not_discarded(draft: Draft) -> None:
 
 
 def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[EntryClone], StepResult]:
-    """Choose the IDs, the parent and the wrapped data key of each copy. Raises: CopyInterrupted.
+    """Choose the IDs, parent and wrapped data key for each copy. Raises: CopyInterrupted.
 
-    An original that was permanently deleted after the listing is left out, because the sweep may already have taken its
-    chunks. If any other can't be copied as it was listed, the copy would silently be incomplete, so it fails instead.
+    An original that was permanently deleted after the listing is skipped, because the sweep may already have removed
+    its chunks. If any other original can't be copied as listed, this fails rather than silently making an incomplete
+    copy.
     """
     source = draft.request.source
     kept = _kept_entries(originals)
@@ -289,7 +294,7 @@ def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[Ent
 
 
 def _kept_entries(originals: Sequence[Original]) -> dict[str, _PresentEntry]:
-    """Return the present state of the originals that are still live or in the trash, by ID."""
+    """Return the current state of the originals that are still live or in the trash, keyed by ID."""
     is_folder_kept = cache(tree.is_retained)
     return {
         entry.entry_id: entry

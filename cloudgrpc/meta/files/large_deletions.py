@@ -1,7 +1,8 @@
 """Subtract permanently deleted entries from their drive's item counts and totals.
 
-Counting a large folder takes seconds, so a reader does it after the deletion has committed. Nothing changes in the
-folder by then, because its DELETION job keeps `purging` away. The quota is always freed by the deletion itself.
+Counting a large folder takes seconds, so it's done in a read after the deletion has committed. The folder can't change
+in the meantime, because its DELETION job stops `purging` from touching it. The quota is always freed by the deletion
+itself.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ MAX_COUNTED_BY_WRITER = 2000
 
 @dataclass(frozen=True)
 class DeletedContents:
-    """Everything in one deleted entry."""
+    """The item counts and totals for everything in one deleted entry."""
 
     owner_id: str
     entry_id: str
@@ -38,7 +39,7 @@ class DeletedContents:
 
 
 def subtract(owner_id: str, entry_ids: Sequence[str]) -> None:
-    """Subtract entries that are being deleted from a locked drive, or queue that if they contain too much."""
+    """Subtract entries being deleted from a locked drive, or queue jobs to do it if they contain too much."""
     if tree.contain_more_than(entry_ids, MAX_COUNTED_BY_WRITER):
         for entry_id in entry_ids:
             queue.add(jobs.DELETION, entry_id)
@@ -48,14 +49,17 @@ def subtract(owner_id: str, entry_ids: Sequence[str]) -> None:
 
 
 def limit_batch(entry_ids: list[str]) -> list[str]:
-    """Return as many of the leading entries as one transaction should delete, but at least one."""
+    """Return as many entries from the start of the list as one transaction should delete, but at least one."""
     while len(entry_ids) > 1 and tree.contain_more_than(entry_ids, MAX_COUNTED_BY_WRITER):
         entry_ids = entry_ids[: (len(entry_ids) + 3) // 4]
     return entry_ids
 
 
 def count_next(owner_id: str = "") -> DeletedContents | None:
-    """Count a deleted entry that hasn't been subtracted yet, in one drive or in any. Call this in a read."""
+    """Count a deleted entry that hasn't been subtracted yet, in the given drive or in any drive.
+
+    Call this in a read transaction.
+    """
     found = _next_queued(owner_id)
     if found is None:
         return None
@@ -67,12 +71,12 @@ def count_next(owner_id: str = "") -> DeletedContents | None:
 
 
 def finish(contents: DeletedContents) -> None:
-    """Subtract what `count_next` has counted, unless another task was faster."""
+    """Subtract what `count_next` counted, unless another task has already done so."""
     tree.lock([contents.owner_id])
     if queue.get_state(jobs.DELETION, contents.entry_id) is None:
         return
     queue.remove(jobs.DELETION, contents.entry_id)
-    # Removing an account has reset its counters.
+    # If the account was removed, its counters have already been reset.
     if Account.get_by_id(contents.owner_id).root_id:
         quota.count(contents.owner_id, -contents.items)
         totals.subtract(contents.owner_id, contents.totals)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Loss:
-    """What one deletion would destroy, and the change token that limits the deletion to that."""
+    """What a deletion would destroy, with a change token that stops it from destroying anything else."""
 
     entry_id: str
     change_token: str

@@ -73,7 +73,7 @@ class Entry(Table):
     # When the entry was permanently deleted. Not set on its descendants.
     purged_at = BigIntegerField(null=True)
 
-    # These two mean the same as in Version. Only folders use them, because a file has them in each version.
+    # These two fields have the same meaning as in Version. Only folders use them, because files store them per version.
     modified_ns = BigIntegerField(null=True)
     mode = IntegerField(null=True)
 

@@ -38,7 +38,7 @@ class EntryClone:
     # Both IDs are None when adding a version to an existing entry.
     like_id: str | None = None
     parent_id: str | None = None
-    # These three replace the original's present name.
+    # These three fields override the original's current name.
     name: str | None = None
     name_key: str | None = None
     sort_key: str | None = None

@@ -1,7 +1,7 @@
-"""Make the change tokens that guard irreversible actions, like HTTP's ETag and If-Match.
+"""Build the change tokens that guard irreversible actions, like HTTP's ETag and If-Match.
 
-A list or preview comes with a token, which is a digest of what the action would destroy. The client sends it back as
-`if_match`, and the action is rejected if the token is different by then. Nothing is stored.
+Each list or preview comes with a token, which is a digest of what the action would destroy. The client sends it back as
+`if_match`, and the action is rejected if the token has changed in the meantime. Nothing is stored.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ def check(if_match: str, current_token: Callable[[], str], name: str) -> None:
     """Compare a client's token with the current one. An empty `if_match` always passes. Raises: PreconditionFailed."""
     if not if_match:
         return
-    # In a read this finds nothing to do, because a snapshot has only whole commits.
+    # This is a no-op in a read transaction, because a snapshot only contains complete commits.
     refresh_stamps()
     if if_match != current_token():
         raise PreconditionFailed(name=name)
@@ -38,9 +38,9 @@ def entry_token(entry_id: str) -> str:
 
 
 def listed_entry_token(entry_id: str, stamp: int, trashed_at: int | None, fingerprint: str) -> str:
-    """Return the same token as `entry_token`, from columns that a list has already read.
+    """Return the same token as `entry_token`, using columns that a list has already read.
 
-    `trashed_at` may be that of a folder above the entry. Restoring that folder doesn't change the entry's own stamp.
+    `trashed_at` may come from an ancestor folder. Restoring that folder doesn't change the entry's own `stamp`.
     """
     return change_tokens.hash_state(entry_id, stamp, trashed_at, fingerprint)
 
@@ -51,16 +51,17 @@ def trash_token(account_id: str) -> str:
 
 
 def versions_token(versions: Iterable[tuple[str, str]]) -> str:
-    """Return the token for deleting previous versions. Each pair has the IDs of one and of its file's newest version.
+    """Return the token for deleting previous versions.
 
-    IDs are never reused, not even after a backup is restored, so this needs no fingerprint.
+    Each pair contains the ID of a previous version and the ID of its file's newest version. IDs are never reused, even
+    after a backup is restored, so no fingerprint is needed.
     """
     return change_tokens.hash_state(sorted(versions))
 
 
 def account_token(account: Account, root_stamp: int, fingerprint: str) -> str:
-    """Return the token for deleting an account. It covers the files, and whatever shows that the account is in use."""
-    # A quota that follows the disks changes without anyone using the account.
+    """Return the token for deleting an account. It covers the files and any sign that the account is in use."""
+    # A quota that tracks disk capacity can change even if no one is using the account.
     quota_bytes = None if account.follows_disks else account.quota_bytes
     status = account.email, account.last_login_at, account.disabled_at, account.closes_at
     return change_tokens.hash_state(

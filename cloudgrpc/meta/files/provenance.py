@@ -1,4 +1,4 @@
-"""Tell the owner's own files from those that a member or a link's visitor uploaded, changed, renamed or moved."""
+"""Distinguish the owner's files from those a member or link visitor uploaded, changed, renamed or moved."""
 
 from __future__ import annotations
 
@@ -24,12 +24,15 @@ def is_placed_by_owner(entry: Any) -> Any:
 
 
 def is_copy_foreign(entry: Any) -> Any:
-    """Return `is_foreign` for an entry's copy. The copy has a new author, so only this flag says whose work it was."""
+    """Return `is_foreign` for a copy of an entry.
+
+    The copy has a new author, so this flag is the only record of whose work it was.
+    """
     return entry.is_foreign | ((entry.kind == "file") & ~is_owners_own(entry))
 
 
 def original_for_copy(entry_id: str) -> Entry:
-    """Return the attributes that a copy takes from an entry."""
+    """Return the attributes that a copy inherits from an entry."""
     query = Entry.select(Entry.modified_ns, Entry.mode, Entry.is_hidden, is_copy_foreign(Entry).alias("is_foreign"))
     original: Entry = query.where(Entry.entry_id == entry_id).get()
     return original
@@ -38,7 +41,8 @@ def original_for_copy(entry_id: str) -> Entry:
 def _has_owners_version(entry: Any, is_candidate: Any) -> Any:
     # `Version.is_foreign` doesn't say who wrote the content, because a new version inherits it with the mode.
     email = _Owner.select(_Owner.email).where(_Owner.account_id == entry.account)
-    # The concatenation keeps the database from searching the index of authors, which has all the owner's versions.
+    # The concatenation stops the database from using the author index, where every one of the owner's versions would
+    # match.
     is_by_owner = _Authored.made_by.concat("") == email
     # These are scalar subqueries, because PostgreSQL may turn an EXISTS into a scan of all versions.
     return _Authored.select(fn.COUNT(_Authored.version_id)).where(is_candidate, is_by_owner) > 0

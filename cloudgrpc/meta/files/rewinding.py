@@ -68,7 +68,8 @@ if TYPE_CHECKING:
 # The job queue takes over a rewind if no step has been applied for this long.
 IDLE_TIMEOUT_US = 60_000_000
 
-# How long the drive keeps what a rewind replaced. A device may have started a rewind without the owner's involvement.
+# How long the drive keeps what a rewind replaced. It's kept for longer if a device started the rewind, because the
+# owner may not have been involved.
 HOLD_US = DAY_US
 DEVICE_HOLD_US = mass_changes.HOLD_US
 
@@ -191,7 +192,10 @@ def get_interrupted_job(account_id: str) -> RewindJob | None:
 
 
 def preview(job: RewindJob) -> tuple[list[RewindChange], bool, str]:
-    """Return a rewind's changes, whether a link or share gets anything back, and its change token. Raises: Missing."""
+    """Return a rewind's changes, whether it restores anything to a link or share, and its change token.
+
+    Raises: Missing.
+    """
     simulation = _simulate(job, failed_ids=frozenset())
     unchanged = {
         folder_id: RewindAmount(file_count, int(size_bytes or 0))
@@ -201,17 +205,17 @@ def preview(job: RewindJob) -> tuple[list[RewindChange], bool, str]:
 
 
 def plan(job: RewindJob, failed_ids: Set[str] = frozenset(), if_match: str = "") -> RewindPlan:
-    """Return the steps that are left, except those of the entries in `failed_ids`.
+    """Return the remaining steps, except those for the entries in `failed_ids`.
 
-    `if_match` is the preview's change token. It's checked only until the rewind begins, because from then on each step
-    spares what others have changed.
+    `if_match` is the preview's change token. It's only checked until the rewind starts, because after that each step
+    skips anything that others have changed.
 
     Raises: Missing, PreconditionFailed.
     """
     audiences_added_at = audiences.last_added_at(job.account_id)
     was_rewinding = _is_rewinding(job)
     simulation = _simulate(job, failed_ids)
-    # A running rewind outdates every preview of its undo, but it must be possible to stop it.
+    # A running rewind invalidates every preview of its undo, but it must still be possible to stop it.
     stops_running_rewind = job.is_undo and was_rewinding
     if if_match and not stops_running_rewind and get_last_start_time(job) != job.began_at:
         preconditions.check(if_match, lambda: _change_token(simulation), name="")
@@ -447,7 +451,7 @@ def _list_new_photo_ids(account_id: str, moment: int) -> Any:
 
 @prepared.rows(tuple[str, int, prepared.Sum])
 def _sum_unchanged_files(account_id: str, moment: int) -> Any:
-    """Return, for each folder, the count and total size of its direct files that aren't in the timeline."""
+    """Return, for each folder, the count and total size of its direct files unchanged since `moment`."""
     return (
         Entry.select(Entry.parent, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
         .join(Version, on=(Version.version_id == Entry.version_id))

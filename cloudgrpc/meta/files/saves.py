@@ -207,8 +207,8 @@ def delete(
     successor = (
         Entry.get_or_none(Entry.entry_id == vacated_names.find_successor(person, entry_id)) if person.key else None
     )
-    # A placeholder must look unchanged until it's written, or davfs2 detects a conflict. Its content then becomes the
-    # old file's next version.
+    # Don't merge yet if the new file is still an empty placeholder. It must look unchanged until it's written, or
+    # davfs2 (a WebDAV client) detects a conflict. Once written, its content becomes the old file's next version.
     is_written = successor and not scratch_files.is_placeholder(successor.entry_id, successor.version_id)
     if successor and is_written and _merge_into_old_file(person, entry_id, successor):
         _finish_save(person, entry_id, limits, VersionWrite(only_if_changed=True))

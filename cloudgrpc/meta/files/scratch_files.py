@@ -1,4 +1,8 @@
-"""Distinguish the placeholders and leftovers of a save from the user's own files. Leftovers can skip the trash."""
+"""Distinguish the files that editors create while saving from the user's own files.
+
+A placeholder is an empty version that only reserves a name. A leftover is a temporary file, such as a lock file, that
+can skip the trash when it's deleted.
+"""
 
 from __future__ import annotations
 
@@ -72,7 +76,8 @@ def is_leftover(person: Principal, file: AccessibleEntry, documents: Sequence[st
     if verdict is SaveLeftover.IF_DOCUMENT_IS_BESIDE:
         suffix = name_key(parse_lock_name(file.name, version.size_bytes))
         return bool(Entry.select().where(is_sibling & Entry.name_key.endswith(suffix)).exists())
-    # Possible originals are files that have just changed, and the file that this one's name marks it as a backup of.
+    # Look for a document that this file is a copy of: either one that has just changed or, if this file has a backup's
+    # name, the document that the name refers to.
     is_original = (Entry.modified_at > now() - MAX_SAVE_DURATION_US) | (
         Entry.name_key == name_key(parse_backup_name(file.name))
     )

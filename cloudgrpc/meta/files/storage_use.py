@@ -26,8 +26,8 @@ class StorageUsage:
     # Includes storage reserved by uploads in progress.
     used_bytes: int
     auto_free: bool = False
-    # The owner's uploads may take this part of `used_bytes`. It is what other people have reserved but not sent, and
-    # with `auto_free` also the trash and previous versions.
+    # The part of `used_bytes` that can be freed for the owner's uploads: space that other people have reserved but not
+    # filled, plus the trash and previous versions if `auto_free` is on.
     freeable_bytes: int = 0
 
     @property

@@ -1,7 +1,7 @@
-"""Keep sums over each drive, so that its use of storage and its months of photos are known without reading its files.
+"""Keep totals for each drive, so that its storage usage and photo months are known without a file scan.
 
-Triggers (triggers.sql) add each new entry, version and photo to `DriveTotal`, and follow their changes. What is
-permanently deleted is subtracted here beforehand, because the sweep that later deletes its rows locks no drive.
+Triggers (triggers.sql) add each new entry, version and photo to `DriveTotal`, and track changes to them. Permanently
+deleted items are subtracted here in advance, because the sweep that later deletes their rows doesn't lock the drive.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ def day_to_month(day: int) -> str:
 
 
 def kept(account_id: str) -> DriveSums:
-    """Return the totals of a drive with its trash, but without the folders that `detached` describes."""
+    """Return a drive's totals, including its trash but excluding detached folders (see `detached`)."""
     unreachable = _sum_groups(_of_detached(account_id))
     totals = DriveSums()
     for kind, name, count, size_bytes in _list_stored(account_id):
@@ -93,12 +93,12 @@ def count_subtrees(entry_ids: Sequence[str]) -> DriveSums:
 
 
 def subtract(account_id: str, deleted: DriveSums) -> None:
-    """Subtract what is permanently deleted. The caller must have locked the drive."""
+    """Subtract permanently deleted items. The caller must have locked the drive."""
     _apply_delta(account_id, deleted, -1)
 
 
 def remove_versions(account_id: str, version_ids: Sequence[str]) -> None:
-    """Do as `subtract` for older versions."""
+    """Like `subtract`, but for previous versions."""
     subtract(account_id, _sum_groups(_list_version_groups(version_ids)))
 
 

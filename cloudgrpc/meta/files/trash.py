@@ -130,7 +130,7 @@ class TrashRestoreResult:
 
 @dataclass(frozen=True)
 class _Actor:
-    """An account as the `Principal` of a background step."""
+    """An account acting as the `Principal` in a background step."""
 
     account_id: str
     email: str
@@ -180,7 +180,7 @@ def list_page(
         query = query.where(Entry.trashed_by == tree.replace_nul(key_id))
     if after:
         timestamp, entry_id = after
-        # `trashed_at <= moment` is redundant, but the database needs it to use an index.
+        # The `<=` comparison looks redundant, but the database needs it as a separate condition to use an index.
         query = query.where((deleted_at <= timestamp) & ((deleted_at < timestamp) | (Entry.entry_id < entry_id)))
     candidates = sorted(
         (row for one in sources for row in records(_TrashRow, query.where(one))), key=_row_cursor, reverse=True
@@ -252,7 +252,7 @@ def restore(
 
 
 def continue_moving_followers(limits: DriveLimits, actor_id: str, folder_id: str) -> None:
-    """Move the next entries into a restored folder, for the account that restored it."""
+    """Move the next displaced entries back into a restored folder, as the account that restored it."""
     account = Account.get_or_none(Account.account_id == actor_id, Account.root_id != "")
     if account is None:
         return
@@ -297,10 +297,10 @@ def restore_since(
 
 
 def get_last_trashed_at(person: Principal, if_match: str = "") -> int:
-    """Return the latest moment in the person's trash. It lies in the future if the clock was ahead.
+    """Return the latest timestamp in the person's trash. It can be in the future if the clock was ahead.
 
-    `if_match` is checked in the same snapshot. `empty` spares whatever enters the trash after the returned moment, so
-    each of its transactions deletes only what the token covers.
+    `if_match` is checked in the same snapshot. `empty` skips anything trashed after the returned timestamp, so each of
+    its transactions only deletes what the token covers.
 
     Raises: AccessKeyConfined, PreconditionFailed.
     """
@@ -338,7 +338,7 @@ def purge_expired(expired: Sequence[tuple[str, str]], age_us: int) -> int:
     """Permanently delete the entries returned by `find_expired`, unless they've since been restored. Return the
     count.
     """
-    # The next call of `find_expired` returns the others again.
+    # The rest will be returned again by the next call to `find_expired`.
     expired = expired[: len(large_deletions.limit_batch([entry_id for entry_id, _ in expired]))]
     tree.lock({owner_id for _, owner_id in expired})
     before = confirmed_now() - age_us

@@ -100,10 +100,10 @@ def measure(owner_id: str) -> TrashAndVersionUsage:
 
 
 def find_oldest(owner_id: str, needed_bytes: int, limit: int) -> list[FreeableItem]:
-    """Return up to `limit` items that were deleted or replaced first, until they hold `needed_bytes` or none is left.
+    """Return up to `limit` items, earliest deleted or replaced first, stopping once they cover `needed_bytes`.
 
-    The items are entries of the trash and older versions, which `auto_free` then deletes. What a hold protects for a
-    rewind is left out.
+    The items are trash entries and previous versions, for `auto_free` to delete. They may add up to less if there
+    aren't enough. Anything protected by a rewind hold is left out.
     """
     selected: list[FreeableItem] = []
     items = heapq.merge(_iter_trash(owner_id), _iter_previous_versions(owner_id))

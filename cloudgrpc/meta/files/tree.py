@@ -483,7 +483,7 @@ def count_descendants(folder_ids: Sequence[str], limit: int) -> int:
 
 
 def contain_more_than(entry_ids: Sequence[str], limit: int) -> bool:
-    """Return whether more than `limit` entries are below these. It reads little more than that many."""
+    """Return whether these entries have more than `limit` descendants, without reading many more than that."""
     return count_descendants(entry_ids, limit) > limit
 
 

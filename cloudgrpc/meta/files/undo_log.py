@@ -123,7 +123,8 @@ def _select_previous_states(account_id: str, moment: int) -> Any:
 
     A state whose version no longer exists gets DELETED_VERSION, so that a rewind can list what it can't bring back.
     """
-    # A permanently deleted version belongs to a purged entry until its row is removed.
+    # Match the entry as well as the version ID. A permanently deleted version keeps its row for a while under a
+    # different, purged entry, and must count as missing here.
     is_state_version = (Version.version_id == FormerState.version_id) & (Version.entry == FormerState.entry_id)
     is_file = FormerState.version_id.is_null(False)
     version_id = Case(None, [(is_file, fn.COALESCE(Version.version_id, DELETED_VERSION))])

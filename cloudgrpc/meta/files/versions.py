@@ -194,7 +194,7 @@ def record_rewind(update: RewindVersion) -> None:
 
 
 def delete(person: Principal, file_id: str, number: int, if_match: str = "") -> None:
-    """Permanently delete an older version of the person's own file.
+    """Permanently delete a previous version of the person's own file.
 
     Raises: Missing, VersionUnknown, OwnerOnly, VersionNewest, PreconditionFailed.
     """
@@ -209,7 +209,10 @@ def delete(person: Principal, file_id: str, number: int, if_match: str = "") -> 
 
 
 def list_previous(person: Principal, entry_id: str) -> list[PreviousVersion]:
-    """Return the previous versions of the files at or below an entry of the person. Raises: Missing, OwnerOnly."""
+    """Return the previous versions of the files at or below one of the person's own entries.
+
+    Raises: Missing, OwnerOnly.
+    """
     found = tree.subtree_cte(Entry.entry_id == tree.resolve_entry(person, entry_id).check_own().entry_id)
     is_older = (Version.entry == Entry.entry_id) & (Version.version_id != Entry.version_id)
     columns = Entry.entry_id, Entry.version_id, Version.version_id, Version.size_bytes, Version.is_extra
@@ -231,9 +234,9 @@ def find_files_with_previous(person: Principal, entry_id: str, if_match: str = "
 
 
 def delete_previous(person: Principal, entry_id: str, files: Sequence[tuple[str, str]]) -> VersionDeletionResult:
-    """Permanently delete the older versions of files that `find_files_with_previous` found.
+    """Permanently delete the previous versions of the files returned by `find_files_with_previous`.
 
-    A file is spared if it has left the entry or got a new version since then.
+    A file is skipped if it has since been moved out of the entry or has a new version.
 
     Raises: Missing, OwnerOnly.
     """

@@ -16,7 +16,7 @@ from cloudgrpc.meta.jobs import queue
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-# How many items a step handles one by one, each with several statements.
+# The number of items per step when they're handled one at a time, with several statements each.
 ITEMS_PER_STEP = 100
 
 
@@ -31,7 +31,7 @@ class Step(StrEnum):
 
 
 def add(step: Step, *arguments: str | int) -> None:
-    """Have a step called with these arguments, soon after the current transaction has committed."""
+    """Queue a step to run with these arguments soon after the current transaction commits."""
     queue.add(jobs.CONTINUATION, json.dumps([step, *arguments], ensure_ascii=False))
 
 

@@ -128,7 +128,7 @@ def remove(kind: JobKind, subject: str) -> None:
 
 
 def remove_for_account(account_id: str) -> int:
-    """Delete up to `ROWS_PER_STEP` of an account's jobs, and return their number."""
+    """Delete up to `ROWS_PER_STEP` of an account's jobs, and return the number deleted."""
     is_of_account = Job.kind.in_(list(jobs.KINDS)) & (Job.account_id == account_id)
     return int(Job.delete().where(first_rows(Job, is_of_account)).execute())
 
@@ -246,7 +246,10 @@ def fail(attempt: JobAttempt, reason: str, *, is_fault: bool, delay_us: int | No
 
 
 def postpone_similar(kind: JobKind, subject: str, delay_us: int) -> None:
-    """Postpone this job and other due ones with its account and priority, because they wait for the same thing."""
+    """Postpone this job and any other due jobs with the same account and priority.
+
+    They're all waiting for the same thing.
+    """
     job = Job.get_or_none(_matches_job(kind.name, subject))
     if job is None:
         return
@@ -259,9 +262,9 @@ def postpone_similar(kind: JobKind, subject: str, delay_us: int) -> None:
 
 
 def copy_schedule(kind: JobKind, leader: str, subjects: Any) -> None:
-    """Copy the leader's schedule to the other jobs that are handled in the same attempt.
+    """Copy one job's due time and failed attempts to the other jobs handled in the same attempt.
 
-    `subjects` is a query that selects the subjects of those jobs.
+    `leader` is the subject of the job to copy from. `subjects` is a query that selects the subjects of the other jobs.
     """
     leader_state = _get_state(kind.name, leader)
     if leader_state is None or leader_state.due_at is None:

@@ -191,5 +191,9 @@ def _are_links_suspended(account_id: str) -> Any:
 
 @prepared.exists
 def _is_taken_down(link_id: str) -> Any:
-    """Check the report rather than the link, because the owner can disable the link and its shares outlive it."""
+    """Return whether an admin has taken a link down.
+
+    This checks the report rather than the link, because the owner can delete the link, while the shares that it granted
+    outlive it.
+    """
     return Report.select(Report.link_id).where(Report.link_id == link_id, Report.is_taken_down)

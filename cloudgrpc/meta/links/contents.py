@@ -39,7 +39,8 @@ def resolve(guest: VisitorPrincipal, names: Sequence[str]) -> File | Folder:
     entry = _resolve(guest, names)
     if isinstance(entry, File):
         access_check.authorise(guest, entry)
-        # A direct link to a sidecar file still shows its page, which explains why the file can't be downloaded.
+        # If the link hides locations, treat a sidecar file inside it as missing. A link to the sidecar file itself
+        # (`names` is empty) still shows its page, which explains why the file can't be downloaded.
         if names and guest.hide_position and sidecar_files.find_ids([entry]):
             raise Missing(what=entry.name)
     return entry

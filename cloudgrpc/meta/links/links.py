@@ -189,9 +189,9 @@ def continue_ending_key_links(account_id: str, key_id: str, operator: str) -> No
 
 
 def delete_album(person: Principal, album_id: str, if_match: str = "") -> bool:
-    """Take one step towards deleting an album with its links, and return whether it's gone.
+    """Run one step of deleting an album and its links, and return whether the album is gone.
 
-    The album's files stay. Raises: AlbumUnknown, PreconditionFailed.
+    The album's files are kept. Raises: AlbumUnknown, PreconditionFailed.
     """
     tree.lock([person.account_id])
     album = albums.get_owned(person, album_id)
@@ -204,7 +204,7 @@ def delete_album(person: Principal, album_id: str, if_match: str = "") -> bool:
 
 
 def disable_matching(link_filter: LinkFilter, operator: str, visitor: PeerInfo) -> int:
-    """End up to `ITEMS_PER_STEP` links as an operator, and return their number. Raises: UserUnknown."""
+    """Disable up to `ITEMS_PER_STEP` links as an admin, and return how many. Raises: UserUnknown."""
     condition = _build_condition(link_filter)
     tree.lock(link.account_id for link in Link.select(Link.account).where(condition).distinct())
     return _end_some(condition, visitor=visitor, operator=operator)
@@ -364,7 +364,7 @@ def _record_event(kind: type[kinds.LinkCreated], person: Principal, link_id: str
 
 
 def _end_some(condition: Any, **cause: Any) -> int:
-    """End up to `ITEMS_PER_STEP` of the matching links, and return their number."""
+    """Disable up to `ITEMS_PER_STEP` of the matching links, and return how many."""
     found = list(Link.select().where(condition).limit(ITEMS_PER_STEP))
     for link in found:
         _disable(link, **cause)

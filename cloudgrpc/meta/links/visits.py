@@ -42,9 +42,10 @@ MAX_COUNTED_PER_HOUR = 1000
 
 @dataclass(frozen=True)
 class VisitorPrincipal:
-    """A visitor as a `Person`. They can access the owner's entry `root_id` and its contents, but no shares.
+    """A link's visitor, as a `Principal`.
 
-    If `root_id` is an album, they can access its members instead.
+    They can access the owner's entry `root_id` and its contents, but no shares. If `root_id` is an album, they can
+    access its members instead.
     """
 
     account_id: str
@@ -161,7 +162,7 @@ def has_recent_download(link_id: str, who: VisitorFingerprint) -> bool:
 
 
 def can_resume(link_id: str, who: VisitorFingerprint) -> bool:
-    """Return whether a counted download may belong to this visitor, however much of it is left."""
+    """Return whether this visitor may be resuming a counted download, ignoring the bytes already sent."""
     return has_recent_download(link_id, who) or bool(_find_resumable(link_id, who))
 
 

@@ -29,7 +29,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import AccessibleEntry
 
-# The wildcard for a non-empty folder. Its contents may be in the link or share in a backup that lacks the folder.
+# Recorded in place of a non-empty folder's ID. A backup may lack the folder but still have its contents in the link or
+# share, so the revocation must match any entry.
 ANY_ENTRY = "*"
 
 
@@ -65,7 +66,10 @@ def record_move(entry: AccessibleEntry, target: AccessibleEntry) -> None:
 
 
 def find_link_to_suspend(subject: str) -> Link | None:
-    """Return a revocation's restored link, if it may expose the withdrawn entry and isn't suspended yet."""
+    """Return the link named in a withdrawal's `subject`, if it needs suspending after a restore.
+
+    It does if it may expose the withdrawn entry and isn't suspended yet.
+    """
     link_id, _, entry_id = subject.partition(" ")
     if entry_id != ANY_ENTRY and link_id not in _links_showing(entry_id):
         return None

@@ -71,7 +71,8 @@ class NodeRecord:
     copies_left: int
     # How many of the remaining copies can't be moved to another node.
     copies_stuck: int
-    # Server uptime since the node's last heartbeat and since its last proof, respectively.
+    # How long the server has been running since the node's last heartbeat (`silent_us`) and since its last storage
+    # proof (`unproven_us`).
     silent_us: int
     unproven_us: int
 

@@ -248,7 +248,10 @@ def rate_limit_key(node_id: str) -> str:
 
 
 def is_removed(serial: str) -> bool:
-    """Return whether a certificate was revoked by removing its node, in which case the timestamps match."""
+    """Return whether a certificate was revoked because its node was removed.
+
+    In that case, its `revoked_at` equals the node's `removed_at`.
+    """
     query = Certificate.select().join(
         RemovedNode,
         on=(RemovedNode.node_id == Certificate.node_id) & (RemovedNode.removed_at == Certificate.revoked_at),

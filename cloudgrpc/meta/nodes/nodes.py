@@ -382,8 +382,9 @@ def acquire_leases(names: Sequence[str], holder: str, lease_us: int, *, must_wri
 def announce_gateway(address: str, lease_us: int) -> tuple[list[str], bool]:
     """Publish the address that nodes use to reach a gateway, as a time-limited lease.
 
-    Return the other gateways' addresses, and whether any gateway is too old to read compressed chunks. An older gateway
-    can be recognised because it only renews the first of the two leases.
+    Return the other gateways' addresses, and whether any gateway is too old to read compressed chunks. Current gateways
+    renew both a `GATEWAY_LEASE` and a `ZSTD_LEASE`. An older gateway can be recognised because it only renews the
+    first.
     """
     until_at = dict(_active_leases(now()))
     addresses = {name.removeprefix(GATEWAY_LEASE) for name in until_at if name.startswith(GATEWAY_LEASE)}
@@ -410,7 +411,8 @@ def _record_end_of_absence(node_id: str) -> None:
 def _probe_grace_columns(node: Node, silence_us: int) -> Columns:
     """Return the column update that gives a returning node time to respond to probes.
 
-    The node gets as many probe runs as `mark_unreachable` waits for beyond `silence_us`.
+    The node is treated as having responded at most `silence_us` ago. `mark_unreachable` therefore leaves it online for
+    at least `unanswered_us - silence_us`.
     """
     return {Node.answered_at: max(node.answered_at, now() - silence_us)}
 

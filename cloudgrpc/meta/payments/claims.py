@@ -76,8 +76,8 @@ class ClaimConfirmation:
     received_amount: int
     # A `transfers.AmountDifferenceAction`. Only needed if the amount received differs from the amount ordered.
     difference: str = ""
-    # The customer's transaction ID as the admin saw it, which may be "". If not None, any transaction can pay for the
-    # order.
+    # The ID that the customer had claimed when the admin looked, which may be "". If this is set, `transaction_id` may
+    # be any transaction. If it's None, `transaction_id` must be the claimed ID.
     claimed_id: str | None = None
     is_automatic: bool = False
 
@@ -235,7 +235,8 @@ def _mark_used(payment: Payment, confirmation: ClaimConfirmation) -> None:
         ).where(Payment.payment_id == payment_id).execute()
 
     keys = {key, transaction.transaction_key, transaction.other_key}
-    # If a claimed ID belongs to a different transaction in the list, that transaction is someone else's money.
+    # Mark the IDs that the customer entered as used too, unless they identify a stored incoming transaction. If that's
+    # a different transaction, it's someone else's money.
     customer_keys = {claimed_key, _uncontested_other_key(payment)}
     keys |= customer_keys - transactions.get_by_keys(customer_keys).keys()
     transactions.add_aliases(payment_id, keys)
@@ -292,7 +293,8 @@ def reject(
         _reject(
             payment, reasons.ClosedByAdmin(reason=reason) if reason else reasons.NotInStatement(), visitor, operator
         )
-        # Without this hold, the customer could override the admin by claiming a forged SMS again.
+        # Put the forwarded SMS for this ID on hold. Otherwise, if the SMS was forged, the customer could override the
+        # rejection by claiming it again and having it confirmed automatically.
         listed = transactions.get_by_keys([payment.transaction_key]).values()
         transactions.save([replace(item, hold=TransactionHoldReason.REFUSED) for item in listed if item.sender])
     return payments.get_payment(payment_id)

@@ -72,7 +72,8 @@ def _grant(payment: Payment, account: Account) -> None:
         payment.until_at = period.until_at
     else:
         plans.add_quota(account_id, payment.storage_bytes)
-        # If the purchase brings the account back under its quota, it replaces the expired plan.
+        # If permanent storage brings the account back under its quota, it replaces any expired plan, so forget that
+        # expiry.
         if account.quota_bytes + payment.storage_bytes > account.used_bytes:
             Plan.update(ended_at=None).where(Plan.account == account_id).execute()
     # A purchase cancels any deletion countdowns. They start again if their condition still applies.

@@ -160,7 +160,8 @@ class Plan(Table):
     until_at = BigIntegerField(default=0)
     # When storage expired, if no purchase has replaced it since.
     ended_at = BigIntegerField(null=True)
-    # The confirmed time for which this row was calculated.
+    # The time for which this row was calculated. It doesn't advance while the server's clock is unconfirmed (see
+    # `clock.confirmed_time`).
     settled_at = BigIntegerField(default=0)
     # When to recalculate this row.
     check_at = BigIntegerField(null=True)

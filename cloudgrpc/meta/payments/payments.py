@@ -424,7 +424,11 @@ def give_up_on_other_modes(mode: str, limit: int) -> None:
 
 
 def _age_us(payment: Payment, moment: int) -> int:
-    """Return a payment's age. Only confirmed time can make it old enough to give up on."""
+    """Return a payment's age at `moment`.
+
+    The age stays below `GIVE_UP_US` unless `confirmed_now` agrees, so that a wrong clock can't make the gateway give up
+    on the payment.
+    """
     return int(max(confirmed_now() - payment.created_at, min(moment - payment.created_at, states.GIVE_UP_US - 1)))
 
 

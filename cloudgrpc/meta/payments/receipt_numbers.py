@@ -24,6 +24,9 @@ def skip_lost(age_us: int) -> None:
 
 
 def skip_after(number: int) -> None:
-    """Skip the numbers that may have followed a replayed one before the change log reached the nodes."""
+    """Skip `SKIP_MARGIN` numbers after a receipt number that was replayed from the change log.
+
+    Later receipts may have been issued but lost before the log reached the nodes.
+    """
     query = Cluster.update(skipped_receipt_number=number + SKIP_MARGIN)
     query.where(Cluster.skipped_receipt_number < number + SKIP_MARGIN).execute()

@@ -1,11 +1,11 @@
 """Define which photos are hidden from timelines and searches, as conditions on `Entry`.
 
-An entry is hidden by its owner's mark, or by a default that the owner has not overruled. The defaults cover folders
-in which the owner has put a file `.nomedia`, the owner's folders of thumbnails, and on request screenshots. A hidden
-folder hides all that is below it.
+An entry is hidden if its owner has marked it as hidden, or if a default applies that the owner hasn't overridden. The
+defaults cover folders where the owner has put a `.nomedia` file, the owner's thumbnail folders and, optionally,
+screenshots. Hiding a folder hides everything under it.
 
-Only the marks are stored. Each query derives the rest from small partial indexes, so a move, a copy or a rewind has
-nothing to keep in step. Hiding does not change who may read a file.
+Only the marks are stored. Each query derives the rest from small partial indexes, so moves, copies and rewinds have
+nothing to keep in sync. Hiding a file doesn't change who can view it.
 """
 
 from __future__ import annotations

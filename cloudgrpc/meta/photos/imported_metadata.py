@@ -37,9 +37,11 @@ class MetadataImportResult:
 
 
 def find_hidden(person: Principal, photos: Sequence[ImportedMetadata]) -> list[str]:
-    """Return the IDs of the photos to hide and of all their copies. Call this in a read. Raises: OwnerOnly.
+    """Return the IDs of the photos to hide and all their duplicates. Call this in a read transaction.
 
-    A photo is hidden with all its copies, because a phone's backup or an album's folder may have it too.
+    Duplicates are hidden too, because the same photo may also be in a phone backup or an album folder.
+
+    Raises: OwnerOnly.
     """
     hidden_ids = set[str]()
     holders = VersionFinder(person)
@@ -66,7 +68,7 @@ def apply(person: Principal, photos: Sequence[ImportedMetadata]) -> list[str]:
 
 
 def hide(person: Principal, file_ids: Sequence[str]) -> list[str]:
-    """Hide some of the files that `find_hidden` found. Return those that are hidden now."""
+    """Hide a batch of the files returned by `find_hidden`. Return those that are now hidden."""
     tree.lock([person.account_id])
     live_ids = [file_id for file_id in file_ids if _own_file(person, file_id)]
     hidden_photos.set_hidden(person, live_ids, is_hidden=True, keeps_choice=True)

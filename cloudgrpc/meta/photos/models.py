@@ -48,7 +48,8 @@ class Media(Table):
     width = IntegerField(default=0)
     height = IntegerField(default=0)
     duration_ms = BigIntegerField(default=0)
-    # True if the EXIF orientation is 5 or 7, where Android doesn't swap width and height.
+    # True if the EXIF orientation is 5 or 7. For these, the Android app is given the width and height as stored, before
+    # the image is rotated upright.
     is_transposed = BooleanField(default=False)
     state = TextField(default="waiting")
     # The format that has no installed decoder, if the state is "unsupported".

@@ -149,11 +149,11 @@ def record_sidecar(version_id: str, owner_id: str, facts: SidecarMetadata) -> No
 
 
 def queue_if_sidecar(file: media.MediaCandidate, parent_id: str, path: str, *, is_by_owner: bool) -> None:
-    """Queue a new file such as `a.json` to be read as a side file, if its photo was uploaded before it.
+    """Queue a new file such as `a.json` to be read as a sidecar file, if its photo was uploaded first.
 
-    Most files of such a name have nothing to do with photos, so `media.add` has passed over it. If the owner's sidecar
-    file is too large to read, their history says so. Every commit of an upload calls this, which runs no SQL unless the
-    file is a JSON file.
+    Most files with names like this have nothing to do with photos, so `media.add` skips them. If the owner's sidecar
+    file is too large to read, that's recorded in their history. This is called on every upload commit, but runs no SQL
+    except for JSON files.
     """
     name = name_key(file.name)
     if not takeout.is_small_json(name, file.size_bytes):
@@ -223,7 +223,10 @@ def _corrected_at(entry_id: str) -> Any:
 
 @prepared.row(tuple[str, str])
 def _place_if_owners_own(version_id: str) -> Any:
-    """Return the folder and name of the file whose newest version this is, unless it's someone else's work."""
+    """Return the folder and name of the file that has this as its newest version.
+
+    Return nothing if the file is someone else's work.
+    """
     query = Version.select(Entry.parent, Entry.name_key).join(Entry)
     query = query.where(Version.version_id == version_id, Entry.version_id == Version.version_id)
     return query.where(Entry.parent.is_null(False), is_owners_own(Entry))

@@ -1,6 +1,7 @@
-"""Find the side files of photos among stored files: by their names, or because the gateway has read a date in them.
+"""Find photos' sidecar files among stored files, by name or because the gateway has read a date from them.
 
-Only the owner's own sidecar files affect photos, and only those are left out of lists. Links withhold everyone's.
+Only the owner's own sidecar files affect photos, and only those are left out of lists. Links withhold all sidecar
+files, whoever they came from.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ def count_below(folder_ids: Sequence[str]) -> int:
 
 
 def count_per_folder(folder_ids: Sequence[str]) -> Counter[str]:
-    """Count the owner's side files that lie directly in each of these folders."""
+    """Count the owner's sidecar files directly inside each of these folders."""
     candidates = _candidates_in(folder_ids)
     sidecar_ids = _find_sidecar_ids({file_id: name for file_id, name, _ in candidates})
     return Counter(folder_id for file_id, _, folder_id in candidates if file_id in sidecar_ids)

@@ -18,13 +18,14 @@ from cloudgrpc.meta.photos.models import Media, SideFile
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-# Only this many entries are read from one range of names. A truncated name that begins this many is ambiguous.
+# The maximum number of entries read from one name range. A truncated name that's a prefix of this many is treated as
+# ambiguous.
 MAX_NEIGHBOURS = 100
 
 
 @dataclass(frozen=True)
 class Candidate:
-    """A file with a name that a photo's sidecar file may have. The last three fields are None until it's queued."""
+    """A file whose name could make it a photo's sidecar. The last three fields are None until it's queued."""
 
     version_id: str
     name_key: str
@@ -50,10 +51,10 @@ class _Neighbour:
 
 
 def facts_for(owner_id: str, folder_id: str, photo_name: str, *, is_motion: bool) -> SidecarMetadata:
-    """Return what the owner's best-fitting sidecar file says about a photo. An ambiguous one says nothing.
+    """Return a photo's metadata from the owner's best-matching sidecar file, ignoring ambiguous matches.
 
-    This also queues files such as `a.json`, which only the photo beside them reveals as sidecar files. Other people's
-    are read too, so that links can withhold them.
+    This also queues files such as `a.json`, which can only be recognised as sidecar files by the photo next to them.
+    Other people's sidecar files are read too, so that links can withhold them.
     """
     names = takeout.sidecar_names(photo_name, is_motion=is_motion)
     found = {one.name_key: one for one in queue_named(owner_id, folder_id, list(names))}
@@ -61,7 +62,7 @@ def facts_for(owner_id: str, folder_id: str, photo_name: str, *, is_motion: bool
         sidecar = found.get(name)
         if sidecar is None or not sidecar.is_owners_own:
             continue
-        # The photo is dated again once this file has been read. Until then, a worse fit must not hide it.
+        # The photo's date is set again once this file has been read. Until then, a worse match must not hide the photo.
         if not sidecar.is_read:
             break
         if sidecar.taken_at is not None and not (is_truncated and _is_ambiguous(folder_id, name, photo_name)):
@@ -79,7 +80,7 @@ def queue_named(owner_id: str, folder_id: str, names: Sequence[str]) -> list[Can
 
 
 def photos_of(folder_id: str, sidecar_name: str) -> list[str]:
-    """Return the version IDs of the photos that a sidecar file's name fits."""
+    """Return the version IDs of the photos that match a sidecar file's name."""
     neighbours = dict.fromkeys(
         one for first, end in takeout.photo_ranges(sidecar_name) for one in _neighbours(folder_id, first, end)
     )
@@ -87,7 +88,7 @@ def photos_of(folder_id: str, sidecar_name: str) -> list[str]:
 
 
 def _is_ambiguous(folder_id: str, sidecar_name: str, photo_name: str) -> bool:
-    """Return whether a truncated name also fits a photo that isn't a variant of this one."""
+    """Return whether a truncated name also matches a photo that isn't a variant of this one."""
     neighbours = _neighbours(folder_id, *takeout.truncated_range(sidecar_name))
     if len(neighbours) == MAX_NEIGHBOURS:
         return True

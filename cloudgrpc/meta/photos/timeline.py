@@ -63,7 +63,8 @@ class _TimelineFolder(NamedTuple):
 def list_months(person: Principal, wanted: PhotoFilter) -> list[tuple[str, int]]:
     """Return each month that has photos (as "2024-03") with its photo count, newest first. Raises: Missing."""
     folder = tree.resolve_folder(person, wanted.folder_id)
-    # Otherwise PostgreSQL would start a search by kind or date from all entries, instead of the few matching photos.
+    # Without this hint, PostgreSQL would start a search by kind or date from all entries, instead of from the few
+    # matching photos.
     prefer_indexes(for_order=wanted.search != NO_SEARCH and wanted.uses_date_index)
     plain = replace(wanted, joins_live_photos=False)
     # For a whole drive with no filter, use the running totals to avoid reading every photo. They include Live Photo

@@ -1,8 +1,8 @@
-"""Maintain per-range tallies and their totals by recounting one ID range at a time.
+"""Keep the cluster's chunk counts (tallies) up to date by recounting one range of IDs at a time.
 
-A change to a chunk's copies adds an audit note, so that its range is recounted soon. Healthy uploads and deletions
-don't add a note, and are counted when their range next comes up. Counting is read-only; a second transaction stores the
-result.
+Each range has its own tallies, which add up to the totals. A change to a chunk's copies adds an audit note, a row that
+asks for the chunk's range to be recounted soon. Healthy uploads and deletions don't add a note, and are counted when
+their range next comes up. Counting is read-only; a second transaction stores the result.
 """
 
 from __future__ import annotations

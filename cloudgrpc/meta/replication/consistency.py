@@ -63,9 +63,9 @@ class LostDataSummary:
 
 
 def check_accounts(after: str, limit: int = PAGE) -> ConsistencyPage:
-    """Check the used and reserved bytes of each account by counting again, and check its tree.
+    """Recount each account's used and reserved bytes to verify them, and check its tree.
 
-    Each file and folder must be below the account's root folder, in the trash, permanently deleted, or part of an
+    Each file and folder must be under the account's root folder, in the trash, permanently deleted, or part of an
     unfinished copy.
     """
     query = Account.select(

@@ -125,8 +125,9 @@ def find_shortages(
     for group, lack in by_group.items():
         if lack:
             ranks.setdefault((not lack.is_urgent, lack.counted, -lack.max_free_bytes), []).append(group)
-    # A group is all the chunks with the same holders. For each rank, only search for chunks that fit on some node:
-    # `-rank[2]` is the largest amount of free space on a node that could accept a copy.
+    # A group is all the chunks whose good copies are on the same nodes, and its rank is its sort key for repair. Only
+    # search for chunks that fit on some node: `-rank[2]` is `max_free_bytes`, the most free space on a node that could
+    # accept a copy.
     chosen = spread.find_chunks([(ranks[rank], -rank[2]) for rank in sorted(ranks)], limit, waiting)
     barred = _find_barred_nodes([chunk.chunk_id for chunk in chosen]) if chosen else {}
     return [

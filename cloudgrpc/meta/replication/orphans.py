@@ -284,7 +284,8 @@ def mark_stray_for_deletion(node_id: str, chunk_id: str, grace_us: int, verified
         or is_read_only()
     ):
         return False
-    # The order of these checks matters, because a commit turns an upload chunk into a copy.
+    # Check for an upload chunk before checking for a copy. A commit turns the first into the second, so in the opposite
+    # order both checks could miss it.
     if UploadChunk.get_or_none(UploadChunk.chunk_id == chunk_id) is not None:
         return False
     if Copy.get_or_none((Copy.chunk == chunk_id) & (Copy.node == node_id)) is not None:
@@ -307,7 +308,8 @@ def _has_orphan_older_than(age_us: int) -> bool:
 
 def _was_good(node_id: str, listed_at: int) -> Any:
     """Build the SQL condition for a node's good copies that were recorded before it listed its files."""
-    # A timestamp in the future comes from a clock that was ahead.
+    # A timestamp in the future comes from a clock that was ahead, so it doesn't make a copy count as newer than the
+    # list.
     is_newer = Copy.created_at.between(listed_at, now() + TOLERANCE_US)
     return (Copy.node == node_id) & (Copy.state == "good") & ~is_newer
 

@@ -202,9 +202,10 @@ def _is_unused_in_account(account_id: str) -> Any:
 
 
 def _is_unprotected(holds: ChunkRetentionPeriods, moment: int, *, is_full: bool = False) -> Any:
-    """Build the SQL condition that no hold protects an unused chunk at the given time.
+    """Build the SQL condition that none of the retention periods in `holds` covers a chunk at `moment`.
 
-    Set `is_full` when freeing space on a full node.
+    Set `is_full` when freeing space on a full node. Backups that let full nodes delete their chunks
+    (`Backup.is_yielding`) are then ignored.
     """
     keeps = refers_to_chunk(holds.backup_us)
     return (

@@ -166,7 +166,11 @@ def record_proof(node_id: str, chunk_id: str, result: ProofResult, reason: str =
 
 
 def record_nothing_to_prove(node_id: str) -> None:
-    """Record that a node has no copy to read back. Put it on probation if it has been untrusted long enough."""
+    """Record that a node has no copy for the gateway to read back.
+
+    An untrusted node with no copies can't pass any proofs, so after `PROBATION_AFTER_US` it's put on probation: it's
+    treated like a new node, but becomes untrusted again on its next failure.
+    """
     node = locked(Node.select().where(Node.node_id == node_id)).first()
     if node is None:
         return

@@ -141,8 +141,8 @@ def mark_surplus_for_deletion(spares: Sequence[SurplusCopy], factor: int) -> lis
         good = {node_id for node_id, state in states.items() if state == "good"}
         # A node may have gone offline since its copy was read.
         keepers = (good & staying & online & trusted & set(spare.verified)) - {spare.node_id}
-        # `deletable` is the nodes whose copy can be marked for deletion, and `min_keepers` is how many keepers must
-        # remain.
+        # `deletable` is the nodes whose copy can be marked for deletion, and `min_keepers` is how many verified copies
+        # must remain on other nodes.
         deletable, min_keepers = (good, wanted) if is_needed.get(spare.chunk_id, True) else (states.keys(), 1)
         if spare.node_id not in deletable & online or len(keepers) < min_keepers:
             continue

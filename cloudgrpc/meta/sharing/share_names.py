@@ -103,6 +103,7 @@ def expire(limit: int) -> int:
         if is_unused:
             is_freed = ShareName.delete().where(is_due & ShareName.is_unused).execute()
             if is_freed and not entry_id and not Account.select().where(Account.email == email).exists():
+                # This recipient has no account and no shares left, so delete the contacts that accept shares from them.
                 # Otherwise, sharing with made-up addresses would make the contacts table grow without limit.
                 Contact.delete().where(Contact.other_email == email, Contact.consent == ACCEPTED).execute()
         ShareName.update(is_unused=is_unused, check_at=now() + RESERVED_US).where(is_due).execute()
@@ -110,7 +111,7 @@ def expire(limit: int) -> int:
 
 
 def replace_controls() -> None:
-    """Replace control characters in share names, as `names.replace_controls` does for entries."""
+    """Replace control characters in share names, as `invalid_names` does for entries."""
     for share_id, email, owner_email, entry_id, old_name in rows(_with_owners(Share.name)):
         if replace_control_chars(old_name) != old_name:
             ShareName.delete().where(_matches(email, owner_folder(owner_email), entry_id)).execute()

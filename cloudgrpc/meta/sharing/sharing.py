@@ -164,7 +164,8 @@ def create_or_update(
             link_id=link_id,
         )
     else:
-        # Once the owner has added someone directly, they never count as a visitor, even if they use a link later.
+        # An empty `link_id` means that the owner added the recipient directly. Keep it empty even if they use a link
+        # later, so that they never count as a visitor.
         if existing.link_id:
             Share.update(link_id=link_id).where(Share.share_id == share_id).execute()
         if Terms(existing.permission, existing.until_at) == terms and not existing.is_suspended:
@@ -191,9 +192,9 @@ def create_or_update(
 
 
 def unshare(person: Principal, share_id: str) -> str:
-    """End a share that the person gave or received, and return its owner's ID. Raises: ShareUnknown.
+    """Remove a share that the person created or received, and return its owner's ID. Raises: ShareUnknown.
 
-    A receiver who leaves a share gets no tombstone for it, so their sync apps delete their copies.
+    A recipient who leaves a share doesn't get a tombstone for it, so their sync apps delete their copies.
     """
     row = Share.get_or_none(Share.share_id == share_id)
     if row is not None:
@@ -216,10 +217,10 @@ def unshare_with(person: Principal, entry_id: str, email: str) -> None:
 
 
 def respond(person: Principal, owner_email: str, verb: str) -> str | None:
-    """Accept, decline, block or unblock what an owner shares. Raises: ShareUnknown, InvalidField.
+    """Accept, decline, block or unblock an owner's shares. Raises: ShareUnknown, InvalidField.
 
-    Declining ends the waiting shares, and blocking ends all. The owner is not told about a block.
-    Return the owner's ID if any share was removed.
+    Declining removes the pending shares, and blocking removes all of them. The owner isn't told that they've been
+    blocked. Return the owner's ID if any share was removed.
     """
     owner_id: str | None = Account.select(Account.account_id).where(Account.email == owner_email).scalar()
     tree.lock([owner_id] if owner_id else [])
@@ -410,7 +411,7 @@ def _paginate(query: Any, after: Cursor | None, limit: int) -> Any:
     """Sort and paginate a query. Fetch one row more than `limit`, to detect whether there's another page."""
     if after is not None:
         cursor_at, share_id = after
-        # `created_at <= made_at` is redundant, but the database can't use an index without it.
+        # `created_at <= cursor_at` is redundant, but the database can't use an index without it.
         after_cursor = (Share.created_at <= cursor_at) & ((Share.created_at < cursor_at) | (Share.share_id < share_id))
         query = query.where(after_cursor)
     return query.order_by(Share.created_at.desc(), Share.share_id.desc()).limit(limit + 1)

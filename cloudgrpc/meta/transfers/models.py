@@ -77,8 +77,8 @@ class Upload(Table):
     next_slot = IntegerField(null=True)
     # The minimum quota that a multipart upload reserves.
     announced_bytes = BigIntegerField(default=0)
-    # The size at which the upload's parts exceeded the quota. From then on, the upload must reserve at least this much,
-    # or nothing at all.
+    # The size at which the upload's parts exceeded the quota and were dropped. Any later part must reserve at least
+    # this much, so the client can't resend everything until there's enough space.
     refused_bytes = BigIntegerField(default=0)
 
     class Meta:

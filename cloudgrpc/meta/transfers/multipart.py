@@ -122,12 +122,13 @@ def begin_part(
 ) -> tuple[PartAttempt, VersionChunk | None]:
     """Reserve quota and slots for a part, and return the part and its lead.
 
-    This cancels any attempt to upload the same part that's still in progress.
+    This cancels any attempt to upload the same part that's still in progress. `keep` is the maximum number of versions
+    per file.
 
-    A slot is the number that the upload stores a chunk under until its position in the file is known. The part's offset
-    is guessed from the other parts. If that offset falls inside a chunk, the lead is the previous part's last,
-    incomplete chunk, and this part's first chunk starts with those bytes. `keep` is the maximum number of versions per
-    file.
+    A slot is the number that the upload stores a chunk under until its position in the file is known.
+
+    The part's offset is guessed from the other parts. If that offset falls inside a chunk, this part's first chunk
+    starts with the bytes of the previous part's last, incomplete chunk. That incomplete chunk is the lead.
 
     Raises: UploadEnded, Missing (the folder), ReadOnlyShare, QuotaExceeded, TooManyParts.
     """
@@ -234,8 +235,8 @@ def plan_layout(upload: MultipartUpload, parts: Sequence[PartAttempt], quorum: i
     pieces |= _pieces_for_part(joined, stored)
 
     usable = {slot: piece for slot, piece in pieces.items() if len(piece.holders) >= quorum}
-    # A file this large can be downloaded with tickets, which require uncompressed chunks. It can only have compressed
-    # chunks if the client declared a smaller size.
+    # Clients can download a file this large directly from the nodes, which requires uncompressed chunks, so don't reuse
+    # compressed ones. There can only be any if the client declared a smaller size.
     if joined.size_bytes > DIRECT_THRESHOLD_BYTES:
         for slot in _compressed_slots(row.upload_id):
             usable.pop(slot, None)

@@ -1,7 +1,8 @@
-"""Find and end the unfinished uploads that take up room in a drive.
+"""Find and abort unfinished uploads that take up space in a drive.
 
-Anyone who may upload to a drive can reserve its whole quota without sending a byte. So the owner has priority over
-whatever other people have reserved but not sent. This needs no idle timeout, which a trickle of bytes would defeat.
+Anyone who can upload to a drive can reserve its entire quota without sending a byte, so the owner takes priority over
+anything that other people have reserved but not sent. This avoids the need for an idle timeout, which a trickle of
+bytes would defeat.
 """
 
 from __future__ import annotations
@@ -19,20 +20,20 @@ from cloudgrpc.meta.replication import unused_chunks
 from cloudgrpc.meta.transfers import upload_queries
 from cloudgrpc.meta.transfers.models import Upload, UploadChunk, UploadPart
 
-# The sender is the drive's owner. A link's visitor uploads under the owner's account, but doesn't count.
+# Matches uploads sent by the drive's owner. Link visitors upload under the owner's account, but are excluded.
 IS_BY_OWNER = (Upload.actor_id == Upload.account) & (Upload.link_id == "")
 
 
 @dataclass(frozen=True)
 class Reservation:
-    """Someone else's unfinished upload, and how much of the quota it holds for bytes that haven't arrived."""
+    """Someone else's unfinished upload, and the quota it has reserved for bytes that haven't arrived."""
 
     upload_id: str
     unsent_bytes: int
 
 
 def unsent_by_others(owner_id: str) -> list[Reservation]:
-    """Return the reservations that give way to the owner, the largest first."""
+    """Return the reservations that can be reclaimed for the owner, largest first."""
     reservations = [one for one in _by_others(owner_id) if one.unsent_bytes > 0]
     return sorted(reservations, key=lambda one: (-one.unsent_bytes, one.upload_id))
 
@@ -43,7 +44,7 @@ def count_by_others(owner_id: str) -> Any:
 
 
 def abort(upload_id: str) -> Upload | None:
-    """End an open upload and return it, or None if it wasn't open. Its chunks become orphans.
+    """Abort an open upload and return it, or None if it wasn't open. Its chunks become orphans.
 
     The caller must have locked the drive, and must release the upload's quota.
     """

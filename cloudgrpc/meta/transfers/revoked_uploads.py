@@ -65,7 +65,10 @@ def find_drives(after: str, limit: int) -> tuple[list[str], str]:
 
 
 def clean_up(owner_id: str) -> None:
-    """Abort a drive's lapsed uploads, freeing their reserved quota, and release its lapsed locks."""
+    """Abort the uploads and release the locks in a drive whose holders have lost write access.
+
+    This frees the quota that the uploads reserved.
+    """
     # Check the clock here, because the last check may be a whole maintenance run old, and the owner is waiting.
     if not is_confirmed():
         return

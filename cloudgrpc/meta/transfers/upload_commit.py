@@ -311,7 +311,8 @@ def _validate(
     except Missing as error:
         raise UploadEnded from error
     target.check_version(upload.expected_version if sent.expected_version is None else sent.expected_version)
-    # The reservation relied on this commit pruning previous versions (its credit), but they may already be gone.
+    # The quota reservation was reduced by a credit: the size of the previous versions that this commit was expected to
+    # prune. They may already be gone, in which case the commit may exceed the quota.
     is_overdrawn = upload.credit_bytes > 0 and quota.check_credit(
         replace(upload.claim, file_id=target.existing_id), target.freed_bytes(upload, keep)
     )
@@ -342,8 +343,8 @@ def _validate(
 def _apply_item_limits(checked: Sequence[_CheckedUpload]) -> dict[str, CloudError]:
     """Count the new files and versions that fit, and return errors for the other uploads by upload ID.
 
-    This enforces the drive's item limits, not its storage quota. An upload with a credit prunes a previous version, and
-    the version limit takes that into account.
+    This enforces the drive's item limits, not its storage quota. An upload with `credit_bytes` prunes a previous
+    version when it commits, and the version limit takes that into account.
     """
     additions = [
         quota.ItemAddition(
@@ -400,7 +401,8 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
             _mark_committed(item, responses[item.upload.upload_id])
     for item in checked:
         _after_commit(item, responses[item.upload.upload_id], keep)
-    # Only settle overdrafts after every upload has pruned its previous versions.
+    # If the commits put a drive over quota, delete older data to make up for it. This must wait until every upload has
+    # pruned its previous versions.
     for item in checked:
         if item.is_overdrawn:
             auto_free.free_file_versions(item.upload.owner_id, responses[item.upload.upload_id].file_id)
@@ -509,7 +511,7 @@ def _after_commit(checked: _CheckedUpload, answer: UploadResult, keep: int) -> N
 
 
 def _resolve_mode(upload: OpenUpload, target: UploadTarget) -> tuple[int | None, bool]:
-    """Return the new version's `mode` and `is_foreign`."""
+    """Return the new version's file mode, and whether someone other than the drive's owner set it."""
     if target.existing_id:
         mode, link_target, is_foreign = queries.get_latest_mode(target.existing_id) or (None, "", False)
         if inherits_mode(upload.mode, upload.link_target, link_target):

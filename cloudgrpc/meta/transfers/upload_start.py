@@ -141,7 +141,7 @@ def claim_for(request: UploadRequest, target: UploadTarget, keep: int) -> quota.
 
 
 def credited_id(target: UploadTarget, granted: quota.QuotaClaim) -> str | None:
-    """Return the ID of the file whose previous versions provide the reservation's credit, if any."""
+    """Return the ID of the file whose previous versions the reservation counts on pruning, if any."""
     return target.existing_id if granted.credit_bytes and not granted.has_credit_ended else None
 
 
@@ -226,8 +226,8 @@ def _validate(
 def _insert_upload(admitted: _AdmittedUpload, claim: quota.QuotaClaim, moment: int, lease_us: int) -> StartedUpload:
     """Insert an upload whose quota is reserved, and record its first chunks before they're sent.
 
-    `claim` is the granted reservation. While the upload is open, `entry_id` is the file whose previous versions provide
-    its credit. `key_id` and `shell_id` identify the uploading device.
+    `claim` is the granted reservation. While the upload is open, `entry_id` is the file whose previous versions the
+    reservation counts on pruning. `key_id` and `shell_id` identify the uploading device.
     """
     upload = admitted.upload
     request = admitted.upload.request

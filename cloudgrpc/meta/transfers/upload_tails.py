@@ -113,7 +113,7 @@ def _is_between(upload_id: str, start: int, end: int) -> Any:
 
 
 def _count_other_tails(upload_id: str) -> int:
-    """Count the drive's other paused uploads. For an upload by the owner, only the owner's count."""
+    """Count the drive's other paused uploads. If this upload is the owner's, count only the owner's uploads."""
     ((owner_id, is_by_owner),) = rows(Upload.select(Upload.account, IS_BY_OWNER).where(Upload.upload_id == upload_id))
     is_other = (Upload.account == owner_id) & (Upload.state == "open") & (Upload.upload_id != upload_id)
     if is_by_owner:

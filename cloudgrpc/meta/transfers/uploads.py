@@ -1,11 +1,11 @@
-"""Define uploads, record their chunks, and abort them. `beginning` starts uploads, and `committing` creates versions.
+"""Define uploads, record their chunks, and abort them.
 
-After a crash, every file has either its old content or its new content. The unfinished upload's chunks are deleted
-later.
+`upload_start` starts uploads, and `upload_commit` turns them into versions. After a crash, every file has either its
+old content or its new content. The unfinished upload's chunks are deleted later.
 
-Each chunk's ID is recorded before the chunk is sent to a node; this is called planning the chunk. `begin` plans the
-first few chunks, and each call to `record_progress` plans the next ones. As a result, every chunk on a node has a row
-in the database. A chunk file without a row probably belongs to a different database.
+Each chunk's ID is recorded before the chunk is sent to a node; this is called planning the chunk. `upload_start.begin`
+plans the first few chunks, and each call to `record_progress` plans the next ones. As a result, every chunk on a node
+has a row in the database. A chunk file without a row probably belongs to a different database.
 """
 
 from __future__ import annotations
@@ -197,8 +197,8 @@ def abort_all(upload_ids: Sequence[str], unsent_ids: Sequence[str] = ()) -> None
 
 def find_expired(limit: int) -> list[str]:
     """Return open uploads whose lease has expired."""
-    # An expired upload that can't be resumed is useless, so release its quota without waiting for the clock to be
-    # confirmed.
+    # A resumable upload only expires once the system time is confirmed to be correct. Any other expired upload is
+    # useless, so its quota is released without waiting for that.
     return _list_expired(now(), confirmed=confirmed_now(), limit=limit)
 
 

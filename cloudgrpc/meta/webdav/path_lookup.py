@@ -42,7 +42,7 @@ class DavRequest:
     is_by_app: bool = False
     # Whether an upload creates any missing parent folders.
     makes_parents: bool = False
-    # Whether the response includes the sync apps' properties and headers. Nothing else depends on the prefix.
+    # Whether the URL has the sync apps' prefix. This only adds their properties and headers to the response.
     has_app_prefix: bool = False
     is_by_android: bool = False
 

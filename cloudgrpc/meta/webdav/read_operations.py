@@ -308,7 +308,8 @@ def _make_virtual_folder(names: Names, shares: VirtualFolderShares, fingerprint:
 def _make_ended_share(person: Caller, names: Names, share: ShareTombstone) -> DavResource:
     """Return the resource for an ended share.
 
-    Its new change token makes a sync app request it, and the resulting rejection makes the app leave it alone.
+    It has a new change token, so a sync app requests the share. That request is rejected, which makes the app leave its
+    local copy alone.
     """
     stamp = change_tokens.hash_state("ended", share.entry_id)
     timestamp = person.created_at

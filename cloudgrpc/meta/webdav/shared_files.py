@@ -36,7 +36,8 @@ def filter_editable(person: Principal, entry_ids: Iterable[str]) -> tuple[str, .
 def is_editor_temp_name(name: str, shares: Mapping[str, str], documents: Iterable[str]) -> bool:
     """Return whether a name looks like one that an editor uses while saving.
 
-    Any other file would appear to have been delivered to the owner when it hadn't.
+    Only these files can be stored in shared/OWNER. They go to the guest's own drive, so any other file would appear to
+    have been delivered to the owner when it hadn't.
     """
     document_ids = set(documents)
     return is_temporary(name) or any(

@@ -145,7 +145,8 @@ def move(request: DavRequest, to: DavDestination, limits: DriveLimits) -> bool:
     would empty it.
     """
     source, target = _locate_to_create(request, limits, to.names)
-    # The Mac app requests moves to a different encoding of the entry's own name.
+    # The Mac app asks to rename an entry to the same name with its accents encoded differently. Treat that as a plain
+    # rename.
     if request.is_by_app and source.entry == target.entry and target.has_different_encoding:
         check_conditions(request, source)
         changes.move(request.person, _release(request, source).entry_id, changes.MoveTarget(None, target.name), limits)
@@ -287,9 +288,10 @@ def _create_placeholder(request: DavRequest, place: ResolvedDavPath, mime_type: 
 
 
 def _stop_tracking_save(request: DavRequest, vacated: ResolvedDavPath) -> None:
-    """Stop a later file from being treated as the next version of one that a sync app moved or deleted.
+    """Forget the name that a sync app has just freed by moving or deleting a file.
 
-    Sync apps save with a single PUT, so this is never part of a multi-step save.
+    Otherwise, a later file with that name could be treated as the next version of the old one, as in an editor's
+    multi-step save. Sync apps never save that way: they use a single PUT.
     """
     if request.is_by_app and not vacated.is_single_file_share:
         vacated_names.forget(vacated.require_existing().entry_id)

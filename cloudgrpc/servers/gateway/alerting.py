@@ -55,7 +55,7 @@ LOW_DISK_FRACTION = 1 / 5
 class AlertProbes:
     """Monitors the disk, the server's address, email, Campay and the proxy.
 
-    Only alerting contacts other machines, so that status requests stay fast.
+    Only `refresh` contacts other machines. Status requests use its cached results, so that they stay fast.
     """
 
     def __init__(self, config: Config, external: ExternalServices) -> None:

@@ -368,7 +368,8 @@ class FileComponents:
         self.rewinds = Rewinds(database, config.drive, built.jobs)
         self.versions = FileVersions(database, config.drive)
         self.history = AccountHistory(database)
-        # Without sign-in codes, outsiders can't get an account and use it to guess children's usernames.
+        # Sharing by username reveals whether an account exists, so only allow it if the server can't email sign-in
+        # codes. Outsiders then can't get an account and use it to guess children's usernames.
         self.sharing = ShareManager(database, takes_user_names=not config.mail.can_send_codes)
         self.searching = FileSearch(database)
         self.cleanup = StorageCleanup(database)

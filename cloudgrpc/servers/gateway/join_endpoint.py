@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 def listening_host(config: Config, trust: GatewayCertificates | None) -> str:
     """Return the host that the gateway's main port listens on.
 
-    The port is only opened up to remote nodes that join without the proxy if TLS is enabled.
+    If `gateway_host` is set, remote nodes join on this port without the proxy, so a loopback host is widened to all
+    interfaces. This only happens if TLS is enabled.
     """
     if trust and config.cluster.gateway_host and rpc.is_loopback(config.gateway.host):
         return "0.0.0.0"

@@ -49,8 +49,8 @@ def build_offer(config: Config, trust: GatewayCertificates | None) -> OfferedRel
 
     url = web_app_url(config, trust).rstrip("/") + PATH
     if config.cluster.gateway_host:
-        # A remote node on another network can't reach a web app on a home network. Plain HTTP is enough, because the
-        # digests protect the files.
+        # Serve the files from `gateway_host`, because a node on another network can't reach a web app on a home
+        # network. Plain HTTP is enough, because the digests protect the files.
         url = f"http://{config.cluster.gateway_host}:{config.program_port}{PATH}"
     # Without a public URL, the web app's certificate comes from the cluster's own CA, which a machine doesn't trust
     # until it has joined. The digests protect the files instead.

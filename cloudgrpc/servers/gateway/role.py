@@ -161,8 +161,8 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         pool = await database.read(nodes.pool_capacity)
         await _print_startup_message(config, components, port, http, pool, trust=trust)
         try:
-            # This event is never set. Instead, `rotation.drained` waits for the signal, so that background work
-            # continues while requests drain.
+            # This event is never set. Instead, `rotation.wait_until_drained` waits for the signal, so that background
+            # work continues while in-flight requests finish.
             await run_until_stopped(
                 asyncio.Event(),
                 rotation.wait_until_drained(http.is_busy),

@@ -95,8 +95,8 @@ def _node_tasks(built: GatewayComponents) -> dict[str, MaintenanceTask]:
     scrub = built.replication.scrub
     return {
         "audit": MaintenanceTask(manager.audit.run_once, is_pausable=False, has_work=lambda: manager.audit.is_behind),
-        # An offline node's replicas are repaired after a delay, and nothing changes in the database when that delay
-        # ends.
+        # An offline node's replicas are repaired after a delay. Nothing changes in the database when that delay ends,
+        # so `has_work` keeps this task running while a node is absent.
         "replication": MaintenanceTask(
             manager.run_once, has_work=cluster.nodes.has_absent_nodes, wanted=cluster.nodes.repair_wanted
         ),

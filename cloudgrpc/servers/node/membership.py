@@ -258,7 +258,7 @@ class ClusterMembership:
                 if self._logged:
                     log.info("the gateway at %s is responding again", self.gateway)
                 # Some ISPs give each connection a different address, so a change only counts after a failed heartbeat
-                # (when `_log_rejection` is set).
+                # (when `_logged` is set).
                 has_moved = self._logged and response.peer != self._peer
                 self._logged = None
                 if has_moved or self._own.host != self._host:

@@ -75,7 +75,8 @@ class GatewayCommands:
         address = (self._connected if args.address is None else args.address).strip().lower()
         if address not in self._addresses():
             raise GatewayUnknown(address=address)
-        # Remove the session first: a token that was protected by TLS must never be sent in plaintext.
+        # Remove the session before the TLS settings. Otherwise, an interruption could leave a token that the next shell
+        # would send in plaintext.
         self._store.forget_gateway(address)
         self._trusted.forget(address)
         print(

@@ -1,6 +1,6 @@
-"""Ask before a permanent deletion, say how much it destroys, and limit it to what the user was shown.
+"""Confirm a permanent deletion, showing how much it will destroy, and delete only what the user was shown.
 
-With a gateway that is too old to count the loss, the question has no amounts and the deletion has no precondition.
+If the gateway is too old to count what would be lost, the prompt shows no amounts and the deletion has no precondition.
 """
 
 from __future__ import annotations
@@ -21,22 +21,22 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# A change token that never matches, for an item that the question didn't count.
+# A change token that never matches, for items that weren't counted in the prompt.
 NOT_SHOWN = "not-shown"
 
 
 def needs_confirmation(paths: Sequence[str]) -> bool:
-    """Return whether to ask before deleting these paths. A single file needs no confirmation, and nor does a script.
+    """Return whether to ask before deleting these paths. Single files and scripts don't need confirmation.
 
-    Paths of folders must end with a slash.
+    Folder paths must end with a slash.
     """
     return (len(paths) > 1 or any(path.endswith("/") for path in paths)) and terminal.can_ask()
 
 
 def confirm_entries(session: Session, paths: Mapping[str, str]) -> dict[str, str] | None:
-    """Ask whether to delete files and folders, whose paths are given by ID.
+    """Ask whether to delete files and folders. `paths` maps their IDs to their paths.
 
-    Return their change tokens by ID, or None if the user declines.
+    Return their change tokens, keyed by ID, or None if the user declines.
     """
     try:
         counted = losses.preview_entries(session, list(paths))
@@ -48,7 +48,7 @@ def confirm_entries(session: Session, paths: Mapping[str, str]) -> dict[str, str
 
 
 def agreed_to_delete(paths: Sequence[str], counted: Sequence[pb.Loss]) -> bool:
-    """Ask whether to delete these paths, with the total of their losses. Paths of folders must end with a slash."""
+    """Ask whether to delete these paths, showing the total loss. Folder paths must end with a slash."""
     folder_count = sum(path.endswith("/") for path in paths)
     what = paths[0] if len(paths) == 1 else _files_and_folders(len(paths) - folder_count, folder_count)
     amounts = [format_size(sum(loss.bytes for loss in counted))]
@@ -61,10 +61,11 @@ def agreed_to_delete(paths: Sequence[str], counted: Sequence[pb.Loss]) -> bool:
 
 
 def delete_if_confirmed(preview: Callable[[], pb.Loss], delete: Callable[[str], T], what: str, where: str) -> T | None:
-    """Ask, then call `delete` with the change token. Return its result, or None if the user declines.
+    """Ask for confirmation, then call `delete` with the change token.
 
-    If the loss changes while the user is deciding, ask again with the new amounts. `where` follows the amounts in the
-    question, such as "in the trash". `what` replaces them if the gateway can't count.
+    Return its result, or None if the user declines. If the loss changes while the user is deciding, ask again with the
+    new amounts. `where` is the text after the amounts in the prompt, such as "in the trash". `what` is shown instead of
+    the amounts if the gateway can't count them.
     """
     while True:
         try:

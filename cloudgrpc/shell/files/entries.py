@@ -68,7 +68,8 @@ def to_json(place: RemotePlace) -> dict[str, object]:
 def size_cell(place: RemotePlace) -> str:
     """Return a file's size or a summary of a folder's contents.
 
-    Folder sizes are only shown at a terminal, because scripts rely on the number of words.
+    A folder's size is only added at a terminal, because the extra words would break scripts that split the line into
+    fields.
     """
     if place.file:
         return format_size(place.file.file_size)

@@ -118,6 +118,6 @@ class EntryRemover:
 
 
 def _without_nested(places: Sequence[RemotePlace]) -> list[RemotePlace]:
-    """Leave out whatever is inside one of the folders. Deleting it first would outdate that folder's change token."""
+    """Drop items inside any of the listed folders. Deleting them first would invalidate the folder's token."""
     folder_paths = tuple(f"{place.path}/" for place in places if place.is_folder)
     return [place for place in places if not place.path.startswith(folder_paths)]

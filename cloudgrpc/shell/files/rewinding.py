@@ -27,7 +27,10 @@ SKIPPED_HEADINGS = {
 
 
 def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: bool, is_sure: bool) -> None:
-    """Print a preview, and carry it out. Only a person at a terminal is asked first, and again if it's outdated."""
+    """Print a preview, then run the rewind.
+
+    Only interactive users are asked to confirm. They're asked again if the preview has become outdated.
+    """
     while True:
         try:
             _rewind_once(session, preview, is_dry_run=is_dry_run, is_sure=is_sure)

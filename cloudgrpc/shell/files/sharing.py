@@ -202,7 +202,10 @@ class ShellShares:
 
 
 def _are_user_names(who: str, path: str) -> bool:
-    """Return whether `who` looks like user names, rather than a path typed before an email address."""
+    """Return whether `who` is one or more user names.
+
+    If `path` contains "@", the arguments are probably swapped, so `who` is a path even if it looks like a name.
+    """
     return "@" not in path and all(map(is_user_name, re.split("[,;]", who)))
 
 
@@ -235,15 +238,15 @@ def _validate_token(text: str) -> str:
 def _outgoing_to_json(share: pb.ShareEntry) -> dict[str, object]:
     """Return one of the user's shares as JSON data, for `shares --json`.
 
-    path        in the user's drive; null while the item is in the trash
+    path        the path in the user's drive; null while the item is in the trash
     kind        "file" or "folder"
-    id          of the file or folder
+    id          the ID of the file or folder
     token       identifies the share
-    with        e-mail address of the user who has access
+    with        the email address of the user who has access
     permission  "read" or "write"
     shared_at
     until       when the share expires; null for never
-    is_suspended  by an admin, after a restore
+    is_suspended  whether an admin suspended the share after a restore
     """
     return {
         "path": share.path or None,

@@ -40,7 +40,7 @@ def multiply_tier(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quant
     total = copy(tier)
     total.storage_bytes = quantity * tier.storage_bytes
     total.price_xaf = quantity * tier.price_xaf
-    # Outside production, the amount charged may be capped.
+    # Outside production, the amount charged may be capped. A tier that charges less than its price reveals the cap.
     caps = [other.amount_xaf for other in offer.tiers if other.amount_xaf < other.price_xaf]
     total.amount_xaf = min([total.price_xaf, *caps])
     return total

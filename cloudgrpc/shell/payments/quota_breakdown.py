@@ -39,7 +39,7 @@ def show_preview(voucher: pb.PreviewVoucherResponse) -> None:
 def to_json(offer: pb.GetStorageTiersResponse | None) -> dict[str, object]:
     """Return the storage sources and the plan as JSON data. Both are null if `offer` is None.
 
-    Storage from different periods isn't cumulative.
+    Each source only counts from `valid_from` to `valid_until`, so don't add up sources from different periods.
     """
     if offer is None:
         return {"sources": None, "plan": None}

@@ -291,7 +291,10 @@ class Completer:
 
 
 def _list_by_prefix(places: Places, folder: RemotePlace, start: str) -> Iterator[RemotePlace]:
-    """Yield the entries whose names start with the prefix, falling back to look-alike matches."""
+    """Yield the entries whose names start with `start`.
+
+    If there are none, try again ignoring direction marks and differences between kinds of space.
+    """
     exact = places.children(folder, start, page=MAX_COMPLETIONS + 1)
     if first := next(exact, None):
         yield first

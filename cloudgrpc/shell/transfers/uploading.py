@@ -220,7 +220,8 @@ class UploadCommand:
         for path in tree.left_out:
             print_note(left_out_words(path, with_links=with_links))
         for folder in tree.folders:
-            # The names differ if the user specified the folder as "." or "..".
+            # If the user typed "." or "..", the folder is uploaded under its real name. They may have meant only its
+            # contents, so suggest `sync`.
             if folder.path.name != folder.name:
                 sync_command = format_command("sync", [], [str(folder.path), f"drive:{target.path}"])
                 print_note(

@@ -32,7 +32,8 @@ def scrub_damaged_pieces(history: ModelHistory) -> None:
 
     def is_repaired() -> bool:
         copies = _read_pieces(drive)
-        # If another node has since deleted a piece, that piece was merged or has expired.
+        # Only check pieces that all the other nodes still have. If one has deleted a piece, that piece was merged or
+        # has expired, and needs no repair.
         needed = [
             copies[piece_id] for piece_id in damaged_ids if copies.get(piece_id, {}).keys() | {box} == set(NODE_IDS)
         ]

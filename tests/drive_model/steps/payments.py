@@ -173,7 +173,10 @@ def buy_gift(history: ModelHistory) -> None:
 
 @step(0.3, focused=4)
 def redeem_gift(history: ModelHistory) -> None:
-    """Redeem a gift as any user, including its buyer, even after a recovery or after the buyer is erased."""
+    """Redeem a gift as any user, including the customer who bought it.
+
+    This works even after a recovery, or after that customer's account is erased.
+    """
     gift = history.pick([candidate for candidate in history.memory.get("gifts", []) if _is_redeemable(candidate)])
     recipient = history.pick(history.model.active_users())
     history.say(f"{recipient} redeems the gift of {gift.buyer} twice")

@@ -65,7 +65,7 @@ def unshare(history: ModelHistory) -> None:
 def _require_readable(history: ModelHistory, shared: Entry, member: str) -> None:
     """Check that a shared file can be read by every route.
 
-    If a route never worked at all, its rejections would prove nothing.
+    Other checks expect these routes to deny access, which would prove nothing if a route never worked at all.
     """
     files = [entry for entry in history.model.subtree(shared) if not entry.is_folder]
     if not files:

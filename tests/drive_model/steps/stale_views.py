@@ -1,7 +1,7 @@
-"""Steps that confirm an irreversible action some time after seeing its list or preview.
+"""Steps that confirm an irreversible action some time after viewing its list or preview.
 
-The drive may reject such a request, unless nothing has happened in between. If it accepts it, only what the view showed
-may be destroyed.
+The server may reject such a request, but only if something has happened in between. If it accepts the request, it must
+only destroy what the view showed.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ RECENT_MOMENTS = 10
 
 @dataclass(frozen=True)
 class View:
-    """An open confirmation. `seen` is the model when it was opened, and `confirm` sends its request."""
+    """An open confirmation. `seen` is the model at the time it was opened, and `confirm` sends its request."""
 
     owner: str
     action: str
@@ -84,9 +84,9 @@ def _confirm(history: ModelHistory, view: View) -> None:
 
 
 def _send(history: ModelHistory, view: View, method: str) -> bool:
-    """Return whether the drive accepts the view's request."""
+    """Return whether the server accepts the view's request."""
     is_current = len(history.said) == view.step_number + 1
-    # A version may have become the newest again, which can't be deleted.
+    # A version may have become the newest again, in which case it can't be deleted.
     rejections = StatusCode.ABORTED, StatusCode.NOT_FOUND, StatusCode.FAILED_PRECONDITION
     allowed = () if is_current else rejections
     return history.attempt(lambda: history.call(view.owner, method, **view.request), *allowed) is not None

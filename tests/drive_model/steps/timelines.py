@@ -70,7 +70,10 @@ def _restore_older_snapshot(history: ModelHistory, *, returns_to_nodes: bool) ->
 
 
 def _revive_old_server(history: ModelHistory) -> None:
-    """Boot the replaced server again. It only reaches the node that missed the recovery, so nothing stops it."""
+    """Recover the server while one node is off, then boot the old server again.
+
+    The old server only reaches the node that missed the recovery, so it never learns that it has been replaced.
+    """
     drive = history.drive
     absent = history.pick(NODE_IDS)
     others = [box for box in NODE_IDS if box != absent]

@@ -26,7 +26,10 @@ def trash(history: ModelHistory) -> None:
 
 @step(2)
 def restore(history: ModelHistory) -> None:
-    """Restore an entry with one tap. The owner doesn't choose the folder, so this doesn't count as sharing."""
+    """Restore an entry from the trash.
+
+    The owner doesn't choose where it goes, so this doesn't count as intending to share it with that folder's readers.
+    """
     owner = history.owner()
     entry = history.pick(history.model.trash(owner))
     history.say(f"{owner} restores {entry.name} from the trash")

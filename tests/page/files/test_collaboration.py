@@ -42,7 +42,7 @@ def test_class_is_invited_by_email_list_and_link_and_shares_folder(visit, user, 
     invitation = teacher.field("Invitation link").input_value()
     teacher.assert_accessible()
 
-    # The share appears on the page that has been open all along.
+    # The share appears without a reload on the student's page, which has been open all along.
     student.sees("View requests")
     pupil.answer(user.email)
     received = student.page.get_by_role("region", name=student.say("Shared with you"))

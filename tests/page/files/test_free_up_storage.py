@@ -168,7 +168,7 @@ def test_trash_lists_rewound_files_after_reconnecting(visit, user):
         route.abort()
 
     tab.page.route(REWIND_URL, lose_the_line)
-    # The web app requests the storage usage once it has given up loading the trash.
+    # Wait until the web app has given up reloading the trash. Its request for the storage usage is the sign of that.
     with tab.page.expect_request("**/*StorageService/GetStorageInfo"):
         tab.press("Move {n} files to trash", n=2)
     tab.press("Close")

@@ -1,4 +1,4 @@
-"""The web app and the console destroy only what they showed, and refresh their lists when the user returns."""
+"""The web app and admin console only destroy what they showed, and refresh lists when the user returns."""
 
 from __future__ import annotations
 

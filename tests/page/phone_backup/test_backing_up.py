@@ -235,7 +235,8 @@ def test_offline_app_accepts_shared_photos_and_uploads_them_on_reconnect(phone, 
 def test_previously_viewed_photos_are_shown_offline(phone, user, connection):
     user.upload("IMG.jpg", jpeg())
     is_dated = f"SELECT 1 FROM media WHERE account_id = '{user.user_id}' AND is_dated"
-    # otherwise the connection may drop while the photo moves to its month
+    # Wait until the gateway has dated the photo. Otherwise the test could drop the connection while the photo is moving
+    # to another month in the timeline.
     user.cluster.wait(lambda: user.cluster.rows(is_dated))
     is_drawn = "() => document.querySelector('[data-id] img')?.naturalWidth"
     phone.page.goto("/photos")

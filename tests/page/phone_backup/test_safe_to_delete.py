@@ -76,7 +76,7 @@ class PhoneOwner:
         self.locked = self.locked | {folder} if is_locked else self.locked - {folder}
 
     def mark_unwanted(self, path):
-        """Say "Mark as unwanted" on the screen that `check_deletable` has left open."""
+        """Tap "Mark as unwanted" on the screen that `check_deletable` left open."""
         name = path.rpartition("/")[2]
         self.page.get_by_role("button", name=f"Mark as unwanted: {name}").tap()
         expect(self.page.locator(".unwanted")).to_be_visible()

@@ -203,7 +203,8 @@ def test_unclear_payment_search_covers_surrounding_days_only_hourly(buying: Sand
 
     buying.buy(NOT_CREATED)
     buying.poll_all()
-    # The hour after the payment may run into the next day.
+    # A normal search covers only the hour after the payment. That takes two requests if the hour runs into the next
+    # day.
     assert requests_of_a_round() in {1, 2}
     buying.age_payments(HOUR)
     assert requests_of_a_round() > 2

@@ -235,7 +235,8 @@ class PaymentStateMachine(RuleBasedStateMachine):
 
     @rule(tier=TIMED_TIERS, days=DAYS)
     def settle_renewal_after_restore(self, tier: str, days: float) -> None:
-        # This can't be a precondition: races decide what was paid, and Hypothesis fails if its choices depend on them.
+        # This check can't be a Hypothesis `@precondition`. Which payments have been paid depends on races, and
+        # Hypothesis fails if the rules it can choose from differ between runs.
         if self.was_restored or not self.ledger.paid_on:
             return
         self.was_restored = True

@@ -173,7 +173,8 @@ def test_gift_with_second_code_after_digest_key_change_is_redeemed_once(database
 def test_gift_requires_available_storage_and_reserves_it(database, family):
     child, parent = family
     buy(database, child)
-    # The customer could still renew their own plan, but a gift doesn't count as a renewal.
+    # With no storage left to sell, the customer could still renew their own plan. A gift isn't a renewal, so it's
+    # rejected.
     with pytest.raises(SoldOut):
         begin(database, child, GIFT, NO_STORAGE_LEFT)
     before = database.read(overcommit.promised_bytes)

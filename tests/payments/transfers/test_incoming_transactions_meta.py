@@ -159,7 +159,8 @@ def test_confirmation_after_lost_sms_releases_later_payments(shop):
 
 
 def test_forged_sms_with_real_id_does_not_make_its_balance_trusted(shop):
-    # This SMS is lost, so the next real one doesn't fit the balance and the admin has to confirm its payment.
+    # This transaction's SMS is never forwarded. The balance in the next real SMS therefore doesn't add up, and the
+    # admin has to confirm that payment.
     shop.mpesa.send(C, 1000, fee=13)
     forger = FakeMpesaAccount(balance=100)
     shop.forward(shop.mpesa.receive(A, PRICE))
@@ -172,7 +173,8 @@ def test_forged_sms_with_real_id_does_not_make_its_balance_trusted(shop):
     shop.forward(forger.receive(B, PRICE))
     assert shop.outcome(shop.claim(B)) == "unverified"
 
-    # The confirmation did make the real balance trusted.
+    # The admin's confirmation did make the server trust the real SMS's balance, so the next real payment completes by
+    # itself.
     shop.forward(shop.mpesa.receive(D, PRICE))
     assert shop.outcome(shop.claim(D)) == "completed"
 

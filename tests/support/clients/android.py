@@ -45,9 +45,9 @@ class CameraFile:
 class AndroidAppModel:
     """A simulated Android app.
 
-    `count_given_up` maps each lost file to the status that made the app mark it as done. `sent_bytes` is the total for
-    all request bodies. `midway` is called halfway through the next body. If `loses_answer` is set, the connection
-    breaks after the next file is sent.
+    `given_up` maps the name of each file that the app has abandoned to the HTTP status that caused it. `sent_bytes` is
+    the total for all request bodies. `midway` is called halfway through the next body. If `loses_answer` is set, the
+    connection breaks after the next file is sent.
     """
 
     def __init__(self, url: str, email: str, key: str, ca: str = "") -> None:

@@ -48,7 +48,11 @@ class SyncAppClient(DavClient):
         return response
 
     def multistatus(self, verb: str, target: str, body: str = "", **headers: str) -> dict[str, dict[str, str]]:
-        """Fetch a multistatus and parse it like the iOS app: by literal prefix, using each first `propstat` only."""
+        """Fetch a WebDAV multistatus response, and parse it like the iOS app.
+
+        The app matches tags by their literal prefix, such as "d:", rather than by namespace. It only reads the first
+        `propstat` of each resource.
+        """
         reply = minidom.parseString(self.send(verb, target, 207, body.encode(), **headers).content)
         return {
             unquote(_text(element.getElementsByTagName("d:href")[0])).removeprefix(self.root): {

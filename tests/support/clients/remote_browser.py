@@ -1,4 +1,4 @@
-"""Call the server in a `World` the way the web app does: from the customer's machine, through the proxy."""
+"""Call a `SetupEnvironment`'s server as the web app does: from the customer's machine, via the proxy."""
 
 from __future__ import annotations
 

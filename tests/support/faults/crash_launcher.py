@@ -1,18 +1,18 @@
-"""Run the program, but kill the process at a moment that a test chooses.
+"""Run the program, but kill the process at a point chosen by the test.
 
-The environment variable CRASH_ORDERS names a file. With `after put 2` in it, the process kills itself by SIGKILL right
-after the second call of `put` since the file was written. Without the file, the program runs as usual.
+The CRASH_ORDERS environment variable names a file. If the file contains `after put 2`, the process kills itself with
+SIGKILL right after the second call to `put` since the file was written. Without the file, the program runs as usual.
 
-    begin record_progress commit    transactions of an upload: "before" it begins, "after" it is committed
+    begin record_progress commit    an upload's transactions: "before" one begins, or "after" it commits
     put                             storing a chunk on all its nodes
     put_one                         storing a chunk on one of its nodes
-    mark_requested                  the transaction before a payment's request to Campay
-    record_reference complete       the later transactions of a payment
+    mark_requested                  the transaction before a payment request is sent to Campay
+    record_reference complete       a payment's later transactions
     collect                         the request to Campay to collect money
-    take_step                       a step of copying a large folder
+    take_step                       one step of copying a large folder
     restore_and_revoke              the transaction that restores a backup
-    _write _add_version             steps within a commit: the rows of all its files, and those of one
-    _put _begin_anew                steps within a restore: inserting some rows, and what follows after all rows
+    _write _add_version             steps within a commit: writing the rows for all its files, or for one
+    _put _begin_anew                steps within a restore: inserting some rows, and the work after the last row
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Run a gateway like `sandbox_launcher`, but with audit ranges small enough to keep totals for just a few files."""
+"""Run a gateway like `sandbox_launcher`, but with audit ranges of only two rows.
+
+The audit then keeps per-range totals, as it does for a large cluster, even with just a few files.
+"""
 
 from __future__ import annotations
 

@@ -71,7 +71,7 @@ class CrashInjector:
 
 
 class CrashingWrapper:
-    """Wraps an object so that the fuse can raise `SimulatedCrash` around the async methods named in `effects`."""
+    """Wraps an object so that a `CrashInjector` can crash before or after the async methods in `effects`."""
 
     def __init__(self, real: Any, fuse: CrashInjector, *effects: str) -> None:
         self._real, self._fuse, self._effects = real, fuse, effects
@@ -113,7 +113,7 @@ class PaymentHarness:
         self.desk = PaymentAdmin(database, client, self.settling)
 
     def run(self, work: Coroutine[Any, Any, Any], visitor: PeerInfo = ANONYMOUS_VISITOR) -> Any:
-        """Run a coroutine as `visitor`, and return its result, or the `SimulatedCrash` class if the fuse raised it."""
+        """Run a coroutine as `visitor`, and return its result, or the `SimulatedCrash` class if it crashed."""
         try:
             return self._runner.run(self._run_to_completion(work, visitor))
         except SimulatedCrash:

@@ -41,7 +41,8 @@ def import_role(role: str) -> None:
     importlib.import_module("cloudgrpc.config")
     importlib.import_module(cli.MODULES[role])
     if role == "node":
-        # Every node loads the translation catalogues at start-up to write the note for heirs.
+        # Preload the translation catalogues. Every node needs them at start-up, to write the README that it leaves on
+        # its disk for the admin's heirs.
         importlib.import_module("cloudgrpc.servers.node.disk_readme").content()
     gc.freeze()
 

@@ -88,9 +88,10 @@ def _can_fork(words: Sequence[str], environment: Mapping[str, str]) -> bool:
 
 
 def _has_certificates(words: Sequence[str]) -> bool:
-    """Return whether the server uses TLS.
+    """Return whether the server may use TLS, in which case it can't be forked.
 
-    A TLS server has to enable gRPC's handshake tracing before it imports gRPC.
+    A TLS server has to enable gRPC's handshake tracing before it imports gRPC, and the fork server has already imported
+    it.
     """
     if "--join" in words or "--data-dir" not in words:
         return True

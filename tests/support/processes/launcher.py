@@ -1,10 +1,10 @@
-"""Run a server of a test cluster with the controls that tests need, which the program itself does not offer.
+"""Run a test cluster's server with extra controls that tests need but the program doesn't provide.
 
-Variables of the environment say which:
+They're configured with environment variables:
 
-    TEST_CLOCK_FOLDER    the folder of the moved clock, by which the process runs
-    TEST_ROUNDS_SOCKET   the socket on which a gateway takes requests to run a round of maintenance
-    TEST_ROW_LIMIT_LOG   the file in which a gateway lists the transactions that changed too many rows
+    TEST_CLOCK_FOLDER    the folder for the shifted clock that the process uses
+    TEST_ROUNDS_SOCKET   the socket on which a gateway accepts requests to run maintenance
+    TEST_ROW_LIMIT_LOG   the file in which a gateway logs transactions that changed too many rows
     TEST_LAUNCHER        a Python file to run afterwards, instead of `-m cloudgrpc`
 """
 

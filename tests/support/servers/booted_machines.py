@@ -61,9 +61,9 @@ mount -t overlay overlay -o lowerdir=/var/tmp,upperdir=upper,workdir=work root
 """
 NSPAWN = "--boot --directory=/run/root --machine=server --register=no --keep-unit --resolv-conf=off --link-journal=no"
 
-# A sandboxed service gets a new /proc, which shows the shared kernel's boot ID, so all nodes would appear to be on one
-# machine. Other services see the container's own boot ID, and fail to start with this drop-in. On Debian 13, that's
-# true of all services.
+# On Debian 12, a sandboxed service gets a new /proc with the shared kernel's boot ID, so all nodes would appear to be
+# on one machine. These units therefore get the `OWN_BOOT_ID` drop-in, which gives them the container's boot ID. Other
+# services, and all services on Debian 13, already see the container's boot ID and would fail to start with the drop-in.
 SANDBOXED_UNITS = ("cloudgrpc-gateway", "cloudgrpc-gateway@", "cloudgrpc-node@")
 OWN_BOOT_ID = "[Service]\nBindReadOnlyPaths=/etc/boot_id:/proc/sys/kernel/random/boot_id\n"
 

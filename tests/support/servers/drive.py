@@ -1,4 +1,4 @@
-"""A server in a `World`, with a customer who keeps track of every acknowledged upload."""
+"""A server in a `SetupEnvironment`, with a customer who keeps track of every acknowledged upload."""
 
 from __future__ import annotations
 

@@ -8,6 +8,7 @@ through the real sudo. A test machine differs from a user's machine in these way
 
 - It has the test host's packages and a fake systemctl. Avahi and the time service are masked. None of this applies to a
   `BootedMachine`.
+
 - It borrows the tests' Python, packages and source code, which every user can read, and commands run in /srv. None of
   this applies to `test_family_scenario`, which builds the program in a private home folder with Debian's Python.
 - sudo doesn't ask for a password. This has no effect on the command's environment.

@@ -43,7 +43,7 @@ class TcpProxy:
         self._listener.shutdown(socket.SHUT_RDWR)
         self._listener.close()
         self._accepting.join(PATIENCE_S)
-        self.cut()  # otherwise a waiting pump could read from the next socket that reuses the file descriptor
+        self.cut()  # otherwise a forwarding thread could read a new socket with the same descriptor
         for sock in self._sockets:
             sock.close()
 

@@ -93,7 +93,7 @@ class SetupEnvironment:
         return f"--yes --domain {DOMAIN} --email {ADMIN_EMAIL} {mail} {ACME}"
 
     def open_campay(self):
-        """Serve the Campay sandbox under a hostname in this world, and return the `setup` flags that use it."""
+        """Serve the Campay sandbox under a hostname in this environment, and return the `setup` flags for it."""
         campay = SandboxServer()
         self.outside.inside.call(campay.__enter__)
         self._stack.callback(campay.__exit__)
@@ -128,7 +128,7 @@ class SetupEnvironment:
 
 
 class BootedSetupEnvironment(SetupEnvironment):
-    """A world whose servers and remote nodes boot real systemd."""
+    """A `SetupEnvironment` whose servers and remote nodes boot real systemd."""
 
     def machine(self, host, *, installs_ffmpeg=False):
         """Boot a machine on the host.

@@ -103,7 +103,7 @@ class CampayProvider:
     async def close(self) -> None:
         """Wait briefly for outstanding Campay responses.
 
-        Payments that don't get a response are unclear, and will be checked after the next start.
+        A payment that gets no response is left without a Campay reference, and will be checked after the next start.
         """
         if self._collecting:
             await asyncio.wait(self._collecting, timeout=SHUTDOWN_TIMEOUT_S)

@@ -72,8 +72,8 @@ class AdminDatabase:
         inventory = await self.node_backups.find()
         listed = inventory.backups
         if created := inventory.by_name.get(created_name):
-            # Scripts assume the first entry is the backup they just made, even though a busy server's log has already
-            # moved on.
+            # Scripts assume that the first entry is the backup they just made. On a busy server, the change log may
+            # already contain newer restore points, so leave those out.
             listed = [backup for backup in listed if backup.is_abandoned or backup.position <= created.position]
         intact_names = await self.node_backups.list_intact(inventory)
         expiries = await self.timelines.get_expiries(inventory)
@@ -186,7 +186,8 @@ class AdminDatabase:
         with suppress(*[] if request.open and not request.force else [BackupUnreadable]):
             await self.recovery.replay()
         result = await self.restore_mode.reconcile(operator, is_opening=request.open, force=request.force)
-        # Read the latest generation from the nodes, and store the new generation on them once the server is writable.
+        # Each server stores its generation number on the nodes, so that it can detect a takeover by another server.
+        # Read the latest generation from them, and store the new one once this server is writable.
         await self.moving.check_marks()
         return pb.ReconcileClusterResponse(
             success=True,

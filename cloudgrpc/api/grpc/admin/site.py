@@ -106,10 +106,12 @@ class AdminSite:
 
 def _complete_tier(tier: pb.TierSetting, previous: Tier | None) -> None:
     """Fill in `days` and `price_xaf` for clients that don't set them. `previous` is the tier before this change."""
-    # A client that doesn't support durations must not accidentally make a tier last forever.
+    # If the client didn't send `days`, keep the previous duration. Otherwise, a client that doesn't support durations
+    # would make the tier last forever.
     if not tier.HasField("days"):
         tier.days = previous.days if previous else 0
-    # Clients receive the price in two fields, and may change one while sending the other back unchanged.
+    # Clients receive the price as both `price` and `price_xaf`, and may change one while sending the other back
+    # unchanged. Use `price` if it has changed or `price_xaf` is unset.
     is_price_changed = previous is None or tier.price != previous.price_xaf
     if not tier.price_xaf or (tier.price and is_price_changed):
         tier.price_xaf = tier.price

@@ -120,7 +120,8 @@ class PaymentService:
         payments, token = await self._payments.history(caller, request.limit, request.page_token)
         legacy_shells.check_amounts(request, [payment.currency for payment in payments])
         records = list(map(views.record, payments))
-        # A purchase request joins an open payment instead of starting a new one. Its ID is listed with that payment.
+        # A purchase request can be given an existing open payment instead of starting a new one. List the IDs of those
+        # requests with that payment.
         joined = await self._payments.get_joined_requests(caller)
         for record in records:
             record.joined_request_ids.extend(joined.get(record.payment_id, ()))

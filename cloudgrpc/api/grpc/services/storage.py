@@ -20,9 +20,9 @@ class StorageService(CleanupRpcs):
         self._cleanup = cleanup
 
     async def GetStorageInfo(self, _request: pb.StorageInfoRequest, caller: Caller) -> pb.StorageInfoResponse:
-        """Return the caller's quota and its use, and the mass deletions or overwrites that their devices have made.
+        """Return the caller's quota and usage, and any mass deletions or overwrites made by their devices.
 
-        `freeable_bytes` is the part of `used_bytes` that gives way to the owner's uploads.
+        `freeable_bytes` is the part of `used_bytes` that can be freed to make room for the owner's uploads.
         """
         storage = await self._files.get_storage_usage(caller)
         return pb.StorageInfoResponse(

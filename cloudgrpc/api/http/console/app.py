@@ -129,8 +129,8 @@ class ConsoleApp:
         # SignIn ignores the session and checks the key in the request body, which may be a guess.
         session = None if name == "SignIn" else self._cookie.get_session(request)
         request.state.session = session
-        # This makes the admin key check also verify that the session hasn't been signed out, and stops it from counting
-        # a guess.
+        # With CONSOLE_SESSION set, the admin key check also verifies that the session hasn't been signed out. It also
+        # skips the rate limit on wrong keys, because the session's key was accepted at sign-in.
         reset_token = CONSOLE_SESSION.set(session.session_id if session else "")
         try:
             await self._calls.run(request, f"AdminService/{name}", self._endpoints[name], send, self._error_response)

@@ -128,14 +128,20 @@ class LinkContents:
 
 
 def has_tile(visit: LinkVisit, entry: File | Folder) -> bool:
-    """Return whether visitors see images of an entry. With a download limit, they'd be uncounted downloads."""
+    """Return whether visitors may see thumbnails and previews of an entry.
+
+    Links with a download limit show none, because viewing them wouldn't count as a download.
+    """
     terms = visit.link.terms
     media = entry.media if isinstance(entry, File) else None
     return bool(media and media.has_tile and terms.may_read and not terms.max_downloads)
 
 
 def get_etags(visit: LinkVisit, file: File) -> tuple[str, ...]:
-    """Return a file's ETags. A stripped copy has its own, so a resumed download can't mix the two."""
+    """Return a file's ETags.
+
+    A copy with its location data removed has different ETags, so a resumed download can't mix it with the original.
+    """
     if visit.link.terms.hide_position:
         return file_etags("", f"{file.version_id}-clean")
     return file_etags(file.digest, file.version_id)

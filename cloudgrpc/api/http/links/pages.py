@@ -75,7 +75,8 @@ class LinkPages:
         if not link.terms.may_read:
             return self._render(request, "drop", **context)
         context["above"] = await self._visits.get_parent_name(visit)
-        # Messaging apps keep their link preview and show it to everyone in the chat.
+        # An empty `origin` omits the link preview (Open Graph) tags. Do this for links with a password or download
+        # limit, because messaging apps keep the preview and show it to everyone in the chat.
         context["origin"] = "" if link.terms.password_hash or link.terms.max_downloads else self._origin
         if isinstance(entry, Folder):
             return self._render(request, "folder", **await self._folder_context(request, visit, entry), **context)
@@ -84,7 +85,8 @@ class LinkPages:
     async def _folder_context(self, request: Request, visit: LinkVisit, folder: Folder) -> dict[str, Any]:
         """Return the template context for one page of a folder or album: subfolders, image tiles and other files.
 
-        Withheld files are left out. `more` is the next page token, and `is_whole` means that this is the only page.
+        Files that the link won't serve are left out. `more` is the next page token, and `is_whole` means that this is
+        the only page.
         """
         after = request.query_params.get("after", "")
         if visit.is_album:
@@ -113,7 +115,8 @@ class LinkPages:
         visitors see an image of the file. `copy` is the state of a video's small copy; looking it up here also requests
         the copy.
         """
-        # A preview would use up a download, even if it's only a messaging app inspecting the link.
+        # Don't show the file in the page if the link has a download limit. That would use up a download, even if it's
+        # only a messaging app inspecting the link.
         view = "" if visit.link.terms.max_downloads else _viewer_kind(file)
         is_tile = has_tile(visit, file)
         # Location data can nearly always be stripped from a JPEG, and a gallery shouldn't read each one to find out.

@@ -1,14 +1,22 @@
 """Handle all requests under /s/TOKEN. A path after the token refers to a file or folder inside the link.
 
-    GET                 the page
-    GET ?download=1     the file, or the folder as a zip
-    GET ?view=1         the file, for display within the page
-    GET ?thumbnail=1    a small square image of the file; ?preview=1 for a full-screen one; &v= gives the version
-    GET ?copy=1         a video's small copy, or a HEIC photo as JPEG; see `conversions`
-    GET, POST ?report=1 the form that lets anyone report the link
-    POST                the password, or a form with files
-    PUT ?name=NAME      one file
-    tus requests        one large file; see `pieces`
+GET: the page.
+
+GET ?download=1: the file, or the folder as a zip.
+
+GET ?view=1: the file, for display within the page.
+
+GET ?thumbnail=1: a small square image of the file; ?preview=1 for a full-screen one; &v= gives the version.
+
+GET ?copy=1: a video's small copy, or a HEIC photo as JPEG; see `conversions`.
+
+GET, POST ?report=1: the form that lets anyone report the link.
+
+POST: the password, or a form with files.
+
+PUT ?name=NAME: one file.
+
+tus requests: one large file; see `tus_uploads`.
 
 The session cookie isn't used here. Each link has its own cookies, which browsers don't send to any other URL. The
 page's buttons also pass the visitor's cookie as ?visitor=, because a download manager may only receive the URL.
@@ -164,7 +172,8 @@ class LinkRoutes:
             if isinstance(response, StreamedResponse):
                 response.check = check
         elif visit.link.terms.max_downloads:
-            # With the ETag, a visitor could resume someone else's download and bypass the limit.
+            # This response isn't counted as a download, so hide the ETag. With it, a visitor could resume someone
+            # else's download and bypass the limit.
             del response.headers["ETag"]
         return response
 
@@ -191,7 +200,8 @@ class LinkRoutes:
             note = await _read_form_field(request, "note")
             await self._visits.report(request.path_params["token"], path, f"{note} (/{path})" if path else note)
         else:
-            # An invitation has no other page here, but can still be reported.
+            # Show the report form even if the token isn't an active link. It may belong to an invitation, which has no
+            # other page here but can still be reported.
             with suppress(LinkEnded):
                 await self._find_link(request)
         return self._pages.report(request)

@@ -66,7 +66,8 @@ class VisitorTusReceiver:
         sender = request.query_params.get("from", "")
         file = VisitorFile(sender, name, size_bytes, type_by_name(name), request_id=metadata.get("fingerprint", ""))
         upload = await self._visits.build_upload_request(visit, file, stated=None)
-        # The ID is signed for this visitor. Used as a fingerprint, it only matches an unfinished upload.
+        # `request_id` is the browser's fingerprint of the file, signed so that it can't match anyone else's upload.
+        # Pass it as a fingerprint instead of a request ID, so that it only matches an unfinished upload.
         fingerprint = upload.request_id
         session = await self._uploads.sessions.begin(replace(upload, request_id=""), fingerprint, is_resumed=True)
         progress = await self._uploads.find(upload.person, session.upload_id)

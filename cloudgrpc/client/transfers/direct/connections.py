@@ -17,7 +17,8 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# Tickets older than this are replaced before use.
+# A ticket is the gateway's short-lived permission to access a chunk on a node. Tickets older than this, half of their
+# lifetime, are replaced before use.
 MAX_TICKET_AGE_S = TICKET_LIFETIME_MS / 2000
 
 # These timeouts are short because only clients on fast connections download directly.
@@ -54,7 +55,7 @@ class NodeConnections:
     def __init__(self, reach: NodeConnector) -> None:
         self._reach = reach
         self._lock = threading.Lock()
-        # The values say to which node each connection leads, and since when it is idle.
+        # Maps each idle connection to its node's ID and the time when it became idle.
         self._idle: dict[ChunkConnection, tuple[str, float]] = {}
         self._busy: set[ChunkConnection] = set()
         self._is_cancelled = False
@@ -94,7 +95,10 @@ class NodeConnections:
             sent_bytes = 0
 
             def allow_pause(seconds: float) -> None:
-                """Set the idle timeout to `seconds` plus the elapsed time, as slow connections drain buffers late."""
+                """Set the idle timeout to `seconds` plus the time that this request has taken so far.
+
+                On a slow connection, bytes already counted as sent can still be waiting in buffers.
+                """
                 now = time.monotonic()
                 connection.set_timeouts(deadline - now, seconds + now - started_at)
 

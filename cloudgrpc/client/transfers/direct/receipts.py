@@ -54,7 +54,8 @@ class AcknowledgementBatcher:
         """Wait for the previous request, then send the pending acknowledgements in the background.
 
         An acknowledgement is a node's proof that it has stored a chunk, and the gateway doesn't record the chunk
-        without one. Nodes that this client can't reach (`avoided`) are the last choice for additional copies.
+        without one. Nodes that this client can't reach (`avoided_node_ids`) are the gateway's last choice for
+        additional copies.
         """
         self._wait()
         if self._waiting:

@@ -74,13 +74,14 @@ class DirectUpload:
     def run(self, calls: Calls, positions: range) -> bool:
         """Send the chunks at `positions`, and return whether the gateway recorded all of them.
 
-        If this returns False, the caller asks the gateway which chunks are missing and retries. `_at_once` starts at 1,
-        and `_collect` increases it if the connection is fast. `under_way` lets Ctrl-C cancel the requests.
+        If this returns False, the caller asks the gateway which chunks are missing and retries. Chunks are sent one at
+        a time at first, and concurrently for as long as they finish within `SLOW_CHUNK_S`. The requests are registered
+        with `calls` so that Ctrl-C can cancel them.
 
         Raises: FileChanged, LocalFile, any error from the gateway; Stopped.
         """
         with (
-            # NotOffered means that an older gateway has taken over.
+            # NotOffered means that requests now reach an older gateway, which doesn't support direct uploads.
             suppress(NotOffered),
             ThreadPoolExecutor(MAX_CONCURRENT_CHUNKS, thread_name_prefix="send") as threads,
             calls.under_way(self._connections),

@@ -23,11 +23,12 @@ if TYPE_CHECKING:
 
 MAX_WAITING_STEPS = 200
 
-# The window within which a mobile network may send two SMS messages out of order. A step that is earlier than this
-# never matches, so a forger can't guess a balance and wait for it to come true.
+# The window within which a mobile network may send two SMS messages out of order. A step never matches if it was sent
+# more than this long before the step it would follow, so a forger can't guess a balance and wait for it to come true.
 REORDERING_US = 300 * SECOND_US
 
-# A reversal can undo a payment in either direction. An unclear SMS could be about a deposit or a purchase.
+# The directions in which each kind of SMS can move the balance: 1 for up and -1 for down. A reversal can undo a payment
+# in either direction. An unclear SMS could be about a deposit or a purchase.
 SIGNS = {
     StatementEntryKind.RECEIVED: (1,),
     StatementEntryKind.PAID_OUT: (-1,),
@@ -79,7 +80,10 @@ class RunningBalance(Struct):
         return verified_keys
 
     def _extend_chain(self, start: BalanceChange) -> list[str]:
-        """Consume the waiting steps that follow on from `start`. Trust the last, unless a later step is trusted."""
+        """Remove the waiting steps that form a chain from `start`, and return their transaction keys.
+
+        The last step in the chain becomes the trusted step, unless a later step is already trusted.
+        """
         chain = [start]
         while following := self._next_after(chain[-1]):
             self.waiting.remove(following)

@@ -25,7 +25,8 @@ MAX_SENDER_LENGTH = 30
 # Limits how much data someone with a stolen key can store.
 DELIVERIES_PER_DAY = 2000
 
-# The default daily cap, as a multiple of the per-payment cap. 300 customers make ten payments on an average day.
+# The default daily cap, as a multiple of the per-payment cap. For scale, 300 customers make about ten payments a day
+# between them.
 DEFAULT_PAYMENTS_PER_DAY = 20
 
 # How long a claim can wait for its SMS before the forwarder is considered silent.
@@ -37,7 +38,7 @@ class ForwardedSmsOutcome(StrEnum):
 
     RECEIPT = "receipt"
     UNKNOWN_LAYOUT = "unknown_layout"
-    # The message looked like a payment SMS, but was discarded.
+    # The message looked like a payment SMS, but was discarded because its sender isn't in `ForwarderRules.senders`.
     UNLISTED_SENDER = "unlisted_sender"
     OTHER = "other"
 

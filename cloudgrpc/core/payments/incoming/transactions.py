@@ -25,9 +25,9 @@ RETENTION_US = 60 * DAY_US
 # How long a used transaction is kept if it has an alarm or is still waiting for its statement.
 UNRESOLVED_RETENTION_US = 365 * DAY_US
 
-# How far back to look for the target of a reversal without an ID. All of the payer's transactions in the shorter window
-# are put in doubt. If there are none, only the latest transaction in the longer window is reversed. This leaves the
-# previous month's renewal alone.
+# How far back to look for the transaction that a reversal undoes, if the reversal gives no ID. It may apply to every
+# transaction with the same payer and amount in the shorter window. If there are none, it applies only to the latest one
+# in the longer window. This leaves the previous month's renewal alone.
 USUAL_REVERSAL_WINDOW_US = 7 * DAY_US
 MAX_REVERSAL_WINDOW_US = 35 * DAY_US
 

@@ -1,4 +1,5 @@
 """Parse the statements and SMS messages that mobile money networks send to an admin.
 
-`reading` turns any such text into `entries`, using `tables`, `pdf_rows` or `messages`. It knows nothing about claims.
+`statement_parser` turns any such text into `entries`, using `tables`, `pdf_rows` or `messages`. It knows nothing about
+customers' claims.
 """

@@ -108,7 +108,8 @@ def _detect_kind(body: str, direction: StatementEntryKind) -> StatementEntryKind
     if direction == StatementEntryKind.RECEIVED:
         opening = wording.RECEIVED.match(body) or wording.BETWEEN_NUMBERS.match(body)
         has_second_transaction = opening and _has_transaction(body[opening.end() :])
-        # The payer may have typed these words, so they must not be able to reverse other people's payments.
+        # Words about a failure, a reversal or a second transaction may have been typed by the payer. They only make the
+        # entry unclear, so that a payer can't use them to reverse other people's payments.
         return (
             StatementEntryKind.UNCLEAR
             if has_failed or is_reversal or has_second_transaction

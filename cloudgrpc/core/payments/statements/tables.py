@@ -323,7 +323,8 @@ def _detect_direction(
         return _direction_by_column(row)
     if row.has(StatementColumn.GROSS) or is_signed:
         is_outgoing = entries.OUTGOING.search(normalise_words(row.cell(StatementColumn.TYPE)))
-        # MTN calls a customer's payment to a merchant a "debit", so the sign and the word can disagree.
+        # The amount is positive, but the type may still suggest outgoing money, because MTN calls a customer's payment
+        # to a merchant a "debit". Such a row only counts as received if it was sent to one of the admin's numbers.
         return (
             StatementEntryKind.UNCLEAR
             if is_outgoing and not _is_to_own_number(row, own_numbers)
@@ -365,7 +366,8 @@ def _direction_without_sign(row: _StatementRow, description: str, own_numbers: S
     # The direction may be in a column with an unrecognised heading, so search every cell.
     if _is_nonzero(row.amount(StatementColumn.DEBIT)) or entries.OUTGOING.search(normalise_words(" ".join(row.cells))):
         return StatementEntryKind.PAID_OUT
-    # A payer can put their own words in the details, but that can't happen for outgoing money.
+    # Words for incoming money can be trusted here. A payer could have typed them into the details, but only if the
+    # money really was incoming.
     if entries.INCOMING.search(description):
         return StatementEntryKind.RECEIVED
     # A table with none of these columns only lists incoming payments. With any of them, it may list both directions.

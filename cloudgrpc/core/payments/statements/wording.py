@@ -23,7 +23,8 @@ _ID_LABEL = (
 )
 LABELLED_ID = re.compile(rf"(?<!external )(?<!external transaction )\b{_ID_LABEL}(?:[ :.]{{1,3}}|(?=\d{{9}}))({ID})")
 
-# A statement row starts with a date, or with its ID and a date. No known SMS has either after the ID label.
+# Matches an ID label followed by a statement row rather than by the SMS's own ID. A row starts with a date, or with its
+# ID and a date, and no known SMS has either after the label.
 ROW_AFTER_LABEL = re.compile(rf"\b{_ID_LABEL}[ :.]{{1,3}}(?={ID})(?:{ID}[ ,;|])?{DATETIME}")
 
 # Text that can come before the sentence describing the transaction. MTN Rwanda wraps some messages in "*165*S*".

@@ -34,7 +34,11 @@ def claim(record_claim: Callable[[], Payment]) -> Payment:
 
 
 def confirm(confirmation: ClaimConfirmation, visitor: PeerInfo, operator: str) -> Payment:
-    """Confirm a payment for the admin, then any claims whose SMS balances follow on from its SMS."""
+    """Confirm a payment for the admin, then any claims that can now be confirmed automatically.
+
+    The admin's confirmation makes the balance in the payment's SMS trusted, which can verify later messages that
+    continue from that balance. See `core.payments.incoming.balances`.
+    """
     payment = claims.confirm(confirmation, visitor, operator)
     for transaction in transactions.get_by_keys([payment.transaction_key or ""]).values():
         # If the admin found a different amount from the one in the SMS, they aren't vouching for that SMS.

@@ -80,7 +80,8 @@ def deliver(key: str, envelope: SmsEnvelope, entry: Entry) -> None:
     known = _store(TransactionReport(forwarded, report.reversals))
     forwarder.record_delivery(_classify_delivery(forwarded), envelope.sender)
 
-    # A second SMS with a known ID must not introduce a different balance, which the admin would then be vouching for.
+    # Only take the balance from the first SMS for a transaction ID. Confirming a payment makes its SMS balance trusted,
+    # so a second SMS with the same ID must not introduce a different one.
     is_duplicate = any(item.sender for item in known.values())
     step = balances.step_from_entry(entry, sent_at)
     if step and not is_duplicate:

@@ -9,7 +9,10 @@ import type { Coded } from "./rpc_types.ts";
 type Catalogue = "error" | "fault" | "concern" | "problem" | "event" | "payment";
 type EntryFacts = Record<string, unknown>;
 
-/** For each catalogue, where to look up facts that are themselves catalogue entries. */
+/**
+ * A fact (a value that fills a placeholder) can itself be a catalogue entry. For each catalogue, this lists the
+ * catalogues in which to look up such facts.
+ */
 const NESTED_CATALOGUES: Partial<Record<Catalogue, Catalogue[]>> = {
   error: ["fault"],
   concern: ["problem"],

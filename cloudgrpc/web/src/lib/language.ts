@@ -6,7 +6,9 @@ import { keyOf, type Message, type Placeholders } from "./messages.ts";
 
 export { inContext, type Message, msg, plural } from "./messages.ts";
 
-/** A fact may be undefined, because responses omit empty fields. */
+/**
+ * A fact is the value for one of a message's placeholders. It may be undefined, because responses omit empty fields.
+ */
 type Fact = string | number | undefined;
 export type Facts = Record<string, Fact>;
 type FactsFor<Text> = [Placeholders<Text>] extends [never] ? [facts?: Facts]

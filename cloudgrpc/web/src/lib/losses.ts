@@ -1,9 +1,9 @@
-/** Say how much a permanent deletion would destroy. */
+/** Describe how much a permanent deletion would destroy. */
 import { size } from "./format.ts";
 import { plural, t } from "./language.ts";
 import type { Loss } from "./rpc_types.ts";
 
-/** Return the text of a confirmation, with the total of these losses. */
+/** Return the confirmation text, showing the total of these losses. */
 export function lossText(losses: Loss[]): string {
   return `${amountText(losses)} ${t("This can't be undone.")}`;
 }

@@ -12,8 +12,8 @@ export const UNFINISHED_BACKUP = "unfinished-backup";
 /** localStorage key: set if the browser can reopen one of the backup's folders. */
 export const BACKUP_FOLDER = "backup-folder";
 /**
- * localStorage key: the time up to which all remembered folders are backed up or, if there are none, when individual
- * photos were last backed up.
+ * localStorage key: the time of the last backup. With remembered backup folders, it's the time up to which all of them
+ * are backed up. Without any, it's when individual photos were last backed up.
  */
 export const LAST_BACKUP = "last-backup";
 /** localStorage key: the step that's waiting for an emailed code. */

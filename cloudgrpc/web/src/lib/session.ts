@@ -56,7 +56,8 @@ export async function refreshAccount(): Promise<void> {
   if (await setCacheOwner(answer.userId ?? "")) return refreshAccount();
   if (isOnline.peek()) clockLagMs.value = Date.parse(answer.askedAt ?? "") - Date.now() || 0;
   account.value = answer;
-  // A home network may have no time server, and the server won't free any space until another clock confirms its own.
+  // Report this device's time to a home server. Its network may have no time server, and it won't free any space until
+  // another clock confirms its own.
   if (startupData.isAtHome && !answer.closesAt) {
     call("AuthService/ReportTime", { time: new Date().toISOString() }).catch(() => {});
   }

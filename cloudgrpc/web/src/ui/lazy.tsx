@@ -26,7 +26,8 @@ async function load(): Promise<Later> {
   });
   const [loaded] = await Promise.all([code, styles ??= loadStyles(), loadMessages("later")]);
   if (loaded.address === address) return later.value = loaded;
-  // The gateway was upgraded while this page was open, so the new code doesn't share any state with the running app.
+  // later.js has its own `address` signal instead of ours. This means that the gateway was upgraded while this page was
+  // open, and the new code shares no state with the running app.
   location.reload();
   throw new Error("later.js belongs to another version");
 }

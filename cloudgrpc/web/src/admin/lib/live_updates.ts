@@ -51,7 +51,7 @@ export function notifyChanged(): void {
   pollCluster();
 }
 
-/** Like `useFresh`, and again after each change and from time to time. */
+/** Like `useFresh`, but also reloads after each change and at regular intervals. */
 export function useLive<T>(load: () => Promise<T>, filter: unknown = "", everyMs = LIST_POLL_MS): Loaded<T> {
   const key = JSON.stringify(filter);
   const loaded = useFresh(load, key);

@@ -197,8 +197,8 @@ function EmailField({ label, email, error }: { label: string; email: string; err
 function VerificationStep({ step, link }: { step: Step | undefined; link: string | undefined }): JSX.Element {
   const work = useAsyncAction();
   const isProved = !!step?.proofs?.[step.email];
-  // Use the saved path if we're at "/", which is where sign-in links start, as does an installed app that the phone has
-  // closed.
+  // At "/", return to the page that was saved when the code was sent. Sign-in links open at "/", and so does an
+  // installed app after the phone has closed it.
   const path = (currentPath() === "/" ? step?.path : undefined) ?? currentPath();
   const submit = submitHandler(({ email = step?.email ?? "", code, name, stays, version }) =>
     work.run(async () => {

@@ -81,7 +81,8 @@ export function StorageBanner(): JSX.Element | null {
     localStorage.setItem(key, found?.reason ?? "");
     redraw({});
   };
-  // Keep renewal reminders until they're explicitly dismissed, because the purchase may still fail.
+  // Following the banner's link dismisses it, except for a renewal reminder. That stays until it's explicitly
+  // dismissed, because the purchase may still fail.
   const seen = () => void (found?.isRenewable || dismiss());
   useLayoutEffect(() => {
     if (!isKnown) return;

@@ -109,7 +109,8 @@ async function takeOver(): Promise<void> {
   if (earlier && !tally.value) {
     const again = earlier.isInFolder ? await listConfirmedItems(earlier.folderKeys) : [];
     if (tally.value) return; // the user has started another backup in the meantime
-    // Comparing a whole folder recounts all its files, so reset the tally in that case.
+    // If the folders could be read again, all their files will be compared and counted again, so reset the tally.
+    // Otherwise, remaining files that have no stored copy count as missed.
     tally.value = again.length
       ? { ...EMPTY_TALLY, folderKeys: earlier.folderKeys }
       : { ...earlier, left: 0, missed: earlier.missed + Math.max(0, earlier.left - items.length) };
@@ -140,7 +141,8 @@ async function listConfirmedItems(folderKeys: string[] | undefined): Promise<Ite
 /** Reset the tally, unless a backup is already running. */
 function startBackup(folderKeys: string[]): void {
   const running = unfinished.size && tally.value ? tally.value : EMPTY_TALLY;
-  // The count of missed files is being reset, so the folders that might contain them must not be marked as complete.
+  // The folders in `folderKeys` are marked as backed up once no files are left or missed. `missed` is reset below, so
+  // drop the earlier folders if they might contain missed files.
   const earlierKeys = running.missed ? [] : running.folderKeys ?? [];
   tally.value = { ...running, missed: 0, folderKeys: [...earlierKeys, ...folderKeys] };
   notBackedUpCount.value = 0;
@@ -226,7 +228,7 @@ function updateTally({ safe = 0, added = 0, missed = 0 }: Partial<Tally>): void 
 /** Dismiss the reminder about missed files. */
 export function dismissMissed(): void {
   if (!tally.value) return;
-  // The folders that contain those files must stay marked as incomplete.
+  // Clear `folderKeys` first, or resetting `missed` would mark the folders that contain the missed files as backed up.
   tally.value = { ...tally.value, folderKeys: [] };
   updateTally({ missed: -tally.value.missed });
 }

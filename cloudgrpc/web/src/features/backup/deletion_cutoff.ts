@@ -12,7 +12,10 @@ export interface ScannedFile {
   mark: string;
   /** The earliest time that any gallery could show for the file. */
   earliestMs: number;
-  /** The time that the user would expect the file to have. The file is never listed under an earlier day. */
+  /**
+   * The time that the user would expect the file to have. The file is only listed as deletable if this time is within
+   * the safe period.
+   */
   likelyMs: number;
   /** Whether the file is in the drive and would survive the loss of the server. */
   isSafe: boolean;

@@ -26,8 +26,8 @@ export interface Photo {
    */
   fileId?: string | undefined;
   /**
-   * Whether the photo would survive the loss of the server. Undefined if this wasn't requested, or if no file would
-   * survive.
+   * Whether the photo would survive the loss of the server. Undefined unless `withDurability` is set, or if the server
+   * can't make any file durable (it has no node on another machine, for example).
    */
   isDurable?: boolean | undefined;
   /** The photo's duplicates, which count as being in the drive once it has been uploaded. */
@@ -65,7 +65,7 @@ export async function compareForBackup(items: Item[], options: Options = {}): Pr
 export async function compareWithDrive(items: Item[], options: Options = {}): Promise<Photo[]> {
   const { progress = () => {}, signal } = options;
   const photos = items.map((item): Photo => ({ item, state: initialState(item), mark: "", twins: [] }));
-  // A file's mark counts for half of its progress, and its checksum for the other half.
+  // Computing a file's fingerprint (`mark`) counts for half of its progress, and its checksum for the other half.
   let done = 0;
   for (let start = 0; start < photos.length; start += MAX_FILES_PER_REQUEST) {
     const some = photos.slice(start, start + MAX_FILES_PER_REQUEST);

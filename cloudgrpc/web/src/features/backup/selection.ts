@@ -104,7 +104,8 @@ export async function select(items: Item[], reads: Read[] = []): Promise<void> {
 /** Offer to upload files that were skipped. */
 export function selectSkipped(wanted: State): void {
   const photos = skippedFiles.value.filter(({ state }) => state === wanted);
-  // Have the browser store copies of these files, because rescanning the folder would skip them again.
+  // Clear `isInFolder` so that the browser stores copies of these files. A resumed backup that rescanned the folder
+  // would skip them again.
   const items = photos.map(({ item }) => Object.assign(item, { aside: undefined, isInFolder: false }));
   if (wanted === "hidden") select(items); // hidden files haven't been compared yet
   else selection.value = { items, reads: [], wanted, stop: new AbortController(), photos };

@@ -5,7 +5,7 @@
 import { inKeptFiles, type KeptFile } from "../../lib/database.ts";
 
 const MAX_BYTES = 300 << 20;
-const TRANSACTION_BYTES = 16 << 20; // per transaction: a reload loses the current one, but one per file is too slow
+const TRANSACTION_BYTES = 16 << 20; // a reload loses the current transaction, but one per file is too slow
 
 export interface Item extends KeptFile {
   /** Whether the browser has stored a copy. */

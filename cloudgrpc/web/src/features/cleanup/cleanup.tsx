@@ -90,7 +90,7 @@ function TrashHint(): JSX.Element {
 function FileList({ list }: { list: ListName }): JSX.Element {
   const shownCount = useRef(0);
   const loaded = useFresh(async () => {
-    // A reload keeps as many rows as "Show more" has added.
+    // Keep the rows added by "Show more" when reloading.
     let read = await loadNextPage(list, NO_GROUPS);
     while (read.nextPageToken && read.groups.length < shownCount.current) read = await loadNextPage(list, read);
     return read;

@@ -16,7 +16,7 @@ export interface CleanupFile extends Entry {
   isDeletableByOthers: boolean;
   /** The number of files and folders in the parent folder. Only set for duplicates. */
   folderEntryCount: number;
-  /** Whether the file has anything that wouldn't carry over to a duplicate. */
+  /** Whether deleting this copy would also lose a link, a share or previous versions. */
   isInUse: boolean;
 }
 

@@ -50,7 +50,10 @@ export async function copyLinkTo(fileId: string, show: () => void): Promise<void
   }
 }
 
-/** Whether a link is safe to reuse unseen. One that was made for a specific person, or allows more, never is. */
+/**
+ * Whether an existing link can be copied without showing the user its settings. It must be an active, read-only link
+ * that hides photo locations. A label, password or download limit suggests that it was made for a specific person.
+ */
 function isReusable({ url, state, access, label, hasPassword, maxDownloads, hidePosition }: LinkInfo): boolean {
   if (!hidePosition) return false;
   return !!url && state === "active" && access === "read" && !label && !hasPassword && !maxDownloads;

@@ -237,8 +237,8 @@ function PhoneNumberStep({ offer, choice, ordered, isRenewal }: PayProps): JSX.E
   const pay = async () => {
     setTried(true);
     if (!provider) return field.current?.focus();
-    // Another device may have started this purchase. Also, if we're offline, failing here guarantees that no order was
-    // sent.
+    // Fetch the offer again, in case another device has already started this purchase. If we're offline, this request
+    // also fails first, which guarantees that no order was sent.
     const { tiers } = adjustOfferForGift(await callOnce("PaymentService/GetStorageTiers", {}));
     if (!field.current) return; // the user has left the page
     const begun = tiers?.find((each) => each.tierId === tierId)?.openPaymentId;

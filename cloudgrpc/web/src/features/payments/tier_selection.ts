@@ -43,7 +43,10 @@ export function makeChoice(tier: StorageTier, wanted = 1): Choice {
   return { tier, quantity, storageBytes, priceXaf: quantity * tier.priceXaf!, days: tier.days ?? 0 };
 }
 
-/** Return the amount actually charged. Outside production the gateway caps it; the tiers' amounts reveal the cap. */
+/**
+ * Return the amount actually charged. Outside production the gateway caps it, and the cap is the amount of any tier
+ * that charges less than its price.
+ */
 export function chargedXaf({ priceXaf }: Choice, { tiers = [] }: Offer): number {
   return Math.min(priceXaf, tiers.find((tier) => tier.amountXaf! < tier.priceXaf!)?.amountXaf ?? priceXaf);
 }
@@ -57,7 +60,10 @@ export function isEnough(choice: Choice, neededBytes: number, offer: Offer): boo
   return !neededBytes || choice.storageBytes - replacedBytes(choice.tier, offer) >= neededBytes;
 }
 
-/** Return a choice for each tier, in the quantity needed. For the plan's tier, use at least the previous quantity. */
+/**
+ * Return a choice for each tier, in the quantity needed. For the tier of the user's current plan, use at least that
+ * plan's quantity.
+ */
 export function listChoices(neededBytes: number, offer: Offer): Choice[] {
   return (offer.tiers ?? []).map((tier) => {
     const needed = neededBytes && (neededBytes + replacedBytes(tier, offer)) / Number(tier.storageBytes);

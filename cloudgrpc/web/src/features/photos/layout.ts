@@ -43,7 +43,10 @@ export function computeLayout(
   return { sections, columns, step, heading, height };
 }
 
-/** Return the scroll anchor at the bottom edge of a sticky heading at `y`. */
+/**
+ * Return the scroll anchor for offset `y`: the month there, and how many of its tiles are scrolled past its sticky
+ * heading.
+ */
 export function anchorAt({ sections, columns, step }: Layout, y: number): ScrollAnchor {
   const { key, top } = sections.findLast((section) => section.top <= y + 1) ?? sections[0];
   return { month: key, skip: Math.max(0, y - top) / step * columns };

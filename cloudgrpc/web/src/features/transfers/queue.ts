@@ -33,7 +33,8 @@ import {
 export type { Target, UploadItem };
 
 const REFRESH_MS = 300;
-const MS_PER_ENTRY = 10; // reloading a long listing often would take bandwidth from the uploads
+// extra refresh delay per listed entry, so that long listings don't take bandwidth from uploads
+const MS_PER_ENTRY = 10;
 const FORGET_DELAY_MS = 10_000;
 const MAX_RENAME_TRIES = 10;
 
@@ -161,8 +162,9 @@ function handleUploadError(upload: Upload, error: unknown, wasInGroup: boolean):
     upload.retryAt = Date.now() + recovery.afterS * 1000;
     setTimeout(processQueue, recovery.afterS * 1000 + 10);
   } else if (recovery.how === "full" && isOwnDrive(upload.batch)) {
-    // Each rejected upload wastes a photo's worth of data, so make all backup uploads wait. The ones that fit in the
-    // free storage will resume.
+    // The drive is full. If this upload belongs to a backup (a batch with `rules`), make the other backup uploads wait
+    // too, because each rejected one would waste a photo's worth of data. The ones that fit in the free storage will
+    // resume.
     const others = upload.batch.rules
       ? getUploads().filter(({ batch, state }) => batch.rules && state === "waiting")
       : [];

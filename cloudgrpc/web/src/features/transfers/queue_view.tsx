@@ -41,7 +41,8 @@ export function Queue(): JSX.Element {
 function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
   const sum = summarize(uploads);
   const isOpen = openness.value === "auto" ? wideScreen.matches : openness.value === "yes";
-  const rows = isOpen ? visibleUploads(uploads, MAX_ROWS) : []; // on a phone, hidden rows cost more than the uploads
+  // on a phone, rendering hidden rows would take more work than the uploads themselves
+  const rows = isOpen ? visibleUploads(uploads, MAX_ROWS) : [];
   return (
     <section class="queue" data-open={openness.value} aria-label={t("Uploads")}>
       <header>

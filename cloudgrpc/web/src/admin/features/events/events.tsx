@@ -91,7 +91,7 @@ export function EventFeed(
   );
 }
 
-/** In English, admins see the server's own message instead, because it is more detailed. */
+/** Translate an event. Return undefined in English, so that admins see the server's own, more detailed message. */
 function eventText(coded: Coded): string | undefined {
   if (language.value === ENGLISH) return undefined;
   return translateCoded("event", coded) ?? accountEventText(coded);

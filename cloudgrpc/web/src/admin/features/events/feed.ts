@@ -53,7 +53,10 @@ function appendEvents(known: FeedState, events: SystemEvent[], limit: number): F
   };
 }
 
-/** The stream can only be read forwards, so search increasingly long ranges until enough events match. */
+/**
+ * Fetch the latest `limit` matching events. The stream can only be read forwards, so start further and further back
+ * until enough events match.
+ */
 async function fetchLatestEvents(filter: StreamEventsRequest, limit: number, signal: AbortSignal): Promise<FeedState> {
   const lastId = num(cluster.peek().lastEventId);
   for (let back = limit;; back *= 8) {

@@ -13,7 +13,10 @@ import { addNode, repair, timeLeftSuffix } from "../nodes/index.ts";
 import { checkCluster, ClockItem, reclaimSpace, reconcile, restoreNewerState } from "../maintenance/index.ts";
 
 const addNodeButton = () => <ActionButton name={t("Add node")} run={addNode} />;
-/** Buttons that are shown instead of the gateway's advice, which in English refers to commands. */
+/**
+ * Buttons that fix a warning, keyed by its code. They replace the gateway's advice, whose English text refers to the
+ * command line.
+ */
 const FIX_BUTTONS: { [Code in keyof Catalogue]?: () => JSX.Element } = {
   lost: () => <ActionButton needs="view" name={t("Check")} run={checkCluster} />,
   no_writes: addNodeButton,

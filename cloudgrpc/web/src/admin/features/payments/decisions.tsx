@@ -22,7 +22,10 @@ interface DecisionProps {
   payment: PaymentRecord;
   transaction?: IncomingTransaction;
   hasRivals?: boolean;
-  /** If true, Confirm isn't the primary button, because it would leave the suggested transaction unused. */
+  /**
+   * Whether an incoming transaction has been suggested for this order. If so, Confirm isn't the primary button, because
+   * it would leave that transaction unused.
+   */
   hasProposals?: boolean;
 }
 
@@ -106,7 +109,10 @@ function ReceivedAmount({ payment, first }: { payment: PaymentRecord; first: str
   );
 }
 
-/** No option is preselected, so that a mistyped amount can't give anything away by accident. */
+/**
+ * Ask what to give the customer when the amount received differs from the order's total. No option is preselected, so
+ * that a mistyped amount can't give storage away by accident.
+ */
 function AmountMismatch({ payment, received }: { payment: PaymentRecord; received: number }): JSX.Element {
   const { amountXaf: ordered = 0, days = 0, currency } = payment;
   const amount = money(Math.abs(received - ordered), currency);

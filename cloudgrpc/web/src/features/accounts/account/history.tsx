@@ -19,7 +19,7 @@ type HistoryEvent = NonNullable<Page["entries"]>[number];
 const FIRST_ROWS = 8;
 const MORE_ROWS = 100;
 
-/** Return the entries that are known, followed by the next page. */
+/** Return the entries loaded so far, followed by the next page. */
 async function readMore(known: Page): Promise<Page> {
   const page = await call("HistoryService/ListHistory", { pageSize: MORE_ROWS, pageToken: known.nextPageToken });
   return { ...page, entries: [...known.entries ?? [], ...page.entries ?? []] };

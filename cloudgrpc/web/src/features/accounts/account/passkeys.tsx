@@ -23,7 +23,8 @@ import { deviceName } from "./devices.ts";
 export function Passkeys(): JSX.Element | null {
   const listed = useFresh(async () => {
     const { passkeys = [], options } = await call("AuthService/ListPasskeys", {});
-    // The list is reloaded after a passkey is removed, so this makes the browser forget that passkey immediately.
+    // Tell the browser which passkeys are still valid. The list is reloaded after a passkey is removed, so the browser
+    // forgets that passkey immediately.
     signalAccepted(options);
     if (!passkeys.length && passkeyChoice.peek() === "has") setPasskeyChoice("");
     return passkeys;

@@ -7,7 +7,8 @@ import { Icon } from "../../../ui/parts.tsx";
 
 /** `name` is the name of the phone or its operating system. */
 export function PhoneWarnings({ name }: { name: string }): JSX.Element {
-  // The app keeps using the URL it was set up with, and plain HTTP means that URL is on the home network.
+  // A page served over plain HTTP is on the home network. The app keeps using the URL it was set up with, so it can't
+  // reach the server away from home and may skip photos.
   const maySkipPhotos = name.includes("Android") && !isSecureContext;
   const isApple = /iOS|iPhone|iPad/.test(name);
   return (

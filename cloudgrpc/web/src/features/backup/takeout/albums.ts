@@ -20,7 +20,10 @@ export interface AlbumFiles {
 
 export interface AlbumFailure {
   title: string;
-  /** If unset, nothing was added because the album has a link, and its visitors would see the new photos. */
+  /**
+   * The error that stopped the album from being filled. If unset, the album was skipped because it has a public link,
+   * whose visitors would see the new photos.
+   */
   error?: unknown;
 }
 

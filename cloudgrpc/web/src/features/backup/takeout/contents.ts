@@ -12,7 +12,8 @@ import { generateSidecarNames, matchesTitle, shotOf } from "./sidecar_names.ts";
 
 // Matches the gateway's size limit for sidecar files.
 const MAX_JSON_BYTES = 1 << 20;
-// An album's file is named in the user's language, so it's recognised by having a title alone or with one of these.
+// An album's metadata file is named in the user's language, so it's recognised by its fields: either just a title, or a
+// title and one of these.
 const ALBUM_FIELDS = ["albumData", "description", "access", "date", "enrichments", "sharedAlbumComments"];
 // Some exports also give year folders a title, such as "Photos from 2019" or "Photos de 2019".
 const YEAR_TITLE = /^(Ph|F)otos?\s(from|de|del|von)\s\d{4}$/;
@@ -68,7 +69,7 @@ interface JsonFields {
   albumData?: { title?: unknown };
 }
 
-/** A photo, and its side file if it has one. */
+/** A photo, and its sidecar file if it has one. */
 interface Matched {
   name: string;
   item: Item;
@@ -123,7 +124,7 @@ async function addFolder(contents: Contents, files: Map<string, Item>): Promise<
     others.delete(album.item);
     if (album.title && photos.length) contents.albums.push({ title: album.title, photos });
   } else if (photos.length) {
-    // Any of these may have been the album's file.
+    // Any of these could be the album's metadata file.
     for (const item of broken) {
       others.delete(item);
       unreadable.add(item);
@@ -160,7 +161,10 @@ function isTrashed(photoName: string, { trashed, title }: JsonFields): boolean {
   return typeof title !== "string" || matchesTitle(photoName, title);
 }
 
-/** Return a folder's photos with their side files. A side file that fits several photos needs a title to choose one. */
+/**
+ * Return a folder's photos with their sidecar files. If a sidecar file's truncated name matches several different
+ * shots, its title decides which one it's used for.
+ */
 async function withSideFiles(files: Map<string, Item>): Promise<Matched[]> {
   const photos = [...files]
     .filter(([, item]) => item.aside !== "hidden" && isPhoto(item.file))

@@ -34,7 +34,8 @@ export async function prepareLockedFolder(photos: Photo[], { locked, sideFiles }
   }
   if (!misplaced.size) return;
 
-  // Move the photos last, because re-running an import does nothing more for a photo that has already been moved.
+  // Remove the photos from albums before moving them. If the import is interrupted, running it again skips photos that
+  // have already been moved.
   for (const { albumId = "" } of await withRetries(() => allAlbums())) {
     await withRetries(() => changeMembers(albumId, "removedIds", [...misplaced.keys()]));
   }

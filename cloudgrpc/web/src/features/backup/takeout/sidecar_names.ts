@@ -9,9 +9,9 @@ import { fileKind } from "../../../lib/kinds.ts";
 const SUFFIX = ".supplemental-metadata";
 // The minimum length in bytes, before ".json", of a name that Google has truncated.
 const MIN_TRUNCATED_BYTES = 45;
-// A name that Google has cut has at most this many characters before ".json".
+// The maximum number of characters before ".json" in a name that Google has truncated.
 const MAX_CUT_LETTERS = 51;
-// A name has at most this many suffixes such as "-edited", as in "a-EFFECTS-edited.jpg".
+// The maximum number of suffixes such as "-edited" in one name, as in "a-EFFECTS-edited.jpg".
 const MAX_EDITS = 2;
 const STILL_EXTENSIONS = [".HEIC", ".heic", ".JPG", ".jpg"];
 
@@ -21,7 +21,7 @@ const LAST_WORD = /-([\p{L}\p{M}][\p{L}\p{M} ]*)(?=(\(\d+\))?\.\w+$)/u;
 
 const utf8 = new TextEncoder();
 
-/** A name that a photo's sidecar file may have. If the photo's name is truncated in it, it may fit other photos too. */
+/** A possible name for a photo's sidecar file. If it truncates the photo's name, it may match other photos too. */
 export interface SidecarName {
   name: string;
   isTruncated: boolean;
@@ -62,14 +62,14 @@ export function shotOf(name: string): string {
 function getBaseNames(name: string): [string, string][] {
   return uneditedNames(name).flatMap((unedited): [string, string][] => {
     const [, stem, number = "", ending = ""] = FILENAME_PARTS.exec(unedited) ?? [];
-    // The video of a Live Photo shares the side file of its picture, and an edited copy may have another format.
+    // A Live Photo's video shares the still image's sidecar file, and an edited copy may be in a different format.
     const stillEndings = fileKind(name) === "video" || unedited !== name ? STILL_EXTENSIONS : [];
     const numbered = [ending, ...stillEndings, ""].map((one): [string, string] => [stem + one, number]);
     return [[unedited, ""], ...numbered, [stem + number, ""]];
   });
 }
 
-/** Return a name, followed by the names of the photos that it may be an edited copy of. */
+/** Return the name, followed by the names of any originals that it could be an edited copy of. */
 function uneditedNames(name: string): string[] {
   const names = [name];
   // In a long name, Google truncates the word too.

@@ -69,7 +69,8 @@ export function getActions(entries: Entry[]): FileAction[][] {
   const { place } = address.value;
   const one = entries.length === 1 && entries[0];
   const [mayChange, isInList] = [entries.every(isChangeable), place !== "preview"];
-  // On phones, those pages need the space for the album button.
+  // Rename and Move are less prominent on the Photos and Albums pages, which on phones need the space for the album
+  // button.
   const isInFolders = place !== "photos" && place !== "albums";
   const move = () => withLater<LazyExports>((later) => later.move(withLiveVideos(entries)));
   const copy = () => withLater<LazyExports>((later) => later.copy(withLiveVideos(entries)));

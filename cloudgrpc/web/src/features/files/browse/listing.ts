@@ -58,7 +58,10 @@ export const shownIds = computed(() => shownEntries.value.map(({ id }) => id));
 export const selectedEntries = computed(() => shownEntries.value.filter(({ id }) => selection.value.picked.has(id)));
 /** The number of times a list has been refreshed. Every change causes a refresh. */
 export const refreshCount = signal(0);
-/** A counter that increments whenever a view without a file list may poll for changes. */
+/**
+ * A counter that goes up on each poll while no file list is shown. Other pages watch it to know when to check for
+ * changes.
+ */
 export const pollCount = signal(0);
 
 const cachedLists = new Map<string, Listing>();
@@ -221,8 +224,8 @@ async function poll(): Promise<void> {
   if (error instanceof ApiError && error.isOffline) return refresh();
   if (!path) pollCount.value++;
   if (!stamp) return;
-  // A photo gets its date when the server processes it, which doesn't affect the change token. The new date may move it
-  // out of the months that have been fetched.
+  // Refresh while any loaded photo is still unprocessed. Processing sets the photo's date, which may move it to another
+  // month, but leaves the change token (`stamp`) as it is, so the check below would miss it.
   const hasUnread = months?.some(({ entries, fresh }) => entries.slice(0, fresh).some(({ media }) => media?.isUnread));
   if (hasUnread || isMiscounted) return refresh();
   try {

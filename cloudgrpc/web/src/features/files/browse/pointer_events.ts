@@ -77,7 +77,7 @@ export const pointerHandlers = {
       startDragSelect(event, entry, () => ignoreNextClick = true);
     }
   },
-  onTouchMove(): void {}, // `sweep` can only block scrolling if a listener exists when the touch starts.
+  onTouchMove(): void {}, // Drag selection can only block scrolling if a listener exists when the touch starts.
   onPointerUp: () => clearTimeout(longPressTimer),
   onPointerCancel: () => clearTimeout(longPressTimer), // The touch turned into a scroll.
 };

@@ -191,7 +191,8 @@ async function* readSearchResults(words: string): AsyncGenerator<Part> {
 async function* searchFolder(folderId: string, words: string, top: Parent, depth: number): AsyncGenerator<Part> {
   // Treat brackets and question marks as literal parts of the name. Only an asterisk makes the query a pattern.
   const name = words.includes("*") ? words : `*${words.replace(/[[?]/g, "[$&]")}*`;
-  // This flag also excludes sidecar files, so turn it off when searching for them. Such a search can't match a photo.
+  // `withoutHiddenPhotos` also excludes the photos' .json sidecar files, so turn it off when searching for .json files.
+  // Such a search can't match a hidden photo.
   const withoutHiddenPhotos = !/\.json$/i.test(words);
   const results = paginate((pageToken) =>
     call("FileService/SearchFiles", { folderId, name, withoutHiddenPhotos, pageToken, pageSize: 1000 })

@@ -133,7 +133,10 @@ function LastModified({ of }: { of: ExistingItem }): JSX.Element | null {
     : <p class="hint">{describeLastChange(of)}</p>;
 }
 
-/** Warn about other people's latest changes, because no one would look for them under "Which ones?". */
+/**
+ * Warn about conflicting files that someone else changed last. No one would expand the "Which ones?" list to check for
+ * this.
+ */
 function OtherAuthorsWarning({ taken }: { taken: Map<string, ExistingItem> }): JSX.Element | null {
   const at = ({ storedAt = "" }: ExistingItem) => Date.parse(storedAt);
   const others = [...taken].filter(([, one]) => isByOtherUser(one)).sort(([, a], [, b]) => at(b) - at(a));

@@ -17,7 +17,8 @@ export async function setHidden(entries: Entry[], isHidden: boolean): Promise<vo
     if (inHiddenFolderIds.length) isAnyInHiddenFolder = true;
   }, 1);
   if (!outcome.failed.length) selection.value = { ...NO_SELECTION, current: selection.value.current };
-  // Undoing a hide removes the mark. Otherwise, a later import would treat it as a deliberate choice to show the photo.
+  // Undoing a hide clears the photo's hidden setting (`removesMark`) instead of setting it to visible, which a later
+  // import would treat as a deliberate choice to show the photo.
   const undo = (fileIds: string[]) => call("FileService/SetHidden", { fileIds, isHidden: true, removesMark: isHidden });
   if (isHidden) return reportOutcome(outcome, t("Hidden from Photos, but not locked. Still visible in Files."), undo);
   await reportOutcome(

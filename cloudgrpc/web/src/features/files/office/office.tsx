@@ -12,7 +12,8 @@ import { isLegacyOffice, type Reader } from "../preview/views.ts";
 import { MAX_COLUMNS, MAX_ROWS, type NoPreviewReason, type Page } from "./pages.ts";
 import { readOffice } from "./document_loader.ts";
 
-const MAX_AUTO_PREVIEW_BYTES = 1 << 20; // Data is expensive, and users step through a folder's files.
+// Larger files only load on request: data is expensive, and users step through a folder's files.
+const MAX_AUTO_PREVIEW_BYTES = 1 << 20;
 const MAX_BYTES = 50 << 20;
 const NO_PREVIEW_MESSAGES = {
   protected: msg("This file is password-protected. Download it and open it in an office app."),

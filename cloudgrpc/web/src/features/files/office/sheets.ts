@@ -38,9 +38,10 @@ function createFormatter(language: string, is1904: boolean): CellFormatter {
   const shortDate = language === "en" && navigator.language === "en-US" ? "m/d/yyyy" : "dd/mm/yyyy";
   return (value, pattern = "General") => {
     if (value === null) return "";
-    // Excel shows a phone number in full if its column is wide enough.
+    // Show integers, such as phone numbers, with all their digits, as Excel does if the column is wide enough.
     if (pattern === "General" && Number.isSafeInteger(value)) return String(value);
-    // Times and durations have no epoch. Dates counted from 1904 would be 1462 days short when formatted.
+    // Some workbooks count days from 1904, but `format` counts from 1900, so their dates would come out 1462 days
+    // early. Only use the 1904 system for times and durations, whose patterns have no day or year and so no epoch.
     const hasEpoch = /[dy]/i.test(pattern.replace(/"[^"]*"|\[[^\]]*\]|\\./g, ""));
     const plain = value instanceof Date ? dateToSerial(value, is1904 && !hasEpoch) : value;
     const options = { locale: language, throws: false, invalid: String(plain) };

@@ -1,7 +1,7 @@
 /** Preprocess a Word file's XML for mammoth, which doesn't support hidden text or list numbering. */
 import { findAll, findChild, parseXml, type XmlElement } from "./xml.ts";
 
-export const NUMBER_PREFIX = "number-"; // Prefix of a bookmark name, which mammoth preserves.
+export const NUMBER_PREFIX = "number-"; // List numbers are passed through mammoth as bookmark names with this prefix.
 const MAX_STYLE_DEPTH = 20; // Damaged styles may inherit from each other in a cycle.
 const TYPES = new Map(Object.entries({ lowerLetter: "a", upperLetter: "A", lowerRoman: "i", upperRoman: "I" }));
 
@@ -61,7 +61,8 @@ export function createRewriter(
 }
 
 /**
- * Return a function that numbers list items. For example, the result "2-a" is displayed as "b".
+ * Return a function that gives each list item its number and style. For example, "2-a" is the second item in lower-case
+ * letters, displayed as "b".
  *
  * Lists with the same definition share a counter, unless the numbering is restarted.
  */

@@ -51,7 +51,8 @@ function CaptionForm({ caption, close }: { caption: PhotoCaption; close: () => v
     work.run(async () => {
       const captions = [{ ...caption, text: typed.text, people: typed.people.split(",") }];
       const { skippedIds } = await call("FileService/SetCaptions", { captions });
-      // The photo has been deleted in the meantime. This request fails with the appropriate error.
+      // The server skips a photo that has been deleted in the meantime. Request its details just to get the appropriate
+      // error.
       if (skippedIds) await call("FileService/GetPhotoDetails", { fileId: skippedIds[0] });
       close();
     });

@@ -76,7 +76,8 @@ export function PreviewPage(): JSX.Element {
     if (at >= 0) selection.value = { ...selection.value, current: id };
   }, [id, at]);
   useEffect(() => {
-    // Redirect a URL that was copied from the owner's browser and so refers to the owner's folder.
+    // A URL copied from the owner's browser names a list under the owner's /files. For anyone else, redirect to the
+    // same file under /shared.
     const { parent, parentId } = loaded.data ?? {};
     if (loaded.data && parent?.permission !== "own" && parse(query.get("in") ?? "/shared").place === "files") {
       navigate(entryUrl(loaded.data, parentId ? `/shared/${parentId}` : "/shared"), { replace: true });

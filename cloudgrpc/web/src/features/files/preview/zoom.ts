@@ -1,7 +1,7 @@
 /** Zoom and pan calculations for pictures. All lengths are in CSS pixels. */
 
 export interface Zoom {
-  /** At scale 1, the whole picture fits in the stage. */
+  /** At scale 1, the whole picture fits in the stage, which is the area that it's displayed in. */
   scale: number;
   /** Offset of the picture's centre from the stage's centre. */
   x: number;

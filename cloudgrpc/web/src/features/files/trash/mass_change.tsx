@@ -11,7 +11,7 @@ import { Icon } from "../../../ui/parts.tsx";
 import { restoreSince } from "./restore_since.ts";
 import { showRewind } from "./rewind.tsx";
 
-const MARGIN_MS = 60_000; // a device may add files before its first deletion or overwrite
+const MARGIN_MS = 60_000; // rewind this much further: a device may add files before its first deletion or overwrite
 
 export function MassChangePage(): JSX.Element {
   const work = useAsyncAction();

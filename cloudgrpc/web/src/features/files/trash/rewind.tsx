@@ -63,7 +63,8 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   const lastRewoundAt = loaded.data?.lastRewoundAt;
   const hasChanges = MODIFYING_ACTIONS.some((action) => preview?.counts?.[action]);
 
-  // Consent only applies to the files that were listed when it was given, so reset it.
+  // Apply a change to the user's choices, and clear the consent checkboxes. Consent only applies to the files that were
+  // listed when it was given.
   const choose = (change: () => void) => {
     setReveal(false);
     setTrashPhotos(false);
@@ -246,7 +247,7 @@ function getSubmitLabel(preview: Preview | undefined): string {
   return t(plural("Move {n} file to trash", "Move {n} files to trash"), { n: trashed });
 }
 
-/** Carry out a previewed rewind, and report how it ended. It throws only if the preview is outdated. */
+/** Run a previewed rewind and report the outcome. Only throws if the preview is outdated. */
 async function rewind(preview: Preview, closePreview = () => {}, onLeft = (_: number) => {}): Promise<void> {
   let left: number;
   try {

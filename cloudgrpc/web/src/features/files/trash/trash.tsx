@@ -37,7 +37,7 @@ interface Trash {
 
 /** Read at least `minCount` items, so that a reload keeps what "Show more" has added. */
 async function readTrash(minCount: number): Promise<Trash> {
-  // The change token is read first, so that it never covers an item that the list lacks.
+  // Read the change token first, so that it never covers an item that's missing from the list.
   const { losses: [loss] = [] } = await call("HistoryService/PreviewDeletion", { trash: true });
   let trash = await loadNextPage({ entries: [], loss, next: "" });
   while (trash.next && trash.entries.length < minCount) trash = await loadNextPage(trash);
@@ -131,7 +131,7 @@ export function TrashPage(): JSX.Element {
   );
 }
 
-/** Do something, then show what is left, unless the action returns CANCELLED. */
+/** Run an action, then show the remaining items, unless the action returns CANCELLED. */
 type Change = (action: () => Promise<unknown>) => void;
 
 interface RowsProps {

@@ -55,12 +55,12 @@ async function fetchExistingLinks(file: Shareable): Promise<Known> {
 }
 
 function SharingOptions({ file }: { file: Shareable }): JSX.Element {
-  // On a slow connection, a second button may create its link while the first is still waiting. Both links must be
-  // listed.
+  // The current links, for handlers that finish after a later render. On a slow connection, two links may be created at
+  // the same time, and the second to finish mustn't drop the first from the list.
   const latest = useRef<Known | undefined>(undefined);
   const found = useFresh(async () => {
     const before = latest.current;
-    // The links of a selection can't be looked up again.
+    // A selection's links can't be fetched again.
     if (before && file.fileIds) return before;
     const known = await fetchExistingLinks(file);
     // A refresh must not undo what the user did while it was loading.
@@ -68,7 +68,8 @@ function SharingOptions({ file }: { file: Shareable }): JSX.Element {
   });
   latest.current = found.data;
   const shares = useFresh(async () => file.fileId ? await fetchShares(file.fileId) : []);
-  // never remembered, because the next link is for someone else
+  // Whether the next link hides photo locations. This is reset after each link, because the next one is for someone
+  // else.
   const [hidesPosition, setHidesPosition] = useState(true);
   const linksExcept = (link: LinkInfo) => latest.current!.links.filter((one) => one.linkId !== link.linkId);
   const create = async (access: string) => {
@@ -177,7 +178,8 @@ function SharingOptions({ file }: { file: Shareable }): JSX.Element {
       </>
     );
   }
-  // The owner must be able to see who has access without having to look for it.
+  // Whether the item is shared by any means other than a public link. The owner must be able to see who has access
+  // without having to look for it.
   const isOtherWayInUse = !!shares.data?.length || invitations.length > 0 || requests.length > 0;
   return (
     <>

@@ -108,7 +108,7 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
         <InviteResult {...report} />
         {addresses && (
           <div class="options">
-            {/* Translators: This is the permission, not the month: “can view” or “can edit”. */}
+            {/* Translators: This is the permission. The choices are “can view” and “can edit”. */}
             <Option label={t("Access")}>
               {(id) => (
                 <select class="input" id={id} name="permission">

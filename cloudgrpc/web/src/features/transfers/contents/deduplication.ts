@@ -5,8 +5,9 @@ import type { StoredFile } from "../sending/tus.ts";
 import type { Upload } from "../upload.ts";
 import { runInWorker } from "./worker_client.ts";
 
-const MIN_BYTES = 32 << 10; // smaller files upload faster than two requests take
-const MIN_BATCH_DUPLICATE_BYTES = 256 << 10; // smaller files often match in size, and are faster in a group
+const MIN_BYTES = 32 << 10; // uploading a smaller file is faster than the two requests needed to skip it
+// smaller files in a batch often share a size by chance, and are faster sent in a group
+const MIN_BATCH_DUPLICATE_BYTES = 256 << 10;
 export const MAX_FILES_PER_REQUEST = 500; // files per request
 
 /** Flag the uploads worth hashing: those whose size matches a stored file or an earlier upload in the list. */

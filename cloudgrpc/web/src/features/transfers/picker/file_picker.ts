@@ -14,7 +14,10 @@ type UploadInterceptor = (items: UploadItem[], upload: () => void) => void;
 
 let interceptor: UploadInterceptor = (_items, upload) => upload();
 
-/** Set the interceptor for all added files. It's injected because we must not import the feature it's from. */
+/**
+ * Set the interceptor for all added files. app/main.tsx passes it in, because it comes from the backup feature, which
+ * this feature must not import.
+ */
 export function setUploadInterceptor(given: UploadInterceptor): void {
   interceptor = given;
 }
