@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 import pytest
@@ -19,7 +20,9 @@ from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.files.mass_changes import DEBOUNCE_US, MAX_WAIT_US
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.sharing import sharing
+from support import large_folder
 from support.metadata.meta_database import LIMITS, Meta
+from support.metadata.query_cost import measure_work
 from trash.test_rewind_meta import make_rewinds
 
 if TYPE_CHECKING:
@@ -94,6 +97,44 @@ def test_continuous_deletions_by_guest_device_are_reported_to_owner(database: Me
     assert database.rows("SELECT email FROM notice") == [(alice.email,)]
     database.run(trash.empty, alice, database.run(now), 9)
     assert database.read(mass_changes.list_open_reports, alice) == []
+
+
+def test_mass_change_check_does_not_read_folder_contents_in_write(database: Meta) -> None:
+    def measure_check(file_count: int) -> int:
+        owner = database.enroll()
+        folder_id = database.mkdir(owner, "deleted")
+        kept_id = database.mkdir(owner, "kept")
+        file_id = database.put(owner, "original", 1, parent_id=kept_id)
+        for statement in large_folder.clone_statements(file_id, [folder_id, kept_id], 2 * file_count):
+            database.sql(statement)
+        delete(database, as_device(owner), [folder_id])
+        subject = mass_changes.job_subject(owner.account_id, "k1")
+        counted = database.read(mass_changes.prepare_check_job, subject)
+        work = database.run(measure_work, partial(mass_changes.run_check_job, subject, counted))
+        (report,) = database.read(mass_changes.list_open_reports, owner)
+        assert (report.entry_count, report.size_bytes) == (file_count + 1, file_count)
+        return work
+
+    small_work = measure_check(20)
+    assert measure_check(520) < small_work + 500
+
+
+def test_mass_change_check_sees_changes_made_after_folders_were_counted(database: Meta, alice: Caller) -> None:
+    shrunk, restored, late = (database.mkdir(alice, name) for name in ("shrunk", "restored", "late"))
+    rescued_id, *_ = fill(database, alice, 12, 1, database.mkdir(alice, "inner", shrunk))
+    fill(database, alice, 1, 100, restored)
+    fill(database, alice, 1, 1000, late)
+    delete(database, as_device(alice), [shrunk, restored])
+    subject = mass_changes.job_subject(alice.account_id, "k1")
+    counted = database.read(mass_changes.prepare_check_job, subject)
+    assert counted.keys() == {shrunk, restored}
+
+    database.run(trash.restore, alice, rescued_id, trash.RestoreTarget(""), LIMITS)
+    database.run(trash.restore, alice, restored, trash.RestoreTarget(None), LIMITS)
+    delete(database, as_device(alice), [late])
+    database.run(mass_changes.run_check_job, subject, counted)
+    (report,) = database.read(mass_changes.list_open_reports, alice)
+    assert (report.entry_count, report.size_bytes) == (15, 1011)
 
 
 def overwrite(database: Meta, person: Caller, source_id: str, files: int, keep: int = 10) -> int:

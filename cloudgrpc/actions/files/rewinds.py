@@ -142,7 +142,8 @@ class Rewinds:
             pass
 
     async def _count_changes(self, subject: str) -> None:
-        await self._db.run(mass_changes.run_check_job, subject)
+        counted = await self._db.read(mass_changes.prepare_check_job, subject)
+        await self._db.run(mass_changes.run_check_job, subject, counted)
 
     async def _resume_interrupted(self, account_id: str) -> None:
         if job := await self._db.run(rewinding.get_interrupted_job, account_id):

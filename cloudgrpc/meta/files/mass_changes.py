@@ -5,7 +5,7 @@ also upload files that ransomware has damaged. A device is an access key or a si
 
 Detection has two steps. Each loss (a deletion or overwrite) triggers a cheap check, and a burst of losses starts a hold
 immediately (see `holds`). Once the device pauses (debouncing), a job counts its changes, and either reports them or
-releases the hold.
+releases the hold. Counting a large folder takes a second or more, so the job does that on a reader first.
 """
 
 from __future__ import annotations
@@ -22,12 +22,14 @@ from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.accounts.models import Account, DeletingKey, MissingFile, Session
-from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.db import now, prefer_indexes, refresh_stamps, rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry, FormerState, Version
 from cloudgrpc.meta.jobs import queue
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from cloudgrpc.meta.files.tree import Principal
 
 # How long a device must pause before its changes are counted, so that the email reports the full number.
@@ -65,6 +67,16 @@ class MassChange:
     entry_count: int
     size_bytes: int
     overwritten_count: int
+
+
+@dataclass(frozen=True, slots=True)
+class FolderCount:
+    """The number and total size of a trashed folder's entries, including the folder itself."""
+
+    # The folder's `Entry.stamp`. The count is valid until that changes.
+    stamp: int
+    entry_count: int
+    size_bytes: int
 
 
 @dataclass(frozen=True)
@@ -127,16 +139,27 @@ def job_subject(account_id: str, key_id: str) -> str:
     return f"{account_id} {key_id}"
 
 
-def run_check_job(subject: str) -> None:
+def prepare_check_job(subject: str) -> dict[str, FolderCount]:
+    """Count the trashed folders that `run_check_job` may need, by ID. Call this in a read."""
+    account_id, _, key_id = subject.partition(" ")
+    row = DeletingKey.get_or_none(_is_device(account_id, key_id))
+    if row is None:
+        return {}
+    starts = [start for start in (row.since_at, _get_window_start(row)) if start is not None]
+    return _count_trashed_folders(row, min(starts), counted={}) if starts else {}
+
+
+def run_check_job(subject: str, counted: Mapping[str, FolderCount]) -> None:
     """Run `check` for the drive and device named in a job's subject."""
     account_id, _, key_id = subject.partition(" ")
-    check(account_id, key_id)
+    refresh_stamps()
+    check(account_id, key_id, counted)
 
 
-def check(account_id: str, key_id: str) -> None:
+def check(account_id: str, key_id: str, counted: Mapping[str, FolderCount]) -> None:
     """Count a device's recent changes, and report them if there are many.
 
-    Each device triggers at most one email a day.
+    Each device triggers at most one email a day. The folders in `counted` are only counted again if they have changed.
     """
     tree.lock([account_id])
     row = DeletingKey.get_or_none(_is_device(account_id, key_id))
@@ -147,12 +170,13 @@ def check(account_id: str, key_id: str) -> None:
     # `since_at` is the time of the first change reported to the owner, and `began_at` is the time of the first change
     # not yet counted. Each is None if there is no such change.
     was_reported_today = row.since_at is not None and row.since_at >= now() - DAY_US
-    if row.began_at is not None and not was_reported_today:
-        _report_if_large(row, since_at=max(row.counts_from_at, row.began_at - WINDOW_US))
+    window_start_at = _get_window_start(row)
+    if window_start_at is not None and not was_reported_today:
+        _report_if_large(row, window_start_at, counted)
     if row.since_at is None:
         _close_report(account_id, key_id, row.counts_from_at)
     else:
-        _update_report(row, row.since_at)
+        _update_report(row, row.since_at, counted)
 
 
 def recount(account_id: str, rewound_to: int | None = None) -> None:
@@ -161,7 +185,7 @@ def recount(account_id: str, rewound_to: int | None = None) -> None:
         if rewound_to is not None and rewound_to <= report.since_at:
             _close_report(account_id, report.key_id, now())
         else:
-            check(account_id, report.key_id)
+            check(account_id, report.key_id, counted={})
 
 
 def dismiss(person: Principal, key_id: str) -> None:
@@ -187,9 +211,14 @@ def _device_name(person: Principal, owner_id: str) -> str:
     return _session_client(tree.get_shell_id(person)) or "shell"
 
 
-def _report_if_large(row: DeletingKey, since_at: int) -> None:
+def _get_window_start(row: DeletingKey) -> int | None:
+    """Return how far back a count of the device's new changes looks, or None if it has no new changes."""
+    return None if row.began_at is None else int(max(row.counts_from_at, row.began_at - WINDOW_US))
+
+
+def _report_if_large(row: DeletingKey, since_at: int, counted: Mapping[str, FolderCount]) -> None:
     """Notify the owner of a device's changes since `since_at`, if there are many. The caller saves the row."""
-    tally = _count_changes(row, since_at)
+    tally = _count_changes(row, since_at, counted)
     account = Account.get_by_id(row.account_id)
     if not _is_large(tally, account):
         return
@@ -222,13 +251,13 @@ def _is_large(tally: _Tally, account: Account) -> bool:
     return bool(tally.total_count >= account.entry_count * LARGE_FRACTION or lost_bytes > drive_bytes * LARGE_FRACTION)
 
 
-def _update_report(row: DeletingKey, since_at: int) -> None:
+def _update_report(row: DeletingKey, since_at: int, counted: Mapping[str, FolderCount]) -> None:
     """Save what remains of a reported change until the next day's check, or close the report if little does.
 
     What remains are the entries that are still in the trash or still overwritten. `since_at` is the time of the first
     reported change. The hold expires `HOLD_US` after that, but the report stays open.
     """
-    tally = _count_changes(row, since_at)
+    tally = _count_changes(row, since_at, counted)
     if tally.total_count < MIN_ENTRIES:
         _close_report(row.account_id, row.key_id, now())
         return
@@ -276,16 +305,14 @@ def _build_notification(change: MassChange) -> Notification:
     return ManyFilesDeleted(device=change.device, count=change.entry_count, bytes=change.size_bytes)
 
 
-def _count_changes(row: DeletingKey, since_at: int) -> _Tally:
+def _count_changes(row: DeletingKey, since_at: int, counted: Mapping[str, FolderCount]) -> _Tally:
     """Count a device's changes since `since_at` that haven't been undone.
 
     These are the entries it deleted that are still in the trash, the files that are still overwritten, and the
     overwrites that were rejected because the drive is full.
     """
-    trashed = tree.subtree_cte(_is_trashed_by(row.account_id, row.key_id, since_at))
-    query = tree.select_entries(trashed, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
-    query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
-    ((trashed_count, trashed_bytes),) = rows(query)
+    folders = _count_trashed_folders(row, since_at, counted).values()
+    ((file_count, file_bytes),) = _count_trashed_files(row.account_id, row.key_id, since_at)
     ((overwritten_count, unrecoverable_count, overwritten_bytes),) = _count_overwritten(
         row.account_id, row.key_id, since_at
     )
@@ -300,11 +327,27 @@ def _count_changes(row: DeletingKey, since_at: int) -> _Tally:
         key_id=row.key_id,
         device=row.device,
         since_at=_first_change_at(row.account_id, row.key_id, since_at) or since_at,
-        entry_count=int(trashed_count),
-        size_bytes=int(trashed_bytes or 0),
+        entry_count=file_count + sum(folder.entry_count for folder in folders),
+        size_bytes=int(file_bytes or 0) + sum(folder.size_bytes for folder in folders),
         overwritten_count=overwritten_count,
     )
     return _Tally(change, int(overwritten_bytes or 0), int(unrecoverable_count or 0), refused_count)
+
+
+def _count_trashed_folders(
+    row: DeletingKey, since_at: int, counted: Mapping[str, FolderCount]
+) -> dict[str, FolderCount]:
+    """Count each folder that a device has trashed since `since_at`, reusing the counts that are still valid."""
+    prefer_indexes()
+    stamps = dict(_list_trashed_folders(row.account_id, row.key_id, since_at))
+    counts = {folder_id: count for folder_id, count in counted.items() if stamps.get(folder_id) == count.stamp}
+    for folder_ids in tree.split_batches([folder_id for folder_id in stamps if folder_id not in counts]):
+        trashed = tree.subtree_cte(Entry.entry_id.in_(folder_ids))
+        query = tree.select_entries(trashed, trashed.c.top_id, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
+        query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
+        for folder_id, entry_count, size_bytes in rows(query.group_by(trashed.c.top_id)):
+            counts[folder_id] = FolderCount(stamps[folder_id], int(entry_count), int(size_bytes or 0))
+    return counts
 
 
 def _count_failed_overwrites(account_id: str, key_id: str, since_at: int) -> int:
@@ -357,6 +400,20 @@ def _open_reports(account_id: str) -> Any:
     is_trashed = _is_trashed_by(DeletingKey.account, DeletingKey.key_id, DeletingKey.since_at)
     has_trash = fn.EXISTS(Entry.select(Entry.entry_id).where(is_trashed))
     return _reports_query(account_id).where((DeletingKey.overwritten_count >= BURST_ENTRIES) | has_trash)
+
+
+@prepared.rows(tuple[str, int])
+def _list_trashed_folders(account_id: str, key_id: str, since_at: int) -> Any:
+    query = Entry.select(Entry.entry_id, Entry.stamp)
+    return query.where(_is_trashed_by(account_id, key_id, since_at), Entry.kind == "folder")
+
+
+@prepared.rows(tuple[int, prepared.Sum])
+def _count_trashed_files(account_id: str, key_id: str, since_at: int) -> Any:
+    """Return the number and total size of the files that were trashed on their own."""
+    query = Entry.select(fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
+    query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
+    return query.where(_is_trashed_by(account_id, key_id, since_at), Entry.kind == "file")
 
 
 @prepared.rows(tuple[int, prepared.Sum, prepared.Sum])
