@@ -64,8 +64,8 @@ def gps_tags(picture):
 
 def probe_video(film, tmp_path):
     (tmp_path / "film").write_bytes(film)
-    command = ["ffmpeg", "-nostdin", "-i", tmp_path / "film", "-f", "md5", "-"]
-    result = subprocess.run(command, capture_output=True, text=True, check=True)
+    command = ["ffmpeg", "-nostdin", "-i", "film", "-f", "md5", "-"]
+    result = subprocess.run(command, capture_output=True, text=True, check=True, cwd=tmp_path)
     return "location" in result.stderr, result.stdout
 
 
