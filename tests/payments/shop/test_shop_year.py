@@ -94,6 +94,6 @@ def test_plan_over_a_year_with_reminder_renewal_expiry_and_late_payment(shop, tm
 
     aicha.run_in_process("pay", "buy", "--tier", "month", "--phone", UNCONFIRMED_PHONE, "--yes", "--no-wait")
     more = ("pay", "buy", "--tier", "month", "--quantity", "3", "--phone", UNCONFIRMED_PHONE, "--yes", "--no-wait")
-    says("1 \N{MULTIPLICATION SIGN} this plan is still pending", *more, exit_code=InvalidField.exit_code)
+    says("(quantity: 1) is still pending", *more, exit_code=InvalidField.exit_code)
     aicha.environment["CLOUDGRPC_KEY"] = dav.key
     assert facts("storage")["sources"] is None
