@@ -358,7 +358,7 @@ def test_status_history_and_cancel_accept_email_option(alice: ShellUser, account
 @pytest.mark.parametrize("words", ["tiers", "renew --yes", "redeem CODE", "status", "history", "cancel --yes"])
 def test_subcommands_reject_email_of_account_not_signed_in(alice: ShellUser, words: str) -> None:
     output = alice.run_in_process("pay", *words.split(), "--email", "bob@example.org", exit_code=Exit.NOT_SIGNED_IN)
-    assert "not signed in as bob@example.org" in output
+    assert "isn't signed in as bob@example.org" in output
 
 
 def test_history_signs_in_first_for_different_email(alice: ShellUser) -> None:
