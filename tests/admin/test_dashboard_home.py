@@ -121,7 +121,7 @@ def test_smallest_terminal_shows_key_information() -> None:
         "1000.0 MB/s",
         "1,200 users (10 disabled), 345 sessions",
         "123,456 files, 12 upload",
-        "15 today, 12,500 XAF; 1 needs admin attention",
+        "15 today, 12,500 XAF; 1 needs attention",
         "node3  offline",
         "the newest",
     ):

@@ -65,7 +65,9 @@ def test_servicer_annotations_match_proto_and_rules(servicer: type) -> None:
         signature = inspect.signature(getattr(servicer, method.name))
         _, request, caller, *more = (parameter.annotation for parameter in signature.parameters.values())
         callers, _ = RULES[f"{servicer.__name__}/{method.name}"]
-        assert caller == caller_types.get(callers, "Operator" if callers.endswith("_ROLE") else "Caller"), method.name
+        assert caller == caller_types.get(callers, "AdminIdentity" if callers.endswith("_ROLE") else "Caller"), (
+            method.name
+        )
         assert len(more) == (method.client_streaming or method.server_streaming), method.name
         assert request == f"pb.{method.input_type.name}" or more == ["MessageStream"], method.name
         response = f"pb.{method.output_type.name}"

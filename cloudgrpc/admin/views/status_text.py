@@ -132,7 +132,7 @@ def describe_payments(status: pb.SystemStatusResponse) -> str:
     )
     waiting = status.payments_attention
     verb = "needs" if waiting == 1 else "need"
-    attention_text = f"; {waiting:,} {verb} admin attention" if waiting else ""
+    attention_text = f"; {waiting:,} {verb} attention" if waiting else ""
     return summary + attention_text + (f" ({', '.join(kinds)})" if kinds else "")
 
 
