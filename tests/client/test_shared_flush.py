@@ -24,7 +24,7 @@ def flush_files(tmp_path, monkeypatch):
     def flush(handles, kind="ext4", dirty_kib=300):
         device, flushed = tmp_path.stat().st_dev, []
         mounts = f"9 1 999:9 / / rw - xfs b rw\n21 9 {os.major(device)}:{os.minor(device)} / /a rw - {kind} a rw\n"
-        for name, text in {"MOUNTS": mounts, "MEMORY": f"MemTotal: 900000 kB\nDirty:   {dirty_kib} kB\n"}.items():
+        for name, text in {"MOUNTINFO": mounts, "MEMINFO": f"MemTotal: 900000 kB\nDirty:   {dirty_kib} kB\n"}.items():
             (tmp_path / name).write_text(text)
             monkeypatch.setattr(shared_flush, name, tmp_path / name)
         monkeypatch.setattr(os, "fsync", flushed.append)
