@@ -226,6 +226,7 @@ def test_legacy_events_get_code_and_path_appropriate_to_each_reader(database: Me
         for row in list(Event.select()):
             details = {k: v for k, v in json.loads(row.details).items() if k not in {"path", "source", "seen_facts"}}
             message = re.sub("^the folder ", "folder ", row.message).replace(" was shared with ", " is shared with ")
+            message = message.replace(" signed up", " enrolled")
             old_row = Event.update(code="", message=message, details=json.dumps(details))
             old_row.where(Event.event_id == row.event_id).execute()
 
