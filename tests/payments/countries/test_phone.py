@@ -89,7 +89,7 @@ def test_unknown_network_is_rejected_without_revealing_full_number(local: str) -
 
 
 def test_wrong_network_error_names_correct_network() -> None:
-    with pytest.raises(OperatorWrong, match="belongs to Orange Money, not to MTN MoMo") as caught:
+    with pytest.raises(OperatorWrong, match="is an Orange Money number, not an MTN MoMo number") as caught:
         check_network("237690000001", "mtn_momo", PREFIXES)
     assert "237690000001" not in str(caught.value)
     check_network("237690000001", "orange_money", PREFIXES)
