@@ -75,6 +75,7 @@ def database(request: pytest.FixtureRequest, tmp_path: Path, keyring: None) -> I
         return
     meta = request.getfixturevalue("postgres_meta")
     DATABASE.initialize(meta.database.engine)  # an earlier test may have opened another database
+    meta.database.damage = ""  # or reported damage, which stops all deletions
     # DELETE is faster than TRUNCATE, which creates new files. The `replica` role disables foreign key checks.
     empty = [f"DELETE FROM {table._meta.table_name}" for table in TABLES]
     meta.sql("; ".join(["SET LOCAL session_replication_role = replica", *empty]))
