@@ -222,12 +222,16 @@ def test_long_messages_shorten_page(database: Meta, monkeypatch: pytest.MonkeyPa
 
 
 def test_legacy_events_get_code_and_path_appropriate_to_each_reader(database: Meta, alice: Caller, bob: Caller) -> None:
+    def old_wording(message: str) -> str:
+        message = re.sub("^the folder ", "folder ", message)
+        return message.replace(" was shared with ", " is shared with ").replace(" signed up", " enrolled")
+
     def as_released() -> None:
         for row in list(Event.select()):
             details = {k: v for k, v in json.loads(row.details).items() if k not in {"path", "source", "seen_facts"}}
-            message = re.sub("^the folder ", "folder ", row.message).replace(" was shared with ", " is shared with ")
-            message = message.replace(" signed up", " enrolled")
-            old_row = Event.update(code="", message=message, details=json.dumps(details))
+            if "seen" in details:
+                details["seen"] = old_wording(details["seen"])
+            old_row = Event.update(code="", message=old_wording(row.message), details=json.dumps(details))
             old_row.where(Event.event_id == row.event_id).execute()
 
     def shown() -> list[tuple[str, str | None]]:

@@ -66,7 +66,7 @@ def test_file_is_unknown_if_no_row_or_upload_references_it() -> None:
         "", {"c": needed_chunk(n1="bad"), "d": RecordedChunk(is_needed=False)}, frozenset("u"), frozenset({("x", "n2")})
     )
     findings = find_unknown_files(known, {"n1": {"c", "u", "x"}, "n2": {"c", "d", "u", "x", "y"}})
-    assert [(finding.chunk_id, finding.message.split()[3]) for finding in findings] == [
+    assert [(finding.chunk_id, finding.message.split()[3].rstrip(":")) for finding in findings] == [
         ("x", "n1"),
         ("c", "n2"),
         ("d", "n2"),
