@@ -103,7 +103,7 @@ def test_failing_task_keeps_retrying_and_is_logged_once(
         gateway.is_failing = True
         await gateway.wait_until_idle()
         assert (await gateway.advance(5))["chore"] >= 4
-        assert caplog.text.count("upkeep, chore") == 1
+        assert caplog.text.count("maintenance (chore)") == 1
 
     asyncio.run(work())
 

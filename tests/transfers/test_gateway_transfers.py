@@ -444,7 +444,7 @@ class CountingDatabase:
 
     def __init__(self, database: Database) -> None:
         self._database = database
-        self.read, self.look = database.read, database.quick_read
+        self.read, self.quick_read = database.read, database.quick_read
         self.receipts = 0
 
     async def run(self, function: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
@@ -510,7 +510,7 @@ class SlowBeginDatabase:
         self.go_on = asyncio.Event()
         self.holds = asyncio.Event()
         self._db = database
-        self.look = database.quick_read
+        self.quick_read = database.quick_read
 
     async def read(self, function: Callable[..., Any], *words: Any) -> Any:
         return await self._db.read(function, *words)

@@ -110,7 +110,7 @@ def _delete_parser() -> CommandParser:
         "Move a file or an entire folder to the trash, or delete it permanently.",
         """
         delete /photos/cat.jpg
-        delete --permanent 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607   even if it's in the trash
+        delete --permanent 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607   even from the trash
         """,
     )
     REMOTE.apply_to(parser.add_argument("path", metavar="PATH_OR_ID", help="file or folder to delete"))
