@@ -53,7 +53,7 @@ def test_open_kit_prefers_newest_authentic_over_older_damaged_and_forged(tmp_pat
     assert open_kit(tmp_path) == {"key": b"new"}
     warnings = capsys.readouterr().err
     assert "cut/recovery.sealed is damaged" in warnings
-    assert "forged/recovery.sealed looks newer" in warnings
+    assert "forged/recovery.sealed appears to be a newer" in warnings
     assert open_kit(tmp_path / "old" / sealed_recovery_kit.FILE_NAME) == {"key": b"old"}
     with pytest.raises(RecoveryCodeWrong):
         open_kit(tmp_path)
