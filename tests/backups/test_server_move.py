@@ -139,7 +139,9 @@ def test_late_backup_run_does_not_supersede_final_backup_of_move(make_cluster, s
     def run_late_round(cluster):
         cluster.kill_gateway()
         cluster.start_gateway(LATE_BACKUPS)
-        cluster.wait(lambda: cluster.online() == NODES, what="the nodes")
+        # The database still lists the nodes as online, so only a new heartbeat shows that they have reconnected.
+        before = cluster.heartbeats()
+        cluster.wait(lambda: all(at > before[node] for node, at in cluster.heartbeats().items()), what="the nodes")
         cluster.run_round("backups", "backup copies")
 
     if late_server == "old":
