@@ -10,7 +10,7 @@ from support.program import ROOT
 
 pytestmark = pytest.mark.quick
 
-violations = runpy.run_path(str(ROOT / "scripts" / "page_layers.py"))["violations"]
+violations = runpy.run_path(str(ROOT / "scripts" / "page_layers.py"))["find_violations"]
 
 VALID_MODULES = {
     "lib/api.ts": "",

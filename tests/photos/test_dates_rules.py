@@ -106,7 +106,7 @@ def test_utc_times_are_converted_to_owners_time_zone(zone, expected):
 
 
 # The web app's rules are tested with the same cases.
-SIDECAR_NAMES = json.loads((ROOT / "cloudgrpc/web/src/features/backup/takeout/side_names.json").read_text("utf-8"))
+SIDECAR_NAMES = json.loads((ROOT / "cloudgrpc/web/src/features/backup/takeout/sidecar_names.json").read_text("utf-8"))
 
 
 @pytest.mark.parametrize(("side", "name"), SIDECAR_NAMES["fitting"] + SIDECAR_NAMES["fittingWithoutEnding"])

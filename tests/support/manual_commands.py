@@ -92,6 +92,8 @@ def _find_in_shell_line(line: str) -> Iterator[CommandLine]:
     # Other lines could be in any language, with quoting that a shell can't parse.
     if not re.search(r"(?:^|[ /(])cloudgrpc |scripts/\w+\.py", line):
         return
+    # An apostrophe inside a word of sample output doesn't start a quoted string.
+    line = re.sub(r"(?<=[a-z])'(?=[a-z])", "", line)
     for words in _split_commands(COMMAND_PREFIX.sub("", line)):
         program, *arguments = words[1:] if words[0] == "sudo" else words
         if not arguments:
