@@ -26,10 +26,10 @@ OTHER_MODULES = {
     "forwarded_sms",
     "json_calls",
     "monitoring",
-    "program",
+    "release_downloads",
     "security_txt",
     "tus",
-    "unsubscribing",
+    "unsubscribe",
     "uploads",
 }
 CONVERSION_MODULES = {"conversions"}  # test_video_copies.py tests these headers with real photos and videos
