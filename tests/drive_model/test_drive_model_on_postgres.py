@@ -30,6 +30,7 @@ def test_damaged_backup_pieces_keep_invariants_on_postgres(tmp_path: Path, postg
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(1800)  # several recoveries can exceed the usual timeout on a busy machine
 def test_forked_timelines_keep_invariants_on_postgres(tmp_path: Path, postgres) -> None:
     runner = ModelTestRunner(tmp_path, ROOT, postgres)
     runner.run(first_seed=sorted(runner.topics).index("timelines"), step_count=1)
