@@ -58,6 +58,9 @@ class AccessKeyRpcs:
 
 def parse_key_options(options: pb.AccessKeyOptions) -> AccessKeyOptions:
     """Validate the options for a new key and return them as `AccessKeyOptions`. Raises: InvalidField."""
+    # Check the length first, because validating thousands of names would block the event loop.
+    if len(options.folder) > paths.MAX_PATH_BYTES:
+        raise InvalidField(field="folder", reason=f"must be at most {paths.MAX_PATH_BYTES} bytes long")
     folder = tuple(filter(None, options.folder.split("/")))
     for name in folder:
         paths.check_name(name, "folder")
