@@ -14,6 +14,7 @@ from drive_model.steps.files import MAX_ENTRIES, write
 if TYPE_CHECKING:
     from drive_model.history import ModelHistory
 
+SIDECAR_YEAR = "2001"
 LOCKED_SIDECAR = json.dumps({"photoTakenTime": {"timestamp": "1000000000"}, "inLockedFolder": True}).encode()
 
 
@@ -51,14 +52,14 @@ def send_foreign_sidecar(history: ModelHistory) -> None:
     name = history.pick([f"{photo.name}.json", *([] if member == owner else [".nomedia"])])
     history.say(f"{'a visitor' if member == owner else member} sends {name} next to {owner}'s {model.path(photo)}")
 
-    dates = _timeline_dates(history, owner)
+    timeline = _read_timeline(history, owner)
     if member == owner:
         _send_through_link(history, owner, photo.parent_id, name)
     else:
         history.users[member].upload(name, LOCKED_SIDECAR, folder=photo.parent_id)
     unread = "SELECT 1 FROM side_file JOIN entry USING (version_id) WHERE NOT is_read AND parent_id IS NOT NULL"
     history.drive.eventually(lambda: not history.drive.cluster.rows(unread), f"{name} is read")
-    require(_timeline_dates(history, owner) == dates, 2, f"someone else's {name} changed {owner}'s timeline")
+    require(_read_timeline(history, owner) == timeline, 2, f"someone else's {name} changed {owner}'s timeline")
     files = history.call(owner, "ListFiles", folder_id=photo.parent_id, without_side_files=True).files
     sent_ids = [file.file_id for file in files if file.filename == name]
     require(len(sent_ids) == 1, 2, f"{owner} can't see {name}")
@@ -73,5 +74,10 @@ def _send_through_link(history: ModelHistory, owner: str, folder_id: str, name: 
     history.users[owner].end_link(link.link_id)
 
 
-def _timeline_dates(history: ModelHistory, owner: str) -> dict[str, str]:
-    return {one.file.file_id: one.file.media.taken_at for one in history.call(owner, "ListPhotos").found}
+def _read_timeline(history: ModelHistory, owner: str) -> dict[str, bool]:
+    """Map each photo in the timeline to whether it has the sidecar file's date.
+
+    Exact dates can't be compared, because a guessed date is recalculated whenever the photo's preview job runs.
+    """
+    photos = history.call(owner, "ListPhotos").found
+    return {photo.file.file_id: photo.file.media.taken_at.startswith(SIDECAR_YEAR) for photo in photos}
