@@ -84,7 +84,7 @@ class ExtractedText(Struct):
     """A file's text, or the reason it couldn't be extracted."""
 
     text: str = ""
-    problem: Literal["", "locked", "too_long", "unreadable"] = ""
+    problem: Literal["", "locked", "encrypted_workbook", "too_long", "unreadable"] = ""
 
 
 class DecodeResult(Struct):

@@ -73,6 +73,12 @@ class StatementTooLong(BadInput):
     maximum_lines: int
 
 
+class WorkbookEncrypted(BadInput):
+    code = "workbook_encrypted"
+    words = "This workbook is protected with a password. Save a copy without the password, and choose that copy."
+    hint = "Only PDF statements can be unlocked here."
+
+
 class TierUnknown(Missing):
     code = "tier_unknown"
     words = "Plan {tier_id} doesn't exist. Available plans: {tiers}."

@@ -44,16 +44,20 @@ def build_workbook(*sheets: str) -> bytes:
     return content.getvalue()
 
 
-def build_pdf(rows: list[list[str]], password: str) -> bytes:
+def build_pdf(rows: list[list[str]], password: str, *, is_landscape: bool = False) -> bytes:
     """Build a one-page PDF containing a table. A cell may have two lines.
 
     The file is encrypted with revision 2 of the standard security handler.
     """
-    drawing = ""
+    # A landscape page is a portrait page that's drawn sideways and rotated for display.
+    drawing = "0 1 -1 0 595 0 cm\n" if is_landscape else ""
+    page_box = b"/MediaBox[0 0 595 842]/Rotate 90" if is_landscape else b"/MediaBox[0 0 595 842]"
+    top = 500 if is_landscape else 800
+    stretch = 1.4 if is_landscape else 1
     for number, row in enumerate(rows):
         for left, cell in zip(COLUMN_OFFSETS, row, strict=True):
             lines = "".join(f"({line}) Tj 0 -9 Td " for line in cell.splitlines())
-            drawing += f"BT /F 7 Tf {left} {800 - 24 * number} Td {lines}ET\n"
+            drawing += f"BT /F 7 Tf {left * stretch:.0f} {top - 24 * number} Td {lines}ET\n"
 
     owner = bytes(32)
     permissions = (-4).to_bytes(4, "little", signed=True)
@@ -64,7 +68,7 @@ def build_pdf(rows: list[list[str]], password: str) -> bytes:
     objects = [
         b"<</Type/Catalog/Pages 2 0 R>>",
         b"<</Type/Pages/Kids[3 0 R]/Count 1>>",
-        b"<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]/Contents 4 0 R%b>>" % font,
+        b"<</Type/Page/Parent 2 0 R%b/Contents 4 0 R%b>>" % (page_box, font),
         b"<</Length %d>>stream\n%b\nendstream" % (len(stream), stream),
         f"<</Filter/Standard/V 1/R 2/P -4/O<{owner.hex()}>/U<{_rc4(key, PASSWORD_PADDING).hex()}> >>".encode(),
     ]

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.decoder.messages import PDF_SIGNATURE, Extraction
 from cloudgrpc.decoder.process import Decoder
-from cloudgrpc.errors import StatementLocked, StatementNotText, StatementTooLong
+from cloudgrpc.errors import StatementLocked, StatementNotText, StatementTooLong, WorkbookEncrypted
 from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ DOCUMENT_SIGNATURES = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0", PDF_SIGNATURE)
 async def extract_text(content: bytes, password: str = "") -> str:
     """Return a statement's text. `password` unlocks a PDF, and is never stored or logged.
 
-    Raises: StatementTooLong, StatementNotText, StatementLocked, DecoderUnavailable.
+    Raises: StatementTooLong, StatementNotText, StatementLocked, WorkbookEncrypted, DecoderUnavailable.
     """
     if len(content) > MAX_BYTES:
         raise _too_long_error()
@@ -59,6 +59,8 @@ async def _extract_from_document(content: bytes, password: str) -> str:
         raise StatementNotText
     if document.problem == "locked":
         raise StatementLocked
+    if document.problem == "encrypted_workbook":
+        raise WorkbookEncrypted
     if document.problem == "too_long":
         raise _too_long_error()
     # A scanned PDF opens, but has no text.

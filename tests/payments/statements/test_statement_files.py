@@ -11,7 +11,7 @@ import pytest
 from cloudgrpc.actions.payments.statement_files import extract_text
 from cloudgrpc.core.payments.statements.entries import StatementEntryKind
 from cloudgrpc.core.payments.statements.statement_parser import read_statement
-from cloudgrpc.errors import StatementLocked, StatementNotText, StatementTooLong
+from cloudgrpc.errors import StatementLocked, StatementNotText, StatementTooLong, WorkbookEncrypted
 from support.statement_files import build_pdf, build_workbook, sheet_xml
 
 MPESA = [
@@ -75,6 +75,25 @@ def test_pdf_is_parsed_with_password_whether_encrypted_or_not(needed):
         ("ULTABCQZXM", StatementEntryKind.RECEIVED, 150, "0712***111"),
         ("ULTAB7Q2XN", StatementEntryKind.PAID_OUT, 50, "0712***222"),
     ]
+
+
+def test_landscape_pdf_keeps_every_column():
+    assert read_transactions(build_pdf(MPESA, "", is_landscape=True), "KES") == read_transactions(
+        build_pdf(MPESA, ""), "KES"
+    )
+
+
+@pytest.mark.parametrize("address", ["B40000", "G1048576", "XFD80"])
+def test_stray_cell_does_not_make_a_workbook_too_long(address):
+    payments = [["Id", "Amount"], *([176500003210 + number, 1500] for number in range(60))]
+    stray = f'<row r="{address.lstrip("BGXFD")}"><c r="{address}" t="inlineStr"><is><t>x</t></is></c></row>'
+    transactions = read_transactions(build_workbook(sheet_xml(payments) + stray), "XAF")
+    assert [amount for _, _, amount, _ in transactions] == [1500] * 60
+
+
+def test_encrypted_workbook_error_names_the_password():
+    with pytest.raises(WorkbookEncrypted):
+        read_transactions(Path(__file__).with_name("encrypted.xlsx").read_bytes(), "XAF")
 
 
 @pytest.mark.parametrize("password", ["", "1234"])
