@@ -206,7 +206,7 @@ def test_full_smoke_test_makes_one_sale_and_reports_no_secrets_or_personal_data(
 
     personal = ["ngono", "atangana", "example", "0000001", "kribi", "wedding", HOST, "localhost", str(tester.folder)]
     campay_secrets = [campay_sandbox.USERNAME, campay_sandbox.PASSWORD, campay_sandbox.WEBHOOK_KEY]
-    sale_details = [sale.reference, sale.external_reference[:12], sale.code, sale.operator_reference, sale.description]
+    sale_details = [sale.reference, sale.external_reference[:8], sale.code, sale.operator_reference, sale.description]
     secrets = [smtp.USER, smtp.PASSWORD, SMS_KEY, code, key, user.token]
     report = tester.report_text().lower()
     assert [text for text in [*personal, *campay_secrets, *sale_details, *secrets] if text.lower() in report] == []

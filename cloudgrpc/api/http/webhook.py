@@ -21,6 +21,7 @@ from starlette.routing import Route
 
 from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds, try_acquire
 from cloudgrpc.core.nodes.peers import identify_visitor
+from cloudgrpc.core.payments import payment_ids
 from cloudgrpc.errors import CloudError
 from cloudgrpc.integrations.campay.webhook import is_signed
 from cloudgrpc.system import clock
@@ -112,7 +113,7 @@ class CampayWebhook:
 
         `doctor --trial` uses them to report the format of Campay's requests.
         """
-        payment_id = _sanitise_id(parameters.get("external_reference", ""))
+        payment_id = _get_payment_id(parameters)
         reference = _sanitise_id(parameters.get("reference", ""))
         if not (payment_id or reference):
             return
@@ -130,7 +131,7 @@ class CampayWebhook:
         if not is_signed(parameters.get("signature", ""), self._key):
             log.warning("rejected webhook request without a valid signature")
             return _response(403, BAD_SIGNATURE_MESSAGE)
-        payment_id = _sanitise_id(parameters.get("external_reference", ""))
+        payment_id = _get_payment_id(parameters)
         reference = _sanitise_id(parameters.get("reference", ""))
         try:
             await self._payments.handle_webhook(payment_id, reference)
@@ -194,6 +195,10 @@ def _parse_parameters(request: Request, body: bytes) -> dict[str, str]:
     if isinstance(fields, dict):
         parameters |= {key: value for key, value in fields.items() if isinstance(value, str)}
     return parameters
+
+
+def _get_payment_id(parameters: dict[str, str]) -> str:
+    return payment_ids.from_external_reference(_sanitise_id(parameters.get("external_reference", "")))
 
 
 def _sanitise_id(text: str) -> str:

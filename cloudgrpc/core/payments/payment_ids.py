@@ -6,11 +6,15 @@ Campay stores each payment's ID, so the ID itself records who bought what. Its 3
 
 Both hashes are salted and truncated, so they reveal nothing to Campay. The gateway identifies the customer and the
 offer by hashing each of its accounts and offers with the same salt.
+
+Campay asks for a UUID4, so the salt is chosen to make the digits a valid one. Campay gets it with hyphens. IDs from
+0.6.0 and earlier aren't UUID4s, and were sent without hyphens.
 """
 
 from __future__ import annotations
 
 import hashlib
+import re
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -20,11 +24,37 @@ SALT_DIGITS = 14
 CUSTOMER_DIGITS = 10
 OFFER_DIGITS = 8
 
+# The positions of a UUID's version and variant, and the digits that a UUID4 has there.
+VERSION_INDEX = 12
+VERSION_DIGIT = "4"
+VARIANT_INDEX = 16
+VARIANT_DIGITS = "89ab"
+
+PLAIN_ID = re.compile(r"([0-9a-f]{8})([0-9a-f]{4})([0-9a-f]{4})([0-9a-f]{4})([0-9a-f]{12})")
+HYPHENATED_ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
+
 
 def generate(random_digits: str, cluster_id: str, email: str, offer: StorageOffer) -> str:
     """Return the ID for a new payment in which the account with this email address buys this offer."""
-    salt = random_digits[:SALT_DIGITS]
-    return salt + _customer_hash(salt, cluster_id, email) + _offer_hash(salt, offer)
+    while True:
+        salt = random_digits[:VERSION_INDEX] + VERSION_DIGIT + random_digits[VERSION_INDEX + 1 : SALT_DIGITS]
+        payment_id = salt + _customer_hash(salt, cluster_id, email) + _offer_hash(salt, offer)
+        # The variant digit is part of the customer hash, which older releases must still be able to match. One salt in
+        # four gives a valid digit.
+        if payment_id[VARIANT_INDEX] in VARIANT_DIGITS:
+            return payment_id
+        random_digits = _hash(random_digits)
+
+
+def to_external_reference(payment_id: str) -> str:
+    """Return the ID in a UUID's usual spelling, with hyphens."""
+    match = PLAIN_ID.fullmatch(payment_id)
+    return "-".join(match.groups()) if match else payment_id
+
+
+def from_external_reference(reference: str) -> str:
+    """Return the payment ID that Campay's `external_reference` names, in either spelling."""
+    return reference.replace("-", "").lower() if HYPHENATED_ID.fullmatch(reference) else reference
 
 
 def matches_customer(payment_id: str, cluster_id: str, email: str) -> bool:

@@ -20,6 +20,7 @@ from datetime import UTC, timedelta
 from typing import TYPE_CHECKING, Any, TypeVar
 from urllib.parse import quote
 
+from cloudgrpc.core.payments import payment_ids
 from cloudgrpc.core.payments.payment_states import CURRENCY
 from cloudgrpc.core.payments.phone import mask
 from cloudgrpc.errors import CampayDown, MobileMoneyDown
@@ -77,16 +78,23 @@ class CampayClient:
     call normally makes one request, or up to four if the token has to be renewed. Cancelling the caller doesn't stop
     the work.
 
-    `on_answer`: see `CampayTransport`. Raises: SettingsWrong if the trusted certificates can't be read.
+    `on_answer`: see `CampayTransport`. `needs_plain_ids` returns whether the server could still go back to a release
+    that only recognises its payments if their IDs were sent without hyphens.
+
+    Raises: SettingsWrong if the trusted certificates can't be read.
     """
 
     def __init__(
-        self, settings: Settings, on_answer: Callable[[str, CampayResponse], object] = lambda *_: None
+        self,
+        settings: Settings,
+        on_answer: Callable[[str, CampayResponse], object] = lambda *_: None,
+        needs_plain_ids: Callable[[], bool] = lambda: False,
     ) -> None:
         # Imported lazily: importing requests takes 0.1 s, and a gateway without payments doesn't need it.
         from cloudgrpc.integrations.campay.http import CampayTransport
 
         self.mode = settings.mode
+        self._needs_plain_ids = needs_plain_ids
         self._secrets = (settings.password, settings.username)
         self._http = CampayTransport(settings, on_answer)
         self._token = CampayToken(self._http, settings.username, settings.password)
@@ -102,12 +110,13 @@ class CampayClient:
         Raises: PhoneWrong, AmountRefused, PaymentRefused, PaymentThrottled or MobileMoneyDown if the customer
         definitely won't be charged; otherwise CollectOutcomeUnknown.
         """
+        external_reference = payment_id if self._needs_plain_ids() else payment_ids.to_external_reference(payment_id)
         request = {
             "amount": str(amount_xaf),
             "currency": CURRENCY,
             "from": phone,
             "description": description,
-            "external_reference": payment_id,
+            "external_reference": external_reference,
         }
         try:
             response = await self._collecting.run(lambda: self._send_request("POST", "/collect/", request))

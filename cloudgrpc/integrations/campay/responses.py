@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from decimal import ROUND_FLOOR, Decimal, InvalidOperation
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.core.payments import payment_ids
 from cloudgrpc.core.payments.payment_states import CampayHistoryEntry, CampayRecord
 from cloudgrpc.core.payments.phone import mask
 from cloudgrpc.errors import AmountRefused, PaymentRefused, PaymentThrottled, PhoneWrong
@@ -26,6 +27,9 @@ ERROR_CODE = re.compile(r"(?<![A-Za-z0-9])ER(101|102|201|301)(?![A-Za-z0-9])", r
 LONG_NUMBER = re.compile(r"\+?[0-9](?:[ .-]?[0-9]){7,}")
 
 PAYMENT_ID = re.compile(r"(?<![\w-])[0-9a-f]{32}(?![\w-])")
+# What precedes the payment ID in the descriptions that we send.
+ID_PREFIX = ", payment "
+
 RATE_LIMIT = re.compile(r"rate.?limit|too many|throttled", re.IGNORECASE)
 
 # The strings that Campay sends for missing values.
@@ -141,7 +145,7 @@ def parse_record(body: Any) -> CampayRecord | None:
         return None
     return CampayRecord(
         reference=_get_string(body, "reference"),
-        external_reference=_get_string(body, "external_reference"),
+        external_reference=_get_payment_id(body),
         amount_xaf=parse_whole_xaf(body.get("amount")),
         currency=_get_string(body, "currency"),
         status=_get_string(body, "status"),
@@ -174,7 +178,7 @@ def find_payment(entries: Iterable[dict[str, Any]], payment_id: str) -> str | No
         return None
     entries = list(entries)
     whole_word = re.compile(rf"(?<![\w-]){re.escape(payment_id)}(?![\w-])")
-    by_external_reference = [entry for entry in entries if _get_string(entry, "external_reference") == payment_id]
+    by_external_reference = [entry for entry in entries if _get_payment_id(entry) == payment_id]
     by_description = [entry for entry in entries if whole_word.search(str(entry.get("description")))]
     for entry in by_external_reference + by_description:
         reference = get_entry_reference(entry)
@@ -184,28 +188,39 @@ def find_payment(entries: Iterable[dict[str, Any]], payment_id: str) -> str | No
 
 
 def parse_transactions(entries: Iterable[dict[str, Any]]) -> list[CampayHistoryEntry]:
-    """Return every transaction in the history that has a reference.
-
-    Our payment ID is taken from `external_reference`, falling back to the description. It's "" if neither contains one.
-    """
+    """Return every transaction in the history that has a reference."""
     transactions = []
     for entry in entries:
-        id_match = PAYMENT_ID.search(_get_string(entry, "external_reference")) or PAYMENT_ID.search(
-            str(entry.get("description"))
-        )
         if reference := get_entry_reference(entry):
             listed = CampayHistoryEntry(
                 reference,
-                id_match[0] if id_match else "",
+                _find_our_payment_id(entry),
                 parse_whole_xaf(entry.get("amount")),
                 _get_string(entry, "status"),
                 at=_parse_timestamp(_get_string(entry, "datetime")),
                 phone=get_text(entry, "phone_number"),
                 provider=PROVIDERS.get(_get_string(entry, "operator").lower(), ""),
-                description=sanitise_text(_get_string(entry, "description").partition(", payment ")[0]),
+                description=sanitise_text(_get_string(entry, "description").partition(ID_PREFIX)[0]),
             )
             transactions.append(listed)
     return transactions
+
+
+def _get_payment_id(body: dict[str, Any]) -> str:
+    return payment_ids.from_external_reference(_get_string(body, "external_reference"))
+
+
+def _find_our_payment_id(entry: dict[str, Any]) -> str:
+    """Return the payment ID in a history entry's external reference or description, or "" if it isn't our payment.
+
+    Payouts and other shops on the same Campay account use UUIDs too, so one only counts if the description could be
+    ours.
+    """
+    description = str(entry.get("description"))
+    could_be_ours = ID_PREFIX in description or not get_text(entry, "description")
+    reference = _get_payment_id(entry) if could_be_ours else _get_string(entry, "external_reference")
+    match = PAYMENT_ID.search(reference) or PAYMENT_ID.search(description)
+    return match[0] if match else ""
 
 
 def _parse_timestamp(text: str) -> int:

@@ -7,6 +7,7 @@ import contextlib
 import logging
 import os
 import signal
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import __version__
@@ -23,7 +24,7 @@ from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.network import home_address, rpc
 from cloudgrpc.servers import restore_folders
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER, lock_data_folder
-from cloudgrpc.servers.gateway import placeholder_secrets
+from cloudgrpc.servers.gateway import placeholder_secrets, upgrade_backups
 from cloudgrpc.servers.gateway.components import GatewayComponents, GatewayDependencies
 from cloudgrpc.servers.gateway.credentials import GatewayCertificates
 from cloudgrpc.servers.gateway.external_services import ExternalServices
@@ -69,6 +70,9 @@ log = logging.getLogger(__name__)
 FINAL_FLUSH_TIMEOUT_S = 10.0
 
 SHUTDOWN_GRACE_S = 2.0
+
+# Releases up to this migration require Campay's external reference to equal the payment ID, which has no hyphens.
+LAST_PLAIN_ID_MIGRATION = "0022_timelines"
 
 # The bounds of the backoff between attempts to connect to the database at startup.
 MIN_BACKOFF_S = 0.25
@@ -346,7 +350,7 @@ def _build_campay(config: Config) -> CampayClient | None:
     # Importing Campay's HTTP client takes 0.1 s, so only gateways that sell storage import it.
     from cloudgrpc.integrations.campay.client import CampayClient
 
-    return CampayClient(config.campay)
+    return CampayClient(config.campay, needs_plain_ids=partial(upgrade_backups.can_return_to, LAST_PLAIN_ID_MIGRATION))
 
 
 async def _print_startup_message(

@@ -44,6 +44,11 @@ def earliest_rollback_time() -> int | None:
     return int((min(mtimes_s) - MAX_WRITE_TIME_S) * SECOND_US)
 
 
+def can_return_to(migration: str) -> bool:
+    """Return whether a backup is kept for going back to a release that ends with this migration or an earlier one."""
+    return any(path.stem <= migration for path in Path(UPGRADE_BACKUPS).glob("*.backup"))
+
+
 async def delete_expired(database: Database, settings: Upkeep) -> None:
     """Delete expired backups from the gateway's working directory.
 

@@ -32,7 +32,7 @@ JSON = st.recursive(
     lambda inner: st.lists(inner) | st.dictionaries(st.text(), inner),
     max_leaves=20,
 )
-PAYMENT_ID = "5d0c7c1e-1111-4222-8333-123456789abc"
+PAYMENT_ID = "5d0c7c1e111142228333123456789abc"
 
 
 @pytest.mark.parametrize("told", [10, 10.0, "10", "10.00", " 10 ", "10.0"])
@@ -201,3 +201,18 @@ def test_fee_is_amount_minus_net_amount(net: object, fee_cents: int | None) -> N
     record = parse_record(body | {"app_amount": net})
     assert record
     assert (record.fee_cents, record.operator_reference) == (fee_cents, "MP260729.1716.C73941")
+
+
+@pytest.mark.parametrize(
+    ("description", "is_ours"),
+    [("CloudGrpc Starter, payment 0123", True), ("None", True), ("payout", False)],
+)
+def test_history_recognises_a_uuid_unless_another_program_sent_it(description: str, is_ours: bool) -> None:
+    payment_id = "0123456789ab4def8123456789abcdef"
+    entry = {
+        "reference": "r1",
+        "external_reference": "01234567-89AB-4DEF-8123-456789ABCDEF",
+        "description": description,
+    }
+    assert find_payment([entry], payment_id) == "r1"
+    assert [listed.payment_id for listed in parse_transactions([entry])] == [payment_id if is_ours else ""]

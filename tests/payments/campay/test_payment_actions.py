@@ -19,6 +19,7 @@ from cloudgrpc.actions.payments.payment_reconciliation import OPEN_CACHE_TTL_S
 from cloudgrpc.api.grpc.services.payment_serializers import words
 from cloudgrpc.core.accounts.site import DEFAULTS
 from cloudgrpc.core.nodes.peers import PeerInfo
+from cloudgrpc.core.payments.payment_ids import to_external_reference
 from cloudgrpc.core.payments.payment_states import GIVE_UP_US, UNKNOWN_AFTER_US, PaymentState
 from cloudgrpc.errors import (
     AdminKeyWrong,
@@ -98,7 +99,7 @@ class SandboxCustomer:
         (reference,) = [
             transaction.reference
             for transaction in transactions
-            if transaction.external_reference == payment.payment_id
+            if transaction.external_reference == to_external_reference(payment.payment_id)
         ]
         self.campay.sandbox.settle(reference, status)
 
@@ -424,7 +425,7 @@ def test_admin_can_set_only_payments_own_reference(buying: SandboxCustomer) -> N
     (reference,) = [
         transaction.reference
         for transaction in buying.campay.sandbox.transactions.values()
-        if transaction.external_reference == lost.payment_id
+        if transaction.external_reference == to_external_reference(lost.payment_id)
     ]
     assert buying.shop.run(buying.shop.desk.set_reference(ADMIN, lost.payment_id, reference)).state == "completed"
 

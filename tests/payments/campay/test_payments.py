@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
@@ -11,6 +12,7 @@ import requests
 from cloudgrpc.config import MIB
 from cloudgrpc.integrations.campay.webhook import sign_claims
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS
 from support.clients.grpc_user import CALL_S, rejected
 from support.cluster import LocalCluster
 from support.every_rpc import admin_key
@@ -73,6 +75,25 @@ def test_webhook_alone_grants_storage_exactly_once(
         BOUGHT_BYTES,
         before + BOUGHT_BYTES,
     )
+
+
+@pytest.mark.parametrize(
+    ("backup", "has_hyphens"), [("", True), ("0021_lasting.backup", False), ("0023_later.backup", True)]
+)
+def test_external_reference_is_a_uuid4_that_any_release_we_can_go_back_to_recognises(
+    campay: SandboxServer, shop: AnyCluster, alice: GrpcUser, backup: str, has_hyphens: bool
+) -> None:
+    backups = shop.logs / UPGRADE_BACKUPS
+    backups.mkdir(exist_ok=True)
+    (backups / (backup or "unrelated")).touch()
+    try:
+        payment = alice.buy(PAYS_IMMEDIATELY)
+    finally:
+        (backups / (backup or "unrelated")).unlink()
+    sent = campay.sandbox.transactions[payment.transaction_ref].external_reference
+    assert uuid.UUID(sent).version == 4
+    assert sent == (str(uuid.UUID(payment.payment_id)) if has_hyphens else payment.payment_id)
+    shop.wait(lambda: read_state(shop, payment.payment_id) == "completed", what="the webhook's effect")
 
 
 @pytest.mark.parametrize("quantity", [-1, -(2**31), 101, 2**31 - 1])

@@ -19,6 +19,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
 
 from cloudgrpc.core.clock import DAY_US, MINUTE_US, ClockState
+from cloudgrpc.core.payments.payment_ids import from_external_reference
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import CloudError
 from cloudgrpc.integrations.campay import sandbox_scenarios
@@ -188,7 +189,7 @@ class PaymentStateMachine(RuleBasedStateMachine):
     def race_renewal_webhooks_with_refund(self, tier: str, which: int) -> None:
         async def handle_webhook(shop: PaymentHarness) -> None:
             for made in list(self.campay.sandbox.transactions.values())[-1:]:
-                await shop.settling.handle_webhook(made.external_reference, made.reference)
+                await shop.settling.handle_webhook(from_external_reference(made.external_reference), made.reference)
 
         self.pay_at_campay(tier, 1)
         others = [self.second, self.gateway()]
@@ -294,7 +295,10 @@ class PaymentStateMachine(RuleBasedStateMachine):
         if made:
             transaction = made[which % len(made)]
             reference = made[0].reference if lies else transaction.reference
-            self.attempt(crash_at, self.shop.settling.handle_webhook(transaction.external_reference, reference))
+            self.attempt(
+                crash_at,
+                self.shop.settling.handle_webhook(from_external_reference(transaction.external_reference), reference),
+            )
 
     @rule(crash_at=CRASH_POINTS)
     def run_payment_checks(self, crash_at: int | None) -> None:
@@ -356,9 +360,9 @@ class PaymentStateMachine(RuleBasedStateMachine):
         assert all(each.receipt_number for each in vouchers)
         assert numbers[0][0] == numbers[0][1], "the receipts' numbers have a gap"
         assert {*grants} - {each.payment_id for each in vouchers} <= {
-            each.external_reference for each in made if each.status == "SUCCESSFUL"
+            from_external_reference(each.external_reference) for each in made if each.status == "SUCCESSFUL"
         }
-        collected_ids = [each.external_reference for each in made]
+        collected_ids = [from_external_reference(each.external_reference) for each in made]
         assert len(collected_ids) == len(set(collected_ids)), "Campay was asked twice to collect"
         tiers = [each.tier_id for each in payments if each.state in (PaymentState.PENDING, PaymentState.PROCESSING)]
         assert len(tiers) == len(set(tiers)), "two payments for one tier are open"
@@ -371,7 +375,7 @@ class PaymentStateMachine(RuleBasedStateMachine):
             successful = [
                 each
                 for each in self.campay.sandbox.transactions.values()
-                if (each.external_reference, each.status) == (payment.payment_id, "SUCCESSFUL")
+                if (from_external_reference(each.external_reference), each.status) == (payment.payment_id, "SUCCESSFUL")
             ]
             assert bool(successful) == (payment.payment_id in grants), payment.__data__
 

@@ -10,6 +10,7 @@ import msgspec
 import pytest
 
 from cloudgrpc.actions.payments.restored_payments import RestoredPayments
+from cloudgrpc.core.payments.payment_ids import to_external_reference
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta.accounts import accounts
 from cloudgrpc.meta.accounts.models import Account
@@ -87,7 +88,10 @@ def test_restore_reconciles_open_and_missing_payments_with_campay(
         assert quota == (1 << 30) + TIER_BYTES + after.storage_bytes
         rebuilt = meta.run(Payment.get_by_id, after.payment_id)
         assert (rebuilt.state, rebuilt.tier_id, rebuilt.quantity) == (PaymentState.COMPLETED, "basic", 3)
-        assert (rebuilt.reference, rebuilt.phone) == (campay_references[after.payment_id], after.phone)
+        assert (rebuilt.reference, rebuilt.phone) == (
+            campay_references[to_external_reference(after.payment_id)],
+            after.phone,
+        )
         assert not read_reconciliation(meta).payments_unknown
         catch_up(meta, campay.settings())
         assert meta.run(Account.get_by_id, alice.account_id).quota_bytes == quota
