@@ -52,7 +52,7 @@ def _read_pdf_pages(file: BinaryIO, password: str) -> Iterator[str]:
         # Try the password second: a file that doesn't need one may reject a password meant for another file.
         document = pypdfium2.PdfDocument(file, password=password)
     for page in document:
-        # `get_text_bounded` would drop the text beyond the unrotated edges of a landscape page.
+        # `get_text_bounded` would drop the line breaks on a rotated page, and merge its rows.
         lines = page.get_textpage().get_text_range().splitlines()
         page.close()
         yield "\n".join(lines) + "\n\n"

@@ -77,10 +77,12 @@ def test_pdf_is_parsed_with_password_whether_encrypted_or_not(needed):
     ]
 
 
-def test_landscape_pdf_keeps_every_column():
-    assert read_transactions(build_pdf(MPESA, "", is_landscape=True), "KES") == read_transactions(
-        build_pdf(MPESA, ""), "KES"
-    )
+def test_landscape_pdf_keeps_every_payment():
+    ids = ["ULTABCQZX1", "ULTABCQZX2", "ULTABCQZX3"]
+    details = "Funds received from - 0712***111 PAYER"
+    rows = [[receipt, "2026-12-28 09:12:00", details, "Completed", "150.00", "", "950.00"] for receipt in ids]
+    transactions = read_transactions(build_pdf([MPESA[0], *rows], "", is_landscape=True), "KES")
+    assert transactions == [(receipt, StatementEntryKind.RECEIVED, 150, "0712***111") for receipt in ids]
 
 
 @pytest.mark.parametrize("address", ["B40000", "G1048576", "XFD80"])
