@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.transfers.downloads import Downloads
 from cloudgrpc.chunks.cache import CachePriority
 from cloudgrpc.core.photos import location_stripping
+from cloudgrpc.core.photos.location_checks import LocationNotRemovable
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import Missing, PositionStays
 from cloudgrpc.meta.files import chunk_lists
@@ -73,7 +74,7 @@ class LocationStrippedDownloads(Downloads):
         """Return stripped copies, also skipping files that can't be stripped. `open` reports the error for those."""
         copies = []
         for file, content in await super().read_batch(person, file_ids):
-            with suppress(location_stripping.LocationNotRemovable):
+            with suppress(LocationNotRemovable):
                 copy = await _strip_location(file.name, file.mime_type, content)
                 copies.append((replace(file, size_bytes=len(copy), digest=""), copy))
         return copies
@@ -106,7 +107,7 @@ class LocationStrippedDownloads(Downloads):
             if number not in cached_chunks:
                 fetches += 1
                 if fetches > MAX_FETCHES:
-                    raise location_stripping.LocationNotRemovable
+                    raise LocationNotRemovable
                 pieces = await self._db.read(chunk_lists.list_chunks, file.version_id, number - 1, 1, file.seal)
                 if not pieces:
                     raise Missing(what=file.name)
@@ -127,7 +128,7 @@ class LocationStrippedDownloads(Downloads):
 
         try:
             return await location_stripping.plan_stripping(file.name, file.mime_type, file.size_bytes, read)
-        except location_stripping.LocationNotRemovable:
+        except LocationNotRemovable:
             return None
 
 
@@ -135,7 +136,7 @@ async def strip_jpeg_location(picture: bytes) -> bytes:
     """Strip the location from a thumbnail, since one supplied by a client may contain it. Raises: Missing."""
     try:
         return await _strip_location("", "image/jpeg", picture)
-    except location_stripping.LocationNotRemovable as error:
+    except LocationNotRemovable as error:
         raise Missing(what="The thumbnail") from error
 
 

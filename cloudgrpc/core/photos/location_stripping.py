@@ -13,23 +13,26 @@ import zlib
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.photos import sidecar_files
+from cloudgrpc.core.photos import location_checks, sidecar_files
+from cloudgrpc.core.photos.location_checks import LocationNotRemovable
 from cloudgrpc.core.photos.media import detect_kind
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable
+    from collections.abc import AsyncIterator
 
-    # Takes an offset and a length. Returns fewer bytes at the end of the file.
-    ReadAt = Callable[[int, int], Awaitable[bytes]]
+    from cloudgrpc.core.photos.location_checks import ReadAt
 
 # Limits that stop a crafted file from tying up the gateway.
 MAX_READS = 20_000
+MAX_REREAD_BYTES = 64 << 20
 
 MAX_BLANKS = 500
 
 # The maximum number of tags read from one EXIF directory.
 MAX_TAGS = 200
 
+# Enough to recognise a format, and to tell text from binary data.
+HEAD_BYTES = 512
 WINDOW_BYTES = 256 << 10
 TABLE_BYTES = 1 << 20
 
@@ -45,23 +48,26 @@ _END_OF_IMAGE = 0xD9
 _PNG_KEPT = b"IHDR PLTE IDAT IEND tRNS gAMA cHRM sRGB iCCP cICP sBIT bKGD pHYs acTL fcTL fdAT".split()
 _WEBP_KEPT = (b"VP8 ", b"VP8L", b"VP8X", b"ALPH", b"ANIM", b"ANMF", b"ICCP")
 _BOXES_KEPT = {
-    b"": b"ftyp mdat".split(),
-    b"moov": b"mvhd iods".split(),
+    b"": b"ftyp mdat styp sidx mfra".split(),
+    b"moov": b"mvhd iods mvex".split(),
+    b"moof": [b"mfhd"],
+    b"traf": b"tfhd tfdt trun sdtp sbgp sgpd subs".split(),
     b"trak": b"tkhd edts tref tapt".split(),
     b"mdia": b"mdhd hdlr minf elng".split(),
 }
-# Other formats that can contain a location: TIFF and most raw formats, Matroska, AVI, JPEG XL, old QuickTime.
-_UNSUPPORTED_FORMATS = re.compile(
-    rb"II[*RU]|MM\0[*+]|FUJIFILM|\x1aE\xdf\xa3|RIFF....AVI |....(?:JXL |moov|mdat|wide)", re.DOTALL
-)
+_CONTAINERS = {(b"", b"moov"), (b"moov", b"trak"), (b"", b"moof"), (b"moof", b"traf")}
+_JPEG_XL_IMAGE = (b"JXL ", b"ftyp", b"jxlc", b"jxlp", b"jxll", b"jxli", b"jbrd")
+# Raw formats that can contain a location and aren't plain TIFF: Olympus, Panasonic and Fujifilm.
+_UNSUPPORTED_FORMATS = re.compile(rb"IIR[OS]\x08|MMOR\0|IIU\0|FUJIFILMCCD-RAW")
+# Formats with nowhere to store a location: BMP, JPEG XL without a container, Netpbm, QOI and MPEG program streams.
+_UNTAGGED_FORMATS = re.compile(rb"BM|\xff\x0a|P[1-6]\s|qoif|\0\0\x01[\xba\xb3]")
+# Drawings and documents that have an image MIME type.
+_DRAWING_TYPES = re.compile("svg|icon|dwg|dxf|djvu|emf|wmf")
+_CONTROL_CHARACTERS = re.compile(rb"[\0-\x08\x0e-\x1f]")
 _EXIF = b"Exif\0\0"
 _ORIENTATION = 0x0112
 _EXIF_DIRECTORY = 0x8769
 _DATE_TAKEN = 0x9003
-
-
-class LocationNotRemovable(Exception):
-    """The file may contain a location that can't be found because the file is damaged or its format is unknown."""
 
 
 @dataclass(frozen=True)
@@ -100,14 +106,14 @@ class LocationStrippingPlan:
 async def plan_stripping(name: str, mime_type: str, size_bytes: int, read: ReadAt) -> LocationStrippingPlan:
     """Work out which bytes to blank so that a copy of the file doesn't reveal its location.
 
-    The format is detected from the first bytes. Files that aren't photos or videos need no changes. Neither do BMPs,
-    which have no tags.
+    The format is detected from the first bytes. Files that aren't photos or videos need no changes. Formats that we
+    can't edit are also left unchanged, if `location_checks` finds that they have no location.
 
-    Raises: LocationNotRemovable if the file is damaged, is a photo's sidecar file, or may contain a location in an
-    unsupported format.
+    Raises: LocationNotRemovable if the file is damaged, is a photo's sidecar file, or may contain a location in a
+    format that we can't edit.
     """
     file = _MediaFile(read, LocationStrippingPlan(size_bytes))
-    head = await read(0, 16)
+    head = await read(0, HEAD_BYTES)
     try:
         if head.startswith(b"\xff\xd8\xff"):
             await _strip_jpeg(file)
@@ -115,21 +121,46 @@ async def plan_stripping(name: str, mime_type: str, size_bytes: int, read: ReadA
             await _strip_png(file)
         elif head.startswith(b"RIFF") and head[8:12] == b"WEBP":
             await _strip_webp(file)
-        elif head[4:8] == b"ftyp":
+        # Old QuickTime files have no "ftyp" box. Text can have "wide" at the same offset.
+        elif head[4:8] == b"ftyp" or (head[4:8] in {b"moov", b"mdat", b"wide"} and not _is_text(head)):
             await _strip_boxes(file, b"", 0, size_bytes)
-        elif head.startswith((b"GIF87a", b"GIF89a")):
-            await _check_gif(file)
-        elif _is_unsupported_media(name, mime_type, head) or await _is_sidecar(name, read):
+        elif not await _check_uneditable(file, head) and (
+            _is_unsupported_media(name, mime_type, head) or await _is_sidecar(name, read)
+        ):
             raise LocationNotRemovable
     except (struct.error, IndexError) as error:
         raise LocationNotRemovable from error
     return file.copy
 
 
-def _is_unsupported_media(name: str, mime_type: str, head: bytes) -> bool:
-    if not head or head.startswith(b"BM"):
+async def _check_uneditable(file: _MediaFile, head: bytes) -> bool:
+    """Return whether the file has a format that we can check but not edit. Raises: LocationNotRemovable."""
+    if head.startswith((b"GIF87a", b"GIF89a")):
+        await _check_gif(file)
+    elif head.startswith((b"II*\0", b"MM\0*", b"II+\0", b"MM\0+")):
+        await location_checks.check_tiff(file.read)
+    elif head.startswith(b"8BPS\0"):
+        await location_checks.check_photoshop(file.read)
+    elif head.startswith(b"\x1aE\xdf\xa3"):
+        await location_checks.check_matroska(file.read, file.copy.size_bytes)
+    elif head.startswith(b"RIFF") and head[8:12] == b"AVI ":
+        await location_checks.check_avi(file.read, 0, file.copy.size_bytes)
+    elif head.startswith(b"\0\0\0\x0cJXL "):
+        await _check_jpeg_xl(file)
+    else:
         return False
-    return bool(_UNSUPPORTED_FORMATS.match(head)) or _is_likely_media(name, mime_type)
+    return True
+
+
+def _is_text(head: bytes) -> bool:
+    return not _CONTROL_CHARACTERS.search(head)
+
+
+def _is_unsupported_media(name: str, mime_type: str, head: bytes) -> bool:
+    # Browsers upload TypeScript files with a video's MIME type.
+    if _is_text(head) or _UNTAGGED_FORMATS.match(head):
+        return False
+    return bool(_UNSUPPORTED_FORMATS.match(head)) or is_likely_media(name, mime_type)
 
 
 async def _is_sidecar(name: str, read: ReadAt) -> bool:
@@ -138,8 +169,9 @@ async def _is_sidecar(name: str, read: ReadAt) -> bool:
     )
 
 
-def _is_likely_media(name: str, mime_type: str) -> bool:
-    has_media_type = mime_type.lower().startswith(("image/", "video/")) and not re.search("svg|icon", mime_type)
+def is_likely_media(name: str, mime_type: str) -> bool:
+    """Return whether a file's name or MIME type says that it's a photo or video."""
+    has_media_type = mime_type.lower().startswith(("image/", "video/")) and not _DRAWING_TYPES.search(mime_type)
     return has_media_type or detect_kind(name, "") in {"picture", "video"}
 
 
@@ -149,12 +181,16 @@ class _MediaFile:
     # The edits collected so far: the stripped copy's size and its blanked ranges.
     copy: LocationStrippingPlan
     reads: int = 0
+    read_bytes: int = 0
     # Whether an item table has been seen. A HEIF file has only one.
     has_items: bool = False
 
     async def read(self, offset: int, length: int) -> bytes:
         self.reads += 1
         if self.reads > MAX_READS or length > TABLE_BYTES or offset >= self.copy.size_bytes:
+            raise LocationNotRemovable
+        self.read_bytes += length
+        if self.read_bytes > self.copy.size_bytes * 2 + MAX_REREAD_BYTES:
             raise LocationNotRemovable
         return await self.read_at(offset, length)
 
@@ -279,9 +315,25 @@ async def _strip_webp(file: _MediaFile) -> None:
 
 
 async def _check_gif(file: _MediaFile) -> None:
-    """Reject the rare GIF that contains XMP, the only place where a GIF can store a location."""
+    """Check a GIF's XMP, the only place where it can store a location."""
     for at in range(0, file.copy.size_bytes, WINDOW_BYTES):
-        if b"XMP DataXMP" in await file.read(at, WINDOW_BYTES + 16):
+        for match in re.finditer(b"XMP DataXMP", await file.read(at, WINDOW_BYTES + 16)):
+            xmp, end, _ = (await file.read(at + match.start(), WINDOW_BYTES)).partition(b"</x:xmpmeta>")
+            if not end:
+                raise LocationNotRemovable
+            location_checks.check_text(xmp)
+
+
+async def _check_jpeg_xl(file: _MediaFile) -> None:
+    """Check the EXIF and XMP boxes of a JPEG XL container. Compressed metadata ("brob") is rejected unread."""
+    async for kind, _, content, stop in _iter_boxes(file, 0, file.copy.size_bytes):
+        if kind == b"Exif":
+            # The box starts with the offset of the EXIF data.
+            data = await file.read(content, stop - content)
+            await location_checks.check_exif(data[4 + int.from_bytes(data[:4]) :])
+        elif kind == b"xml ":
+            location_checks.check_text(await file.read(content, stop - content))
+        elif kind not in _JPEG_XL_IMAGE:
             raise LocationNotRemovable
 
 
@@ -316,10 +368,10 @@ async def _strip_boxes(file: _MediaFile, parent: bytes, start: int, end: int) ->
     Raises: LocationNotRemovable, including when a track may contain location data.
     """
     async for kind, at, content, stop in _iter_boxes(file, start, end):
-        # These boxes indicate fragmented tracks, or dashcam locations stored between the frames.
-        if kind in {b"moof", b"gps "}:
+        # These boxes indicate a compressed index, or dashcam locations stored between the frames.
+        if kind in {b"cmov", b"gps "}:
             raise LocationNotRemovable
-        if (parent, kind) in {(b"", b"moov"), (b"moov", b"trak")}:
+        if (parent, kind) in _CONTAINERS:
             await _strip_boxes(file, kind, content, stop)
         elif (parent, kind) == (b"trak", b"mdia"):
             await _check_track(file, content, stop)
