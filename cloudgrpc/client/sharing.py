@@ -111,6 +111,14 @@ def create_link(session: Session, place: RemotePlace, options: pb.LinkOptions) -
     return session.call(session.gateway.sharing.CreateLink, request).link
 
 
+def find_withheld(session: Session, link: pb.LinkInfo) -> pb.PreviewSharingResponse:
+    """Return the files that a link won't serve if it hides locations."""
+    request = pb.PreviewSharingRequest(session_token=session.token, album_id=link.album_id, with_withheld=True)
+    if not link.album_id:
+        request.file_ids.append(link.file_id)
+    return session.call(session.gateway.sharing.PreviewSharing, request)
+
+
 def change_link(session: Session, link_id: str, options: pb.LinkOptions) -> pb.LinkInfo:
     request = pb.ChangeLinkRequest(session_token=session.token, link_id=link_id, options=options)
     return session.call(session.gateway.sharing.ChangeLink, request).link

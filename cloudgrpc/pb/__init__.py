@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: f58d594264da2a09967c51206142c0dddd8af886e2c2a19c5d3c1e806edfdec2
+# sha256 of the proto: 3b37c9d098113d4f62692fd9a87737446550c837fea8c4f28428a4b0da4942e2

@@ -2534,6 +2534,7 @@ class FileEntry(_message.Message):
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
     MEDIA_FIELD_NUMBER: _builtins.int
     MADE_BY_EMAIL_FIELD_NUMBER: _builtins.int
+    MADE_BY_NAME_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     filename: _builtins.str
     file_size: _builtins.int
@@ -2555,7 +2556,9 @@ class FileEntry(_message.Message):
     parent_folder_id: _builtins.str
     """"" if the caller can't access the parent folder"""
     made_by_email: _builtins.str
-    """the latest version's author, as in VersionEntry; only set if requested in ListFiles"""
+    """the latest version's author, as in VersionEntry; set if requested in ListFiles, and with made_by_name in a FoundEntry"""
+    made_by_name: _builtins.str
+    """that author's name, if it isn't the caller"""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes:
         """the latest version's attributes"""
@@ -2583,10 +2586,11 @@ class FileEntry(_message.Message):
         attributes: Global___FileAttributes | None = ...,
         media: Global___MediaInfo | None = ...,
         made_by_email: _builtins.str = ...,
+        made_by_name: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "media", b"media"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "made_by_email", b"made_by_email", "media", b"media", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "made_by_email", b"made_by_email", "made_by_name", b"made_by_name", "media", b"media", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3172,6 +3176,7 @@ class MoveFileRequest(_message.Message):
     TARGET_FOLDER_ID_FIELD_NUMBER: _builtins.int
     NEW_NAME_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    BETWEEN_DRIVES_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     """a file or folder ID"""
@@ -3181,6 +3186,10 @@ class MoveFileRequest(_message.Message):
     """"" to keep the current name"""
     expected_version: _builtins.int
     """files only; see FileMetadata"""
+    between_drives: _builtins.bool
+    """Allow a move to another person's drive, instead of failing with other_drive. The latest versions are copied there,
+    and the original goes to its owner's trash, along with its previous versions, links and shares.
+    """
     def __init__(
         self,
         *,
@@ -3189,10 +3198,11 @@ class MoveFileRequest(_message.Message):
         target_folder_id: _builtins.str = ...,
         new_name: _builtins.str = ...,
         expected_version: _builtins.int | None = ...,
+        between_drives: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version", "file_id", b"file_id", "new_name", b"new_name", "session_token", b"session_token", "target_folder_id", b"target_folder_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "between_drives", b"between_drives", "expected_version", b"expected_version", "file_id", b"file_id", "new_name", b"new_name", "session_token", b"session_token", "target_folder_id", b"target_folder_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__expected_version: _TypeAlias = _typing.Literal["expected_version"]  # noqa: Y015
     _WhichOneofArgType__expected_version: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version"]  # noqa: Y015
@@ -3208,17 +3218,21 @@ class MoveFileResponse(_message.Message):
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     MESSAGE_FIELD_NUMBER: _builtins.int
+    COPY_ID_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
+    copy_id: _builtins.str
+    """the item's new ID, if it was moved to another drive"""
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         message: _builtins.str = ...,
+        copy_id: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["message", b"message", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["copy_id", b"copy_id", "message", b"message", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4443,9 +4457,12 @@ class ListRecentFilesRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    WITH_SHARES_FIELD_NUMBER: _builtins.int
     PAGE_SIZE_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
+    with_shares: _builtins.bool
+    """include the files in accepted shares, in the same form as favourites"""
     page_size: _builtins.int
     """up to 1,000; defaults to 100"""
     page_token: _builtins.str
@@ -4453,12 +4470,13 @@ class ListRecentFilesRequest(_message.Message):
         self,
         *,
         session_token: _builtins.str = ...,
+        with_shares: _builtins.bool = ...,
         page_size: _builtins.int = ...,
         page_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_shares", b"with_shares"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5331,6 +5349,7 @@ class VersionEntry(_message.Message):
     CHECKSUM_FIELD_NUMBER: _builtins.int
     CREATED_AT_FIELD_NUMBER: _builtins.int
     MADE_BY_EMAIL_FIELD_NUMBER: _builtins.int
+    MADE_BY_NAME_FIELD_NUMBER: _builtins.int
     IS_NEWEST_FIELD_NUMBER: _builtins.int
     IS_EXTRA_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
@@ -5343,6 +5362,8 @@ class VersionEntry(_message.Message):
     created_at: _builtins.str
     made_by_email: _builtins.str
     """the author's current email address; "" for a link visitor or a deleted account"""
+    made_by_name: _builtins.str
+    """the author's current name, if they have an email address above"""
     is_newest: _builtins.bool
     is_extra: _builtins.bool
     """true if kept beyond the version limit while there's free storage; doesn't count towards the quota"""
@@ -5363,6 +5384,7 @@ class VersionEntry(_message.Message):
         checksum: _builtins.str = ...,
         created_at: _builtins.str = ...,
         made_by_email: _builtins.str = ...,
+        made_by_name: _builtins.str = ...,
         is_newest: _builtins.bool = ...,
         is_extra: _builtins.bool = ...,
         attributes: Global___FileAttributes | None = ...,
@@ -5371,7 +5393,7 @@ class VersionEntry(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "change_token", b"change_token", "checksum", b"checksum", "created_at", b"created_at", "file_size", b"file_size", "is_extra", b"is_extra", "is_newest", b"is_newest", "is_unpublished", b"is_unpublished", "made_by_email", b"made_by_email", "mime_type", b"mime_type", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "change_token", b"change_token", "checksum", b"checksum", "created_at", b"created_at", "file_size", b"file_size", "is_extra", b"is_extra", "is_newest", b"is_newest", "is_unpublished", b"is_unpublished", "made_by_email", b"made_by_email", "made_by_name", b"made_by_name", "mime_type", b"mime_type", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5911,6 +5933,7 @@ class HistoryEntry(_message.Message):
     DETAILS_FIELD_NUMBER: _builtins.int
     BY_EMAIL_FIELD_NUMBER: _builtins.int
     CODED_FIELD_NUMBER: _builtins.int
+    BY_NAME_FIELD_NUMBER: _builtins.int
     event_type: _builtins.str
     timestamp: _builtins.str
     message: _builtins.str
@@ -5918,6 +5941,8 @@ class HistoryEntry(_message.Message):
     """JSON"""
     by_email: _builtins.str
     """the person who caused the event; "" if it was the cluster itself"""
+    by_name: _builtins.str
+    """that person's current name; in the account's history, only set for other people"""
     @_builtins.property
     def coded(self) -> Global___Coded:
         """may be missing for events recorded before version 0.4.0"""
@@ -5931,10 +5956,11 @@ class HistoryEntry(_message.Message):
         details: _builtins.str = ...,
         by_email: _builtins.str = ...,
         coded: Global___Coded | None = ...,
+        by_name: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["coded", b"coded"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["by_email", b"by_email", "coded", b"coded", "details", b"details", "event_type", b"event_type", "message", b"message", "timestamp", b"timestamp"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["by_email", b"by_email", "by_name", b"by_name", "coded", b"coded", "details", b"details", "event_type", b"event_type", "message", b"message", "timestamp", b"timestamp"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -6788,6 +6814,83 @@ class CreateLinkResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___CreateLinkResponse: _TypeAlias = CreateLinkResponse  # noqa: Y015
+
+@_typing.final
+class PreviewSharingRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    FILE_IDS_FIELD_NUMBER: _builtins.int
+    ALBUM_ID_FIELD_NUMBER: _builtins.int
+    WITH_WITHHELD_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    album_id: _builtins.str
+    """instead of file_ids"""
+    with_withheld: _builtins.bool
+    """also find the withheld files, which is slower because it reads their content"""
+    @_builtins.property
+    def file_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """up to 5,000 of the caller's own files and folders"""
+
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        file_ids: _abc.Iterable[_builtins.str] | None = ...,
+        album_id: _builtins.str = ...,
+        with_withheld: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "file_ids", b"file_ids", "session_token", b"session_token", "with_withheld", b"with_withheld"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PreviewSharingRequest: _TypeAlias = PreviewSharingRequest  # noqa: Y015
+
+@_typing.final
+class PreviewSharingResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    HAS_PHOTOS_FIELD_NUMBER: _builtins.int
+    HAS_FILE_REQUEST_FIELD_NUMBER: _builtins.int
+    IS_SHARED_INDIRECTLY_FIELD_NUMBER: _builtins.int
+    WITHHELD_NAMES_FIELD_NUMBER: _builtins.int
+    WITHHELD_COUNT_FIELD_NUMBER: _builtins.int
+    IS_PARTLY_CHECKED_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    has_photos: _builtins.bool
+    """true if there are photos or videos, or too many files to tell"""
+    has_file_request: _builtins.bool
+    """true if one of the folders, or a folder inside it, has an upload-only link"""
+    is_shared_indirectly: _builtins.bool
+    """for a single item: true if a folder or album that contains it is shared"""
+    withheld_count: _builtins.int
+    is_partly_checked: _builtins.bool
+    """true if more files may be withheld, because there are too many or some couldn't be read"""
+    @_builtins.property
+    def withheld_names(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """the first 50 files that a link with hide_position wouldn't serve"""
+
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        has_photos: _builtins.bool = ...,
+        has_file_request: _builtins.bool = ...,
+        is_shared_indirectly: _builtins.bool = ...,
+        withheld_names: _abc.Iterable[_builtins.str] | None = ...,
+        withheld_count: _builtins.int = ...,
+        is_partly_checked: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["has_file_request", b"has_file_request", "has_photos", b"has_photos", "is_partly_checked", b"is_partly_checked", "is_shared_indirectly", b"is_shared_indirectly", "success", b"success", "withheld_count", b"withheld_count", "withheld_names", b"withheld_names"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PreviewSharingResponse: _TypeAlias = PreviewSharingResponse  # noqa: Y015
 
 @_typing.final
 class ListLinksRequest(_message.Message):

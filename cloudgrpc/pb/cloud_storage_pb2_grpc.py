@@ -1499,7 +1499,7 @@ class FileServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListRecentFiles(self, request, context):
-        """Added: list the caller's own files by modified_at, newest first. Checksums aren't included.
+        """Added: list the caller's files by modified_at, newest first. Checksums aren't included.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3594,6 +3594,11 @@ class SharingServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeLinkRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeLinkResponse.FromString,
                 _registered_method=True)
+        self.PreviewSharing = channel.unary_unary(
+                '/cloudstorage.SharingService/PreviewSharing',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewSharingRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewSharingResponse.FromString,
+                _registered_method=True)
         self.EndLink = channel.unary_unary(
                 '/cloudstorage.SharingService/EndLink',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkRequest.SerializeToString,
@@ -3727,6 +3732,13 @@ class SharingServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def PreviewSharing(self, request, context):
+        """Describe what sharing the caller's files would reveal, and which files a link that hides locations would withhold.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def EndLink(self, request, context):
         """Permanently disable a public link.
         """
@@ -3838,6 +3850,11 @@ def add_SharingServiceServicer_to_server(servicer, server):
                     servicer.ChangeLink,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeLinkRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeLinkResponse.SerializeToString,
+            ),
+            'PreviewSharing': grpc.unary_unary_rpc_method_handler(
+                    servicer.PreviewSharing,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewSharingRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewSharingResponse.SerializeToString,
             ),
             'EndLink': grpc.unary_unary_rpc_method_handler(
                     servicer.EndLink,
@@ -4223,6 +4240,33 @@ class SharingService:
             '/cloudstorage.SharingService/ChangeLink',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeLinkRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeLinkResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PreviewSharing(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/PreviewSharing',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewSharingRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewSharingResponse.FromString,
             options,
             channel_credentials,
             insecure,

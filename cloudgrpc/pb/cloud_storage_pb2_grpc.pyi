@@ -485,7 +485,7 @@ class FileServiceStub:
     SearchFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SearchFilesRequest, _cloud_storage_pb2.SearchFilesResponse]
     """Added: search a folder and all its subfolders for files and folders. The trash isn't searched."""
     ListRecentFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.ListRecentFilesResponse]
-    """Added: list the caller's own files by modified_at, newest first. Checksums aren't included."""
+    """Added: list the caller's files by modified_at, newest first. Checksums aren't included."""
     CreateFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateFolderRequest, _cloud_storage_pb2.CreateFolderResponse]
     """--- Changing files and folders ---
 
@@ -589,7 +589,7 @@ class FileServiceAsyncStub(FileServiceStub):
     SearchFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SearchFilesRequest, _cloud_storage_pb2.SearchFilesResponse]  # type: ignore[assignment]
     """Added: search a folder and all its subfolders for files and folders. The trash isn't searched."""
     ListRecentFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.ListRecentFilesResponse]  # type: ignore[assignment]
-    """Added: list the caller's own files by modified_at, newest first. Checksums aren't included."""
+    """Added: list the caller's files by modified_at, newest first. Checksums aren't included."""
     CreateFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateFolderRequest, _cloud_storage_pb2.CreateFolderResponse]  # type: ignore[assignment]
     """--- Changing files and folders ---
 
@@ -744,7 +744,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListRecentFilesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListRecentFilesResponse, _abc.Awaitable[_cloud_storage_pb2.ListRecentFilesResponse]]:
-        """Added: list the caller's own files by modified_at, newest first. Checksums aren't included."""
+        """Added: list the caller's files by modified_at, newest first. Checksums aren't included."""
 
     @_abc_1.abstractmethod
     def CreateFolder(
@@ -1284,6 +1284,8 @@ class SharingServiceStub:
     """List the caller's public links and their usage, newest first."""
     ChangeLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeLinkRequest, _cloud_storage_pb2.ChangeLinkResponse]
     """Update a public link's options. Its URL stays the same."""
+    PreviewSharing: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewSharingRequest, _cloud_storage_pb2.PreviewSharingResponse]
+    """Describe what sharing the caller's files would reveal, and which files a link that hides locations would withhold."""
     EndLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]
     """Permanently disable a public link."""
     CreateAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.CreateAlbumResponse]
@@ -1341,6 +1343,8 @@ class SharingServiceAsyncStub(SharingServiceStub):
     """List the caller's public links and their usage, newest first."""
     ChangeLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeLinkRequest, _cloud_storage_pb2.ChangeLinkResponse]  # type: ignore[assignment]
     """Update a public link's options. Its URL stays the same."""
+    PreviewSharing: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewSharingRequest, _cloud_storage_pb2.PreviewSharingResponse]  # type: ignore[assignment]
+    """Describe what sharing the caller's files would reveal, and which files a link that hides locations would withhold."""
     EndLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]  # type: ignore[assignment]
     """Permanently disable a public link."""
     CreateAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.CreateAlbumResponse]  # type: ignore[assignment]
@@ -1473,6 +1477,14 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ChangeLinkResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeLinkResponse]]:
         """Update a public link's options. Its URL stays the same."""
+
+    @_abc_1.abstractmethod
+    def PreviewSharing(
+        self,
+        request: _cloud_storage_pb2.PreviewSharingRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.PreviewSharingResponse, _abc.Awaitable[_cloud_storage_pb2.PreviewSharingResponse]]:
+        """Describe what sharing the caller's files would reveal, and which files a link that hides locations would withhold."""
 
     @_abc_1.abstractmethod
     def EndLink(

@@ -16,6 +16,7 @@ from hypothesis import strategies as st
 from PIL import ExifTags, Image, PngImagePlugin
 
 from cloudgrpc.core.photos import location_stripping
+from cloudgrpc.core.photos.location_checks import LocationNotRemovable
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import CHUNK, content
 from support.installed_programs import installed
@@ -88,27 +89,136 @@ def test_stripping_video_location_keeps_frames(ending, tmp_path):
     film = video(size=(64, 48), seconds=0.4, ending=ending, position=DOUALA)
     has_position, frames = probe_video(film, tmp_path)
     assert (has_position, probe_video(strip_location(film), tmp_path)) == (True, (False, frames))
-    with pytest.raises(location_stripping.LocationNotRemovable):  # simulate an action camera's GPS track
+    with pytest.raises(LocationNotRemovable):  # simulate an action camera's GPS track
         strip_location(film.replace(b"vide", b"meta"))
 
 
 def test_unsupported_images_are_rejected_and_other_files_are_unchanged():
-    for name, data in [("a", geotagged("TIFF")), ("a.dng", b"raw"), ("a.jpg", b"?"), ("a", b"GIF89aXMP DataXMP")]:
-        with pytest.raises(location_stripping.LocationNotRemovable):
+    for name, data in [("a", geotagged("TIFF")), ("a.dng", b"\1raw"), ("a.jpg", b"\0"), ("a", b"GIF89aXMP DataXMP")]:
+        with pytest.raises(LocationNotRemovable):
             strip_location(data, name)
     for name, data in [("a.pdf", b"%PDF"), ("a.jpg", b""), ("a.gif", encode_image(scene((8, 8)), "GIF"))]:
         assert strip_location(data, name) == data
 
 
+def tiff(tags=None, **options):
+    return encode_image(scene((16, 16)), "TIFF", tiffinfo=tags or {}, **options)
+
+
+def scan_with_second_page(tags):
+    first, second = scene((16, 16)), scene((16, 16), 1)
+    second.encoderinfo = {"tiffinfo": tags}
+    return encode_image(first, "TIFF", save_all=True, append_images=[second])
+
+
+def photoshop(kind, data):
+    resource = struct.pack(">4sH2xI", b"8BIM", kind, len(data)) + data + bytes(len(data) % 2)
+    return b"8BPS\0\1" + bytes(24) + len(resource).to_bytes(4) + resource + bytes(8)
+
+
+def jpeg_xl(*boxes):
+    return box(b"JXL ", b"\r\n\x87\n") + box(b"ftyp", b"jxl ") + b"".join(boxes) + box(b"jxlc", b"\xff\x0a")
+
+
+LOCATED_XMP = b'<x:xmpmeta exif:GPSLatitude="4,3N"></x:xmpmeta>'
+EMPTY_GPS = {ExifTags.IFD.GPSInfo: {0: b"\2\3\0\0"}}
+MAKER_NOTE = {ExifTags.IFD.Exif: {ExifTags.Base.MakerNote: b"private data"}}
+WITHOUT_LOCATION = {
+    "scan.tif": tiff,
+    "described.tif": lambda: tiff({270: "Contrat de location", 700: XMP}),
+    "pages.tif": lambda: scan_with_second_page({270: "Page 2"}),
+    "compressed.tif": lambda: tiff(compression="jpeg"),
+    "big.tif": lambda: tiff(big_tiff=True),
+    "no fix.nef": lambda: tiff(EMPTY_GPS | MAKER_NOTE),
+    "edited.gif": lambda: b"GIF89a\0XMP DataXMP" + XMP,
+    "poster.psd": lambda: photoshop(0x0424, XMP),
+    "bare.jxl": lambda: b"\xff\x0a\0\1",
+    "boxed.jxl": lambda: jpeg_xl(box(b"Exif", bytes(4), tiff())),
+    "types.mts": lambda: b"export const answer = 42;\n",
+    "notes.txt": lambda: b"The widest river\n",
+}
+WITH_LOCATION = {
+    "gps.tif": lambda: geotagged("TIFF"),
+    "xmp.tif": lambda: tiff({700: LOCATED_XMP}),
+    "iptc.tif": lambda: tiff({33723: b"\x1c\x02\x5a\0\6Douala\0"}),
+    "map.tif": lambda: tiff({33922: (0.0, 0.0, 0.0, 9.7, 4.05, 0.0)}),
+    "second page.tif": lambda: scan_with_second_page({700: LOCATED_XMP}),
+    "gps removed.nef": lambda: tiff(MAKER_NOTE),
+    "truncated.tif": lambda: tiff()[:40],
+    "edited.gif": lambda: b"GIF89a\0XMP DataXMP" + LOCATED_XMP,
+    "photo.psd": lambda: photoshop(0x0422, geotagged("TIFF")),
+    "boxed.jxl": lambda: jpeg_xl(box(b"xml ", LOCATED_XMP)),
+    "compressed.jxl": lambda: jpeg_xl(box(b"brob", b"Exif")),
+}
+
+
+@pytest.mark.parametrize("name", WITHOUT_LOCATION)
+def test_file_known_to_have_no_location_is_served_unchanged(name):
+    data = WITHOUT_LOCATION[name]()
+    assert strip_location(data, name) == data
+
+
+@pytest.mark.parametrize("name", WITH_LOCATION)
+def test_file_that_may_have_location_that_cannot_be_removed_is_rejected(name):
+    with pytest.raises(LocationNotRemovable):
+        strip_location(WITH_LOCATION[name](), name)
+
+
+def encode_video(tmp_path, name, *options):
+    installed("ffmpeg")
+    source = ["-f", "lavfi", "-i", "testsrc=size=32x32:rate=5:duration=1"]
+    subprocess.run(["ffmpeg", "-nostdin", "-y", *source, *options, name], capture_output=True, check=True, cwd=tmp_path)
+    return (tmp_path / name).read_bytes()
+
+
+@pytest.mark.parametrize(
+    ("name", "options", "tag"),
+    [
+        ("a.webm", [], "location=+04.05+009.70/"),
+        ("live.webm", ["-live", "1"], "location=+04.05+009.70/"),
+        ("a.mkv", [], "com.apple.quicktime.location.ISO6709=+04.05+009.70/"),
+        ("a.avi", [], "comment=latitude 4.05"),
+    ],
+)
+def test_uneditable_video_is_served_only_without_location(name, options, tag, tmp_path):
+    film = encode_video(tmp_path, name, *options)
+    assert strip_location(film, name) == film
+    with pytest.raises(LocationNotRemovable):
+        strip_location(encode_video(tmp_path, name, *options, "-metadata", tag), name)
+
+
+def test_fragmented_video_is_stripped(tmp_path):
+    film = encode_video(tmp_path, "a.mp4", "-movflags", "frag_keyframe+empty_moov", "-metadata", "location=+04+009/")
+    has_position, frames = probe_video(film, tmp_path)
+    assert (has_position, probe_video(strip_location(film), tmp_path)) == (True, (False, frames))
+
+
+def test_sender_is_told_exactly_the_files_that_link_withholds(user):
+    folder = user.mkdir("Scans")
+    inner = user.mkdir("Old", folder)
+    files = {"scan.tif": tiff(), "gps.tif": geotagged("TIFF"), "a.jpg": PHOTO, "a.xmp": XMP, "notes.txt": b"x"}
+    for name, data in files.items():
+        user.upload(name, data, folder=inner)
+    url = user.link(folder, hide_position=True).url
+    withheld = [name for name in files if not requests.get(f"{url}/Old/{name}?download=1").ok]
+    preview = user.preview_sharing(folder, with_withheld=True)
+    assert list(preview.withheld_names) == withheld == ["gps.tif", "a.xmp"]
+    assert (preview.withheld_count, preview.has_photos, preview.is_partly_checked) == (2, True, False)
+    album_id = user.album("Scans", inner).album_id
+    assert list(user.preview_sharing(album_id=album_id, with_withheld=True).withheld_names) == withheld
+
+
 @settings(max_examples=300)
-@given(st.sampled_from([make() for make in PICTURES.values()]), st.data())
+@given(
+    st.sampled_from([make() for make in PICTURES.values()] + [tiff(EMPTY_GPS), photoshop(0x0422, tiff())]), st.data()
+)
 def test_corrupt_image_is_stripped_or_rejected(picture, draw):
     damaged = bytearray(picture[: draw.draw(st.integers(16, len(picture)))])
     for offset, value in draw.draw(
         st.lists(st.tuples(st.integers(0, min(600, len(damaged) - 1)), st.integers(0, 255)))
     ):
         damaged[offset] = value
-    with suppress(location_stripping.LocationNotRemovable):
+    with suppress(LocationNotRemovable):
         assert len(strip_location(bytes(damaged))) <= len(damaged)
 
 
@@ -126,7 +236,7 @@ def test_heif_with_oversized_or_duplicate_tables_is_rejected():
     head = box(b"ftyp", b"heic", bytes(4))
     assert strip_location(head + heif_items(2000)) == head + heif_items(2000)
     for tables in (heif_items(60_000), heif_items(1) * 2):
-        with pytest.raises(location_stripping.LocationNotRemovable):
+        with pytest.raises(LocationNotRemovable):
             strip_location(head + tables)
 
 
@@ -192,7 +302,7 @@ def test_download_limit_uses_size_of_stripped_copy(user):
     ],
 )
 def test_sidecar_file_is_rejected_regardless_of_name(text):
-    with pytest.raises(location_stripping.LocationNotRemovable):
+    with pytest.raises(LocationNotRemovable):
         strip_location(text)
 
 

@@ -96,7 +96,7 @@ def test_child_signs_in_with_link_from_admin_console_and_backs_up_photo(make_clu
     # The web app explains the limitations of a home server.
     lea.menu(film.name, "Share")
     expect(lea.page.get_by_role("dialog")).to_contain_text("même envoyés par WhatsApp")
-    expect(lea.page.get_by_role("dialog").get_by_role("heading", level=3).first).to_have_text(lea.say("People"))
+    lea.press("Invite people", "tab")
     lea.press("Share with {name}", name="Papa")
     expect(lea.page.get_by_role("combobox", name="papa@no-mail.invalid")).to_have_value("read")
     lea.page.goto("/connect")

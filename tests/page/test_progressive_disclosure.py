@@ -88,7 +88,7 @@ def test_share_dialog_offers_link_first_but_always_shows_who_has_access(visit, u
     tab.menu("Private", "Share")
     tab.sees("Create link")
     options = [name for name in list_controls(tab.page.get_by_role("dialog")) if name not in ("Close", "Other apps")]
-    assert options == ["Send on WhatsApp", "Create link", "Invite people or request files"]
+    assert options == ["Send a link", "Invite people", "Request files", "Send on WhatsApp", "Create link"]
     tab.press("Close")
     tab.menu("Club", "Share")
     tab.sees("friend@example.org")

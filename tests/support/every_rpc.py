@@ -55,7 +55,7 @@ _RULES = {
     ("SESSION", "READS"): """ListAccessKeys GetDeviceRequest ListHistory ListShares ListLinks GetInvitation ListAlbums
         ListOnThisDay GetOnThisDayChoices ListLargestFiles ListDuplicates ListHidden
         ListBlocked ListEndedShares OpenAlbum CheckPaymentStatus GetPaymentHistory PreviewVoucher ListPasskeys
-        ListHousehold ReportTime""",
+        ListHousehold ReportTime PreviewSharing""",
     ("SESSION", "MANAGES"): "DismissMassChange EndAccessKey EndLink MakePairingCode RemovePasskey",
     ("SESSION", "WRITES"): """ChangeEmail AddAccessKey AllowDevice SetAutoFree ShareFile UnshareFile ShareWithList
         AnswerShares RemoveEndedShare SetOnThisDayChoices TrashDuplicate
@@ -568,6 +568,9 @@ RPCS: dict[str, RpcCase] = {
     ),
     "SharingService/CreateLink": _owner_rpc(lambda p: pb.CreateLinkRequest(session_token=p.token, file_id=p.folder_id)),
     "SharingService/ListLinks": _owner_rpc(lambda p: pb.ListLinksRequest(session_token=p.token, file_id=p.folder_id)),
+    "SharingService/PreviewSharing": _owner_rpc(
+        lambda p: pb.PreviewSharingRequest(session_token=p.token, file_ids=[p.folder_id], with_withheld=True)
+    ),
     "SharingService/ChangeLink": _owner_rpc(
         lambda p: pb.ChangeLinkRequest(session_token=p.token, link_id=p.link_id, options=pb.LinkOptions(access="drop"))
     ),

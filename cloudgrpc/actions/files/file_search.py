@@ -12,7 +12,7 @@ from cloudgrpc.core.files.name_patterns import NamePattern
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.core.photos.captions import MAX_PER_CALL, Caption
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.files import favourites, file_search
+from cloudgrpc.meta.files import favourites, file_search, recent_files
 from cloudgrpc.meta.files.file_search import SearchFilter
 from cloudgrpc.meta.photos import captions, details, photo_dates, timeline
 
@@ -88,10 +88,13 @@ class FileSearch:
         """Correct the date a photo was taken; see `photo_dates.override_date`."""
         await self._db.run(photo_dates.override_date, person, file_id, taken_at, keeps_correction=keeps_correction)
 
-    async def list_recent(self, person: Principal, page_size: int, page_token: str) -> tuple[list[SearchHit], str]:
+    async def list_recent(
+        self, person: Principal, page_size: int, page_token: str, *, with_shares: bool
+    ) -> tuple[list[SearchHit], str]:
         """Return a page of the user's files, most recently stored first, paginated like `search`."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
-        results, last = await self._db.read(file_search.list_recent, person, decode_page_token(page_token), limit)
+        list_page = recent_files.list_page if with_shares else file_search.list_recent
+        results, last = await self._db.read(list_page, person, decode_page_token(page_token), limit)
         return results, encode_page_token(last)
 
     async def list_favourites(self, person: Principal, page_size: int, page_token: str) -> tuple[list[SearchHit], str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -11,12 +12,13 @@ from cloudgrpc.core import field_errors
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.paging import check_page_size
-from cloudgrpc.errors import InvalidField, ListTooLong
+from cloudgrpc.errors import InvalidField, ListTooLong, OtherDrive
 from cloudgrpc.meta.files import (
     auto_free,
     brief_lists,
     change_tokens,
     changes,
+    cross_drive_moves,
     files,
     folder_lists,
     mass_changes,
@@ -138,6 +140,19 @@ class Files:
         if to.name or to.folder_id is None:
             paths.check_name(to.name, "new_name")
         return await self._db.run(saves.move, person, entry_id, to, self._limits)
+
+    async def move_between_drives(self, person: Principal, entry_id: str, to: MoveTarget) -> tuple[str, str]:
+        """Like `move`, but also to another drive. Return the entry's new ID ("" if it's unchanged) and its new path.
+
+        Raises: see `changes.move` and `cross_drive_moves.move`, and LinkPaused.
+        """
+        with suppress(OtherDrive):
+            return "", await self.move(person, entry_id, to)
+        charge = await self._db.read(get_copy_charge, person, entry_id, to.folder_id or "")
+        with self._gate.charging(charge):
+            return await self._large_operations.run_copying(
+                lambda draft: cross_drive_moves.move(person, entry_id, to, self._limits, draft)
+            )
 
     async def set_attributes(
         self, person: Principal, entry_id: str, attributes: FileAttributes, expected_version: int | None

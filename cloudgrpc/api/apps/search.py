@@ -180,7 +180,7 @@ class AppSearch:
         return _fetch_empty_page if query.since is None else partial(self._fetch_recent, person, query.since)
 
     async def _fetch_recent(self, person: Caller, since: int, size: int, token: str) -> tuple[list[SearchHit], str]:
-        results, token = await self._searching.list_recent(person, size, token)
+        results, token = await self._searching.list_recent(person, size, token, with_shares=True)
         recent = [result for result in results if result.entry.modified_at >= since]
         return recent, token if len(recent) == len(results) else ""
 

@@ -36,6 +36,8 @@ class Notification(Entry):
     page_without_shop: ClassVar[str] = ""
     # If None, the notification has the same rank as the recipient's warnings.
     rank: ClassVar[EmailPriority | None] = None
+    # Whether a burst of these notifications becomes one entry in the list. See `combine`.
+    comes_in_bursts: ClassVar[bool] = False
     # Whether the notification is also sent by SMS.
     is_costly: ClassVar[bool] = False
     # Whether a queued notification goes to the new address if the account's email address changes.
@@ -66,6 +68,10 @@ class Notification(Entry):
     @classmethod
     def page_for(cls, site: SiteSettings) -> str:
         return cls.page if site.sells else cls.page_without_shop or cls.page
+
+    def combine(self, earlier: "Notification") -> "Notification | None":  # noqa: ARG002 - for subclasses
+        """Return one list entry that covers this notification and an earlier one of its kind, or None."""
+        return None
 
     def line(self, locale: Locale) -> str:
         return _one_line(locale.words(self))
@@ -120,14 +126,28 @@ class SharingStoppedNotification(Notification):
 
 
 class FilesReceived(Notification):
+    """A link visitor uploaded the file at `path`. In the list, `count` files in the folder `path` can be combined."""
+
     code = "received"
-    words = "{path} ({bytes:size})"
+    words = "[{count} files in ]{path} ({bytes:size})"
     page = "/shared?by=me"
     rank = EmailPriority.NEWS
+    comes_in_bursts = True
     subject = "You've received files"
     closing = "These files were uploaded through your public links. You can turn off these emails for each link."
     path: str
     bytes: int
+    # 0 for a single file.
+    count: int = 0
+
+    @property
+    def folder(self) -> str:
+        return self.path if self.count else self.path.rpartition("/")[0]
+
+    def combine(self, earlier: Notification) -> Notification | None:
+        if not isinstance(earlier, FilesReceived) or earlier.folder != self.folder:
+            return None
+        return FilesReceived(path=self.folder, bytes=earlier.bytes + self.bytes, count=(earlier.count or 1) + 1)
 
 
 class LinksPaused(Notification):

@@ -19,6 +19,9 @@ if TYPE_CHECKING:
 # The limit is per kind, so that a flood of one kind of notification doesn't push out the others.
 MAX_KEPT_PER_KIND = 10
 
+# A longer pause than this ends a burst of notifications.
+BURST_GAP_US = DAY_US // 24
+
 # The sync apps store a notification's number as a signed 32-bit integer.
 MAX_NUMBER = (1 << 31) - 1
 
@@ -45,17 +48,18 @@ def add(email: str, notice: notifications.Notification) -> int:
     account = find_recipient(email)
     if account is None:
         return 0
-    number = _new_number()
-    prepared.insert_row(
-        ListedNotice,
-        account=account.account_id,
-        number=number,
-        kind=notice.code,
-        facts=notice.coded()["facts"],
-        created_at=now(),
-    )
-    if notice.is_costly and account.wants_sms:
-        sms.add(account.account_id, number)
+    if not (notice.comes_in_bursts and _combine_with_unread(account.account_id, notice)):
+        number = _new_number()
+        prepared.insert_row(
+            ListedNotice,
+            account=account.account_id,
+            number=number,
+            kind=notice.code,
+            facts=notice.coded()["facts"],
+            created_at=now(),
+        )
+        if notice.is_costly and account.wants_sms:
+            sms.add(account.account_id, number)
 
     newest_first = _list_by_kind(account.account_id, notice.code)
     # Keep only the newest notifications of each kind. Deleting a notification also cancels its unsent SMS.
@@ -64,6 +68,21 @@ def add(email: str, notice: notifications.Notification) -> int:
         sms.cancel(account.account_id, surplus_number)
     day_ago = now() - DAY_US
     return sum(1 for _, created_at in newest_first if created_at > day_ago)
+
+
+def _combine_with_unread(account_id: str, notice: notifications.Notification) -> bool:
+    """Merge a notification into a recent unread one, and return whether there was one that it fits.
+
+    The entry keeps its number, so the sync apps don't announce it again.
+    """
+    for row in list_unread(account_id):
+        if row.kind != notice.code or row.created_at < now() - BURST_GAP_US:
+            continue
+        if combined := notice.combine(notifications.from_stored(row.kind, row.facts)):
+            update = ListedNotice.update(facts=combined.coded()["facts"], created_at=now())
+            # The user may have read it in the meantime.
+            return bool(update.where(_has_number(account_id, [row.number]), ~ListedNotice.is_read).execute())
+    return False
 
 
 def add_for_all(accounts: Any, notice: notifications.Notification) -> None:

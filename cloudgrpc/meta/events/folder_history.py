@@ -36,8 +36,9 @@ class _FolderEventRow:
     kind: str
     change: str
     details: str
-    # The author's current email address, or None if their account has been removed.
+    # The author's current email address and name, or None if their account has been removed.
     email: str | None
+    full_name: str | None
 
     @property
     def entry_id(self) -> str:
@@ -75,7 +76,8 @@ def list_events(person: Principal, folder_id: str, before: int, limit: int) -> t
             # A file uploaded through a link has no author, because the visitor doesn't have an account.
             author = "" if row.kind == "link.received" else row.email or ""
             message = seen.format_message(folder.seen_path)
-            shown.append(HistoryEvent(row.event_id, row.at, row.kind, message, asdict(seen), author, seen.action))
+            name = (row.full_name or "") if author else ""
+            shown.append(HistoryEvent(row.event_id, row.at, row.kind, message, asdict(seen), author, seen.action, name))
     # Truncate the page to fit in one response, based on each event's estimated size.
     count = count_fitting(3 * len(event.message.encode()) for event in shown)
     return shown[:count], shown[count - 1].event_id if count < len(shown) else last
@@ -92,7 +94,7 @@ def _search(owner_id: str, top_id: str, before: int, limit: int) -> tuple[list[_
     last = newest_first.offset(SCAN_WINDOW).limit(1).scalar()
     author_id = fn.COALESCE(fn.NULLIF(Event.actor_id, ""), Event.account_id)
     query = (
-        newest_first.select_extend(Event.at, Event.kind, Event.change, Event.details, Account.email)
+        newest_first.select_extend(Event.at, Event.kind, Event.change, Event.details, Account.email, Account.full_name)
         .join(Account, JOIN.LEFT_OUTER, on=(Account.account_id == author_id) & (Account.root_id != ""))
         .where(Event.event_id >= (last or 0), Event.change.contains(entry_marker(top_id)))
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import heapq
 import json
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from peewee import SQL
@@ -12,10 +12,13 @@ from peewee import SQL
 from cloudgrpc.core import legacy_messages
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.events.events import OPERATOR
 from cloudgrpc.meta.events.models import Event
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from cloudgrpc.meta.files.tree import Principal
 
 # Higher than any event ID.
@@ -41,16 +44,27 @@ class HistoryEvent:
     by_email: str
     # The event code, or "" if it's unknown.
     code: str
+    by_name: str = ""
 
 
 def list_events(person: Principal, before: int, limit: int) -> tuple[list[HistoryEvent], int | None]:
     """Return the newest events with IDs below `before`, and the next page's `before` (None at the end)."""
-    event_rows = heapq.merge(
+    merged = heapq.merge(
         *(query(before, limit + 1, person.account_id) for query in (_in_own_account, _in_other_accounts)), reverse=True
     )
-    visible = [_to_visible_event(person, row) for row in event_rows]
+    event_rows = list(merged)
+    other_ids = sorted({row[-1] for row in event_rows} - {"", person.account_id})
+    names = dict(_select_names(other_ids)) if other_ids else {}
+    visible = [replace(_to_visible_event(person, row), by_name=names.get(row[-1], "")) for row in event_rows]
     count = min(limit, count_fitting(len(event.message) + 2 * len(json.dumps(event.details)) for event in visible))
     return visible[:count], visible[count - 1].event_id if count < len(visible) else None
+
+
+@prepared.rows(tuple[str, str])
+def _select_names(ids: Sequence[str]) -> Any:
+    return Account.select(Account.account_id, Account.full_name).where(
+        Account.account_id.in_(ids), Account.root_id != ""
+    )
 
 
 def _select_newest(condition: Any, before: int, limit: int) -> Any:

@@ -1,11 +1,12 @@
-"""Maintain and display the email addresses of version authors."""
+"""Maintain and display the email addresses and names of version authors."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, fn
 
+from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files.models import Entry, Version
@@ -14,6 +15,8 @@ from cloudgrpc.meta.jobs.continuations import Step
 from cloudgrpc.meta.models import ROWS_PER_STEP, first_rows
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
     from cloudgrpc.meta.files.tree import Principal
 
 # Placeholder for an author whose account was removed. Unlike "", it doesn't attribute the version to the owner.
@@ -26,6 +29,17 @@ def visible_email(made_by: str | None, person: Principal | None) -> str:
     Link visitors, who have no email address themselves, always get "".
     """
     return made_by if made_by and made_by != REMOVED_AUTHOR and person and person.email else ""
+
+
+def get_names(emails: Iterable[str]) -> dict[str, str]:
+    """Return the current names for addresses that `visible_email` returned, keyed by address."""
+    wanted = sorted(set(emails) - {""})
+    return dict(_select_names(wanted)) if wanted else {}
+
+
+@prepared.rows(tuple[str, str])
+def _select_names(ids: Sequence[str]) -> Any:
+    return Account.select(Account.email, Account.full_name).where(Account.email.in_(ids))
 
 
 def update_email(account_id: str, old_email: str) -> None:

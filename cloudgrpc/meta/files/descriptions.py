@@ -72,6 +72,8 @@ class File:
     entry_number: int = 0
     # The author's email address, as filtered by `authors.visible_email`.
     made_by: str = ""
+    # The author's name, if it isn't the person themselves. Only set in lists; see `add_author_names`.
+    made_by_name: str = ""
     owner_id: str = ""
 
 
@@ -205,7 +207,17 @@ def convert_rows(
 
     folders = [to_folder(row, counts, shared, person) for row in folder_rows]
     files = [to_file(row, shared, person) for row in file_rows]
+    add_author_names(files, person)
     return folders, files
+
+
+def add_author_names(entries: Sequence[File | Folder], person: Principal | None) -> None:
+    """Set `made_by_name` on the files that someone else last changed. If there are none, this needs no query."""
+    own_email = person.email if person else ""
+    by_others = [entry for entry in entries if isinstance(entry, File) and entry.made_by not in {"", own_email}]
+    names = authors.get_names(file.made_by for file in by_others)
+    for file in by_others:
+        file.made_by_name = names.get(file.made_by, "")
 
 
 def to_unsealed_file(row: ListedEntryRow, person: Principal, *, is_top: bool = False) -> File:

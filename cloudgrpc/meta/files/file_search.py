@@ -90,7 +90,7 @@ def list_recent(
     query = Entry.select(*columns).where(
         Entry.account == person.account_id, Entry.kind == SQL("'file'"), Entry.parent.is_null(False)
     )
-    query = query.where(_is_not_hidden(person.account_id))
+    query = query.where(is_not_hidden(person.account_id))
     prefer_indexes(for_order=True)
     return build_dated_page(
         person, tree.resolve_folder(person, ""), rows(paginate_by_time(query, after, limit + 1)), limit
@@ -102,6 +102,7 @@ def list_favourites(person: Principal, after: str, limit: int) -> tuple[list[Sea
     accessible, last = favourites.list_accessible(person, after, limit)
     shown = accessible[: count_fitting(len(entry.seen_path.encode()) for entry in accessible)]
     results = [SearchHit(files.locate(entry, person).entry, entry.seen_path, entry.permission) for entry in shown]
+    descriptions.add_author_names([result.entry for result in results], person)
     return results, shown[-1].entry_id if len(shown) < len(accessible) else last
 
 
@@ -191,14 +192,21 @@ def _list_descendant_ids(folder_id: str) -> list[str] | None:
     return ids
 
 
-def _is_not_hidden(owner_id: str) -> Any:
-    """Return the condition that `Entry` is neither a hidden photo nor one of the owner's Google sidecar files."""
+def is_not_hidden(owner_id: str) -> Any:
+    """Return the condition that `Entry` is neither a hidden photo nor one of the owner's Google sidecar files.
+
+    A link visitor's photo is marked as hidden only to keep it out of the timeline, so the mark doesn't count here.
+    """
+    author = Version.alias("photo_author")
+    made_by = author.select(author.made_by).where(author.version_id == Entry.version_id)
+    is_received = fn.COALESCE(Entry.is_hidden, SQL("FALSE")) & (fn.COALESCE(made_by, "?") == "")
+    is_shown = hidden_filter.is_shown(owner_id, despite_mark=is_received)
     photo = Media.select(Media.version).where(Media.version == Entry.version_id, Media.kind != "pdf")
     sidecar = SideFile.select(SideFile.version).where(SideFile.version == Entry.version_id)
     is_sidecar = fn.EXISTS(sidecar.where(SideFile.taken_at.is_null(False), is_owners_own(Entry)))
     # With an EXISTS inside an OR, PostgreSQL might read every account's photos.
     is_not_photo = fn.COALESCE(photo, "") == ""
-    return (is_not_photo | hidden_filter.is_shown(owner_id)) & ~is_sidecar
+    return (is_not_photo | is_shown) & ~is_sidecar
 
 
 def _iter_matches(
@@ -210,7 +218,7 @@ def _iter_matches(
         _build_condition(wanted)
     )
     if wanted.without_hidden_photos:
-        query = query.where(_is_not_hidden(folder.owner_id))
+        query = query.where(is_not_hidden(folder.owner_id))
     ancestry = Ancestry()
     for batch in tree.split_batches(entry_ids):
         candidates = rows(query.where(Entry.entry_id.in_(batch)).order_by(Entry.entry_id))

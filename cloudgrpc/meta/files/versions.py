@@ -53,6 +53,7 @@ class ListedVersion:
     # Whether restoring this version would reveal it to a link or share that has never shown it. Only set for the owner.
     is_unpublished: bool = False
     change_token: str = ""
+    made_by_name: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,6 +99,7 @@ def list_page(
         query = query.where(Version.number < before)
     versions = list(query.order_by(Version.number.desc()).limit(limit + 1))
     unpublished = _find_unpublished_numbers(file) if file.is_own else set()
+    names = authors.get_names(authors.visible_email(version.made_by, person) for version in versions)
     contents = [
         ListedVersion(
             version=version.number,
@@ -106,6 +108,7 @@ def list_page(
             digest=digests.trusted_digest(version, owner_key, person),
             created_at=version.created_at,
             made_by=authors.visible_email(version.made_by, person),
+            made_by_name=names.get(version.made_by, ""),
             is_newest=version.version_id == file.version_id,
             attributes=_attributes(version),
             is_extra=version.is_extra,

@@ -16,8 +16,10 @@ from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes, tree
+from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links import albums, visits
 from cloudgrpc.meta.links.models import Album, Link
+from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
@@ -95,8 +97,9 @@ def _find_free_name(folder_id: str, name: str) -> str:
 def record(link_id: str, file_id: str, path: str, size_bytes: int, change: FolderHistoryChange) -> None:
     """Count an uploaded file and notify the owner.
 
-    A file uploaded through an album's link is also added to the album. The owner gets an event, and an email if the
-    link has `notify` set.
+    A file uploaded through an album's link is also added to the album. A photo sent to a file request is marked
+    as hidden, because someone else's homework or receipt doesn't belong in the owner's timeline. The owner gets an
+    event, and a notification if the link has `notify` set.
     """
     Link.update(uploads=Link.uploads + 1, uploaded_bytes=Link.uploaded_bytes + size_bytes, last_used_at=now()).where(
         Link.link_id == link_id
@@ -104,6 +107,9 @@ def record(link_id: str, file_id: str, path: str, size_bytes: int, change: Folde
     link = Link.get_by_id(link_id)
     if link.album_id:
         albums.append(link.album_id, file_id)
+    elif link.access == "drop":
+        is_photo = fn.EXISTS(Media.select(Media.version).where(Media.version == Entry.version_id, Media.kind != "pdf"))
+        Entry.update(is_hidden=True).where(Entry.entry_id == file_id, is_photo).execute()
     received = kinds.LinkUploadReceived(path=path, link_id=link_id, file_id=file_id, bytes=size_bytes)
     events.record(received, account_id=link.account_id, change=change, by="")
     if link.notify:

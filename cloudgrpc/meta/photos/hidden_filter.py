@@ -32,10 +32,14 @@ _SCREENSHOT_KEYS = SQL("('screenshot', 'screen!sho', 'capture!d*', 'captures!d')
 LOCKED_FOLDER = "Locked Folder"
 
 
-def is_shown(owner_id: str) -> Any:
-    """Return a condition that is true if an `Entry` in this account's drive isn't hidden in any way."""
+def is_shown(owner_id: str, despite_mark: Any = None) -> Any:
+    """Return a condition that is true if an `Entry` in this account's drive isn't hidden in any way.
+
+    An entry that matches the condition `despite_mark` is only hidden if its folder is.
+    """
     is_hidden_by_default = is_screenshot(Entry) & _hides_screenshots(owner_id)
-    return ~fn.COALESCE(Entry.is_hidden, is_hidden_by_default) & ~is_in_hidden_folder(owner_id)
+    is_unmarked = ~fn.COALESCE(Entry.is_hidden, is_hidden_by_default)
+    return (is_unmarked if despite_mark is None else is_unmarked | despite_mark) & ~is_in_hidden_folder(owner_id)
 
 
 def is_in_hidden_folder(owner_id: str) -> Any:

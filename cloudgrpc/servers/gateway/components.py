@@ -54,6 +54,7 @@ from cloudgrpc.actions.links.albums import Albums
 from cloudgrpc.actions.links.links import PublicLinks
 from cloudgrpc.actions.links.location_stripping import LocationStrippedDownloads
 from cloudgrpc.actions.links.passwords import LinkPasswords
+from cloudgrpc.actions.links.sharing_previews import SharingPreviews
 from cloudgrpc.actions.links.visits import LinkVisits
 from cloudgrpc.actions.monitoring.cluster_totals import ClusterTotalsReader
 from cloudgrpc.actions.monitoring.overload import AdmissionControl
@@ -467,6 +468,7 @@ class LinkComponents:
         self.visits = LinkVisits(database, key, passwords, built.transfers.uploads, is_enabled=settings.enabled)
         self.albums = Albums(database)
         self.clean_downloads = LocationStrippedDownloads(built.transfers.parts, built.transfers.downloads.fetches)
+        self.sharing_previews = SharingPreviews(database, self.clean_downloads)
 
 
 class PhotoComponents:

@@ -71,7 +71,9 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
         ),
         UploadService(transfers.sessions, transfers.deduplication),
         HistoryService(drive.trash, drive.versions, drive.history, drive.rewinds, people.notice_lists),
-        SharingService(drive.sharing, components.public.links, components.public.albums),
+        SharingService(
+            drive.sharing, components.public.links, components.public.albums, components.public.sharing_previews
+        ),
         StorageService(drive.files, drive.cleanup),
         PaymentService(
             components.sales.payments, components.sales.shop, components.sales.claims, components.sales.gifts

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import account
 from cloudgrpc.client.payments import is_without_purchases, tiers
+from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.errors import AccountClosed, InvalidField, LocalFile, NameTaken
 from cloudgrpc.system.files import write_private
@@ -31,6 +32,7 @@ CLOSE_WARNING = (
     "- Until then, you can reopen your account with: account reopen",
     "- Download your files first. To save your account data, run: account export FILE",
 )
+MEMBERS_WARNING = "- {people} will immediately lose access to what you've shared, including any files they added."
 NO_REFUND_WARNING = "- Paid storage won't be refunded or paused."
 CODE_PROMPT = "We're sending you a code. Enter it to confirm, or press Ctrl-D to cancel."
 
@@ -144,6 +146,10 @@ class AccountCommands:
             raise AccountClosed(closes_at=render.local_time(me.closes_at))
         for line in CLOSE_WARNING:
             self._user.tell(line.format(email=me.email))
+        if members := {share.shared_with_email for share in shared_by_me(session) if share.path}:
+            self._user.tell(
+                MEMBERS_WARNING.format(people="1 person" if len(members) == 1 else f"{len(members)} people")
+            )
         if not is_without_purchases(tiers(session.gateway, session.token)):
             self._user.tell(NO_REFUND_WARNING)
         self._user.tell(CODE_PROMPT)

@@ -122,7 +122,8 @@ def _print_history(session: Session, pages: Iterator[list[pb.HistoryEntry]]) -> 
 
 
 def _describe_event(entry: pb.HistoryEntry, own_email: str) -> str:
-    by = "" if entry.by_email in {"", own_email} else f" (by {entry.by_email})"
+    author = f"{entry.by_name}, {entry.by_email}" if entry.by_name else entry.by_email
+    by = "" if entry.by_email in {"", own_email} else f" (by {author})"
     return render.printable(entry.message + by)
 
 

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import sys
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import sharing
 from cloudgrpc.core.files.link_urls import extract_token
-from cloudgrpc.errors import LinkUnknown, Missing, UsageWrong
+from cloudgrpc.errors import CloudError, LinkUnknown, Missing, UsageWrong
 from cloudgrpc.terminal import link_text, render, terminal
 from cloudgrpc.text.collation import path_key
 
@@ -31,6 +33,20 @@ class ShellLinks:
                 f"Access for anyone with the link: {link_text.describe_access(link)}",
                 f"To disable it, run: links end {link.link_id[:SHORT_ID_LENGTH]}",
             )
+        self._report_withheld(link, options)
+
+    def _report_withheld(self, link: pb.LinkInfo, options: pb.LinkOptions) -> None:
+        if not options.hide_position or link.access == "drop":
+            return
+        # The link exists either way, and an older gateway can't answer this.
+        with suppress(CloudError):
+            preview = sharing.find_withheld(self._session, link)
+            if preview.withheld_count:
+                more = ", ..." if preview.withheld_count > len(preview.withheld_names) else ""
+                names = render.printable(", ".join(preview.withheld_names) + more)
+                print(f"Visitors can't download these files, as they may contain a location: {names}", file=sys.stderr)
+            if preview.is_partly_checked:
+                print("Not all files were checked for locations that can't be removed.", file=sys.stderr)
 
     def change(self, link: pb.LinkInfo, options: pb.LinkOptions, *, is_json: bool) -> None:
         """Update a link's options. At least one option is required, except when resuming a suspended link."""
@@ -38,6 +54,7 @@ class ShellLinks:
             raise UsageWrong(reason="specify an option to change, such as --until 7d")
         changed = sharing.change_link(self._session, link.link_id, options)
         _print(changed, _format_link(changed), is_json=is_json)
+        self._report_withheld(changed, options)
 
     def end(self, link: pb.LinkInfo, *, is_json: bool) -> None:
         sharing.disable_link(self._session, link.link_id)

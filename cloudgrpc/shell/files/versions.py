@@ -128,4 +128,5 @@ def _format_row(version: pb.VersionEntry) -> tuple[str, str, str, str]:
     else:
         mark = ""
     created = render.local_time(version.created_at)
-    return str(version.version), format_size(version.file_size), created, render.printable(version.made_by_email) + mark
+    author = f"{version.made_by_name}, {version.made_by_email}" if version.made_by_name else version.made_by_email
+    return str(version.version), format_size(version.file_size), created, render.printable(author) + mark

@@ -29,7 +29,7 @@ def test_class_is_invited_by_email_list_and_link_and_shares_folder(visit, user, 
 
     teacher = visit(user, "/files/School", *how)
     teacher.menu("Maths", "Share")
-    teacher.expand("Invite people or request files")
+    teacher.press("Invite people", "tab")
     others = [f'"Pupil, No. {n}" <pupil{n}.{user.user_id[:6]}@example.org>' for n in range(39)]
     teacher.field("Email addresses").fill("\n".join([", ".join(others), f"Aïcha\t{pupil.email}", "carl@gmail"]))
     teacher.field("Access").select_option("write")
@@ -95,7 +95,7 @@ def test_class_is_invited_by_email_list_and_link_and_shares_folder(visit, user, 
     newcomer.press("History")
     newcomer.sees("Added: {path}", path="Week 1/notes.txt")
     teacher.press("History")
-    expect(teacher.page.locator(".folder-history li").nth(1)).to_contain_text(pupil.email)
+    expect(teacher.page.locator(".folder-history li").nth(1).get_by_title(pupil.email)).to_be_visible()
     teacher.sees("Deleted: {path}", path="notes.txt")
     teacher.assert_accessible()
 
@@ -161,7 +161,7 @@ def test_upload_to_shared_folder_never_silently_overwrites_colleagues_work(visit
 
     (mine := tmp_path / "Notes.csv").write_text("Ben's")
     tab.give(mine)
-    tab.sees("Modified by {who}: {time}", who=anna.email, time="")
+    tab.sees("Modified by {who}: {time}", who="Test Person", time="")
     tab.sees("The new item will be named “{name}”.", name="Notes (3).csv")
     tab.assert_accessible()
     user.upload("Notes.csv", b"the boss's", folder=folder)
@@ -175,14 +175,19 @@ def test_upload_to_shared_folder_never_silently_overwrites_colleagues_work(visit
         "do."
     )
     tab.touch(tab.page.get_by_role("button", name=f"{tab.say('Try again')}: Notes.csv"))
-    tab.sees("Modified by {who}: {time}", who=user.email, time="")
+    tab.sees("Modified by {who}: {time}", who="Test Person", time="")
     tab.press("Upload")
     assert_text_visible(tab, re.compile("1 file uploaded|1 fichier envoyé"))
     assert user.download(notes) == b"Ben's"
 
     tab.page.goto(f"/preview/{notes}?in=/shared/{folder}&details=1")
-    authors = [tab.say("by you"), *(tab.say("by {who}", who=author.email) for author in (user, anna))]
+    authors = [tab.say("by you"), *[tab.say("by {who}", who="Test Person")] * 2]
     expect(tab.page.locator(".author")).to_have_text(authors)
+    assert [one.get_attribute("title") for one in tab.page.locator(".author").all()] == [
+        ben.email,
+        user.email,
+        anna.email,
+    ]
 
     user.begin("backup", user.storage().available_bytes)
     tab.page.goto(f"/shared/{folder}")

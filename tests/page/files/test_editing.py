@@ -75,7 +75,7 @@ def test_editor_asks_before_overwriting_concurrent_change(visit, user):
     write(tab, "mine")
     user.upload("a.txt", b"theirs", folder=folder)
     tab.press("Save")
-    tab.sees(f"{user.email} saved version 2")
+    tab.sees("Test Person saved version 2")
     assert user.download(file_id) == b"theirs"
     tab.press("Replace")
     tab.sees("Saved as version 3")

@@ -45,9 +45,10 @@ def test_shares_reach_users_and_links_reach_visitors_until_disabled(visit, user,
     assert (name, saved.read_bytes()) == ("lease.txt", b"signed")
 
     alice.menu("Bills", "Share")
-    alice.expand("Invite people or request files")
-    alice.press("Request files")
-    request_url = public_link_url(alice)
+    alice.press("Request files", "tab")
+    alice.press("Create file request")
+    request_url = alice.field("File request").input_value()
+    alice.press("Invite people", "tab")
     alice.field("Email addresses").fill(bob.email)
     alice.field("Access").select_option("write")
     alice.field("Expires").first.select_option("date")

@@ -133,11 +133,11 @@ def share(tab, review):
     tab.press("Create link")
     link = tab.page.get_by_role("textbox", name=tab.say("Public link")).input_value()
     review.screen(tab, "link")
-    tab.expand("Invite people")
+    tab.press("Invite people", "tab")
     tab.field("Email addresses").fill(FRIEND)
     review.screen(tab, "invite")
     tab.press("Invite")
-    tab.sees("{n} person has access", n=1)
+    tab.page.locator(".access select").wait_for()
     review.screen(tab, "invited")
     return link
 

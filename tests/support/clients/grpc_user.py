@@ -161,6 +161,10 @@ class GrpcUser:
         )
         return self.cluster.sharing.CreateLink(request, timeout=CALL_S).link
 
+    def preview_sharing(self, *entry_ids: str, **options: Any) -> pb.PreviewSharingResponse:
+        request = pb.PreviewSharingRequest(session_token=self.token, file_ids=entry_ids, **options)
+        return self.cluster.sharing.PreviewSharing(request)
+
     def album(self, name: str, *entry_ids: str) -> pb.AlbumInfo:
         request = pb.CreateAlbumRequest(session_token=self.token, name=name, file_ids=entry_ids)
         return self.cluster.sharing.CreateAlbum(request, timeout=CALL_S).album

@@ -183,8 +183,12 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
         target = MoveTarget(
             serializers.folder_id(request.target_folder_id), request.new_name, serializers.expected_version(request)
         )
-        path = await self._files.move(caller, serializers.file_id(request.file_id), target)
-        return pb.MoveFileResponse(success=True, message=f"Moved to {path}.")
+        entry_id = serializers.file_id(request.file_id)
+        if request.between_drives:
+            copy_id, path = await self._files.move_between_drives(caller, entry_id, target)
+        else:
+            copy_id, path = "", await self._files.move(caller, entry_id, target)
+        return pb.MoveFileResponse(success=True, message=f"Moved to {path}.", copy_id=copy_id)
 
     async def RenameFile(self, request: pb.RenameFileRequest, caller: Caller) -> pb.RenameFileResponse:
         target = MoveTarget(None, request.new_name, serializers.expected_version(request))
@@ -301,7 +305,11 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
 
     async def ListRecentFiles(self, request: pb.ListRecentFilesRequest, caller: Caller) -> pb.ListRecentFilesResponse:
         return pb.ListRecentFilesResponse(
-            **_page_fields(*await self._searching.list_recent(caller, request.page_size, request.page_token))
+            **_page_fields(
+                *await self._searching.list_recent(
+                    caller, request.page_size, request.page_token, with_shares=request.with_shares
+                )
+            )
         )
 
     async def ListFavourites(self, request: pb.ListFavouritesRequest, caller: Caller) -> pb.ListFavouritesResponse:

@@ -201,6 +201,7 @@ def _version_entry(content: ListedVersion) -> pb.VersionEntry:
         checksum=content.digest,
         created_at=rfc3339(content.created_at),
         made_by_email=content.made_by,
+        made_by_name=content.made_by_name,
         is_newest=content.is_newest,
         is_extra=content.is_extra,
         is_unpublished=content.is_unpublished,
@@ -218,4 +219,5 @@ def _history_entry(event: HistoryEvent) -> pb.HistoryEntry:
         details=details,
         coded=pb.Coded(code=event.code, facts=details) if event.code else None,
         by_email=event.by_email,
+        by_name=event.by_name,
     )

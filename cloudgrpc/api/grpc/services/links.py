@@ -12,12 +12,14 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.links.links import PublicLinks
+    from cloudgrpc.actions.links.sharing_previews import SharingPreviews
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.links.links import ListedLink
 
 
 class LinkRpcs:
     _links: PublicLinks
+    _previews: SharingPreviews
 
     async def CreateLink(self, request: pb.CreateLinkRequest, caller: Caller) -> pb.CreateLinkResponse:
         album_id = request.album_id
@@ -32,6 +34,11 @@ class LinkRpcs:
     async def ChangeLink(self, request: pb.ChangeLinkRequest, caller: Caller) -> pb.ChangeLinkResponse:
         link = await self._links.change(caller, request.link_id, _parse_options(request.options))
         return pb.ChangeLinkResponse(success=True, link=link_info(link, self._links.address(link)))
+
+    async def PreviewSharing(self, request: pb.PreviewSharingRequest, caller: Caller) -> pb.PreviewSharingResponse:
+        entry_ids = list(map(serializers.file_id, request.file_ids))
+        preview = await self._previews.get(caller, entry_ids, request.album_id, with_withheld=request.with_withheld)
+        return pb.PreviewSharingResponse(success=True, **asdict(preview))
 
     async def EndLink(self, request: pb.EndLinkRequest, caller: Caller) -> pb.EndLinkResponse:
         await self._links.end(caller, request.link_id)

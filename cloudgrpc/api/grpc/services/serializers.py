@@ -88,6 +88,7 @@ def file_entry(file: File, *, with_author: bool = False) -> pb.FileEntry:
         attributes=file_attributes(file.attributes),
         media=media_info(file.media) if file.media else None,
         made_by_email=file.made_by if with_author else "",
+        made_by_name=file.made_by_name if with_author else "",
     )
 
 
@@ -150,7 +151,9 @@ def brief_list(page: BriefPage, next_token: str, change_token: str) -> pb.ListFi
 def entry(view: File | Folder, *, with_stamp: bool = False) -> dict[str, Any]:
     """Return the entry as a keyword argument for a message that has separate file and folder fields."""
     return (
-        {"file": file_entry(view)} if isinstance(view, File) else {"folder": folder_entry(view, with_stamp=with_stamp)}
+        {"file": file_entry(view, with_author=bool(view.made_by_name))}
+        if isinstance(view, File)
+        else {"folder": folder_entry(view, with_stamp=with_stamp)}
     )
 
 

@@ -13,12 +13,14 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 if TYPE_CHECKING:
     from cloudgrpc.actions.links.albums import Albums
     from cloudgrpc.actions.links.links import PublicLinks
+    from cloudgrpc.actions.links.sharing_previews import SharingPreviews
     from cloudgrpc.actions.sharing.sharing import ShareManager
     from cloudgrpc.meta.accounts.accounts import Caller
 
 
 class SharingService(LinkRpcs, AlbumRpcs):
-    def __init__(self, sharing: ShareManager, links: PublicLinks, albums: Albums) -> None:
+    def __init__(self, sharing: ShareManager, links: PublicLinks, albums: Albums, previews: SharingPreviews) -> None:
+        self._previews = previews
         self._albums = albums
         self._links = links
         self._sharing = sharing

@@ -441,6 +441,7 @@ export interface FileEntry {
   attributes?: FileAttributes;
   media?: MediaInfo;
   madeByEmail?: string;
+  madeByName?: string;
 }
 
 export interface MediaInfo {
@@ -542,6 +543,7 @@ export interface FoundEntry {
 }
 
 export interface ListRecentFilesRequest {
+  withShares?: boolean;
   pageSize?: number;
   pageToken?: string;
 }
@@ -569,11 +571,13 @@ export interface MoveFileRequest {
   targetFolderId?: string;
   newName?: string;
   expectedVersion?: number;
+  betweenDrives?: boolean;
 }
 
 export interface MoveFileResponse {
   success?: boolean;
   message?: string;
+  copyId?: string;
 }
 
 export interface RenameFileRequest {
@@ -1068,6 +1072,7 @@ export interface VersionEntry {
   checksum?: string;
   createdAt?: string;
   madeByEmail?: string;
+  madeByName?: string;
   isNewest?: boolean;
   isExtra?: boolean;
   attributes?: FileAttributes;
@@ -1128,6 +1133,7 @@ export interface HistoryEntry {
   details?: string;
   byEmail?: string;
   coded?: Coded;
+  byName?: string;
 }
 
 export interface Coded {
@@ -1328,6 +1334,22 @@ export interface ChangeLinkRequest {
 export interface ChangeLinkResponse {
   success?: boolean;
   link?: LinkInfo;
+}
+
+export interface PreviewSharingRequest {
+  fileIds?: string[];
+  albumId?: string;
+  withWithheld?: boolean;
+}
+
+export interface PreviewSharingResponse {
+  success?: boolean;
+  hasPhotos?: boolean;
+  hasFileRequest?: boolean;
+  isSharedIndirectly?: boolean;
+  withheldNames?: string[];
+  withheldCount?: number;
+  isPartlyChecked?: boolean;
 }
 
 export interface EndLinkRequest {
@@ -3226,6 +3248,7 @@ export interface Requests {
   "SharingService/CreateLink": CreateLinkRequest;
   "SharingService/ListLinks": ListLinksRequest;
   "SharingService/ChangeLink": ChangeLinkRequest;
+  "SharingService/PreviewSharing": PreviewSharingRequest;
   "SharingService/EndLink": EndLinkRequest;
   "SharingService/CreateAlbum": CreateAlbumRequest;
   "SharingService/ListAlbums": ListAlbumsRequest;
@@ -3345,6 +3368,7 @@ export interface Answers {
   "SharingService/CreateLink": CreateLinkResponse;
   "SharingService/ListLinks": ListLinksResponse;
   "SharingService/ChangeLink": ChangeLinkResponse;
+  "SharingService/PreviewSharing": PreviewSharingResponse;
   "SharingService/EndLink": EndLinkResponse;
   "SharingService/CreateAlbum": CreateAlbumResponse;
   "SharingService/ListAlbums": ListAlbumsResponse;
@@ -3492,6 +3516,7 @@ export const READS: Method[] = [
   "SharingService/ListEndedShares",
   "SharingService/OpenShare",
   "SharingService/ListLinks",
+  "SharingService/PreviewSharing",
   "SharingService/ListAlbums",
   "SharingService/OpenAlbum",
   "StorageService/GetStorageInfo",

@@ -11,8 +11,9 @@ export interface ExistingItem {
   isFolder: boolean;
   version: number;
   checksum?: string | undefined;
-  /** The email address of the user who saved the file's latest version, and when they saved it. */
+  /** The email address and name of the user who saved the file's latest version, and when they saved it. */
   madeBy?: string | undefined;
+  madeByName?: string | undefined;
   storedAt?: string | undefined;
 }
 
@@ -47,9 +48,18 @@ function collectItems(
   found: Map<string, ExistingItem>,
 ): void {
   for (
-    const { fileId = "", filename = "", version = 1, checksum, madeByEmail: madeBy, modifiedAt: storedAt } of files
+    const { fileId = "", filename = "", version = 1, checksum, madeByEmail: madeBy, madeByName, modifiedAt: storedAt }
+      of files
   ) {
-    found.set(normalizeName(filename), { id: fileId, isFolder: false, version, checksum, madeBy, storedAt });
+    found.set(normalizeName(filename), {
+      id: fileId,
+      isFolder: false,
+      version,
+      checksum,
+      madeBy,
+      madeByName,
+      storedAt,
+    });
   }
   for (const { folderId = "", folderName = "" } of folders) {
     found.set(normalizeName(folderName), { id: folderId, isFolder: true, version: 0 });

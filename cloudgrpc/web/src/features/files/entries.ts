@@ -43,6 +43,8 @@ export interface Entry {
   /** The target of a symbolic link, or "" for anything else. */
   linkTarget: string;
   version: number;
+  /** Who saved the latest version, in lists that say so. There's no name if it's the user. */
+  author?: { email: string; name: string | undefined } | undefined;
   isShared: boolean;
   isFavourite: boolean;
   /** Whether the owner has hidden the entry from Photos. */
@@ -71,6 +73,7 @@ export function toEntry(found: FileEntry & FolderEntry, parent: Parent): Entry {
     modifiedAt: new Date(modifiedNs ? Number(BigInt(modifiedNs) / 1_000_000n) : found.modifiedAt ?? 0),
     linkTarget,
     version: found.version ?? 0,
+    author: found.madeByEmail ? { email: found.madeByEmail, name: found.madeByName } : undefined,
     isShared: found.isShared ?? false,
     isFavourite: found.isFavourite ?? false,
     isHidden: found.isHidden,

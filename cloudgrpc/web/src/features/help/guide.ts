@@ -81,10 +81,13 @@ export const GUIDE: Topic[] = [
         "To share with anyone, select <b>Send on WhatsApp</b>, or select <b>Create link</b> and copy the link. They don't need an account.",
       ),
       msg(
-        "To work together, select <b>Invite people or request files</b>. Enter their email addresses, choose <b>can view</b> or <b>can edit</b>, and select <b>Invite</b>. They'll need to go to <b>Shared</b> and select <b>Accept</b>.",
+        "To work together, select <b>Invite people</b>. Enter their email addresses, choose <b>can view</b> or <b>can edit</b>, and select <b>Invite</b>. They'll need to go to <b>Shared</b> and select <b>Accept</b>.",
       ),
       msg(
         "To invite a whole class, paste everyone's email addresses, or select <b>Create invitation link</b> and send the link to the class. To see who changed what, select the clock icon above a shared folder.",
+      ),
+      msg(
+        "To collect homework or documents, select <b>Request files</b> on a folder. Senders can't see each other's files.",
       ),
       msg(
         "Go to <b>Shared</b> to see what's been shared with you and what you've shared. You can also stop sharing there.",

@@ -1,19 +1,16 @@
 /** Sharing actions for the file and folder menu. */
-import { plural, t } from "../../lib/language.ts";
+import { t } from "../../lib/language.ts";
 import { parse } from "../../lib/router.ts";
 import { withLater } from "../../ui/lazy.tsx";
 import { type Entry, type FileAction, listing } from "../files/index.ts";
-import { copyLinkTo, type Shareable } from "./links.ts";
+import { copyLinkTo, toShareable } from "./links.ts";
 
 type Later = typeof import("./later.ts");
 
 export function sharingActions(entries: Entry[]): FileAction[] {
-  const [{ id, name, isFolder }, n] = [entries[0], entries.length];
+  const [{ id }, n] = [entries[0], entries.length];
   const fileIds = entries.map((entry) => entry.id);
-  const subject: Shareable = n > 1
-    ? { fileIds, name: t(plural("{n} selected", "{n} selected"), { n }) }
-    : { fileId: id, name, isFolder };
-  const openDialog = () => withLater<Later>(({ share }) => share(subject));
+  const openDialog = () => withLater<Later>(({ share }) => share(toShareable(entries)));
   const { place, parts: [albumId] } = parse(listing.value.path);
   const toAlbum: FileAction = {
     icon: "album",
@@ -22,9 +19,17 @@ export function sharingActions(entries: Entry[]): FileAction[] {
     ...place === "photos" && { bar: "all", isCommon: true },
     run: () => withLater<Later>(({ addToAlbum }) => addToAlbum(entries)),
   };
-  // Other people's files can't be reshared, but their photos can be copied into an album.
+  // Other people's files can't be reshared, but they can be copied and then shared, or added to an album.
   if (entries.some(({ parent }) => parent.permission !== "own")) {
-    return entries.every(({ media, kind }) => media && kind !== "pdf") ? [toAlbum] : [];
+    const copy: FileAction = {
+      icon: "share",
+      text: t("Share a copy"),
+      short: t("Share"),
+      bar: "all",
+      isCommon: true,
+      run: () => withLater<Later>(({ shareCopy }) => shareCopy(entries)),
+    };
+    return entries.every(({ media, kind }) => media && kind !== "pdf") ? [toAlbum, copy] : [copy];
   }
   const actions: (FileAction | false)[] = [
     { icon: "share", text: t("Share"), bar: "all", isCommon: true, run: openDialog },

@@ -8,4 +8,6 @@ export { share } from "./views/dialog.tsx";
 export { JoinPage } from "./views/join.tsx";
 export { sharePhotos } from "./views/photos.tsx";
 export { Sending } from "./views/share_buttons.tsx";
+export { shareCopy } from "./views/share_copy.tsx";
+export { fetchShares } from "./views/people.tsx";
 export { SharedPage } from "./views/shared.tsx";

@@ -1,11 +1,11 @@
 /** Fetch, classify and copy public links. */
-import { call, paginate } from "../../lib/api.ts";
+import { type Answers, call, paginate } from "../../lib/api.ts";
 import { copyText } from "../../lib/clipboard.ts";
 import { errorText } from "../../lib/errors.ts";
-import { t } from "../../lib/language.ts";
+import { plural, t } from "../../lib/language.ts";
 import type { LinkInfo } from "../../lib/rpc_types.ts";
 import { toast } from "../../ui/dialogs.tsx";
-import { refresh } from "../files/index.ts";
+import { type Entry, refresh } from "../files/index.ts";
 
 /** One file or folder, an album, or several files and folders. */
 export interface Shareable {
@@ -15,6 +15,10 @@ export interface Shareable {
   albumId?: string;
   fileIds?: string[];
 }
+
+export type SharingPreview = Answers["SharingService/PreviewSharing"];
+
+const MAX_PREVIEWED_IDS = 5000;
 
 export interface Links {
   links: LinkInfo[];
@@ -35,16 +39,45 @@ export function isInvitation({ access = "" }: LinkInfo): boolean {
   return access.startsWith("join_");
 }
 
-/** Copy a download link, creating one if necessary. `show` is called if the browser blocks copying. */
+export function toShareable(entries: Entry[]): Shareable {
+  const [{ id, name, isFolder }, n] = [entries[0], entries.length];
+  return n > 1
+    ? { fileIds: entries.map((entry) => entry.id), name: t(plural("{n} selected", "{n} selected"), { n }) }
+    : { fileId: id, name, isFolder };
+}
+
+/** Ask what sharing would reveal. `withWithheld` also finds the files that a link would withhold, which takes longer. */
+export async function previewSharing(
+  { fileId, fileIds = [fileId!], albumId }: Partial<Shareable>,
+  { withWithheld = false } = {},
+): Promise<SharingPreview> {
+  const subject = albumId ? { albumId } : { fileIds: fileIds.slice(0, MAX_PREVIEWED_IDS) };
+  const preview = await call("SharingService/PreviewSharing", { ...subject, withWithheld });
+  return fileIds.length > MAX_PREVIEWED_IDS ? { ...preview, hasPhotos: true, isPartlyChecked: true } : preview;
+}
+
+/**
+ * Copy a download link, creating one if necessary. `show` opens the Share dialog if that isn't enough: the link would
+ * reveal the uploads to a file request, it withholds files, or the browser blocks copying.
+ */
 export async function copyLinkTo(fileId: string, show: () => void): Promise<void> {
   const options = { hidePosition: true };
-  const link = fetchLinks({ fileId }).then(async ({ links, enabled }) =>
-    (enabled && links.find(isReusable)) || (await call("SharingService/CreateLink", { fileId, options })).link || {}
+  const link = Promise.all([fetchLinks({ fileId }), previewSharing({ fileId })]).then(
+    async ([{ links, enabled }, { hasFileRequest }]) => {
+      if (hasFileRequest) return {};
+      return (enabled && links.find(isReusable)) ||
+        (await call("SharingService/CreateLink", { fileId, options })).link || {};
+    },
   );
   try {
     const [isCopied] = await Promise.all([copyLink(link), link]);
-    isCopied ? toast(t("Link copied.")) : show();
     refresh();
+    if (!isCopied) return show();
+    toast(t("Link copied."));
+    const { withheldCount } = await previewSharing({ fileId }, { withWithheld: true }).catch(
+      (): SharingPreview => ({}),
+    );
+    if (withheldCount) show();
   } catch (error) {
     toast(errorText(error));
   }

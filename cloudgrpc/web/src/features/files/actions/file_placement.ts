@@ -15,8 +15,18 @@ import { type BulkOutcome, reportOutcome, runForEach } from "./bulk_operations.t
 export type PutEntry = (entry: Entry, newName: string, replaced?: number) => Promise<unknown>;
 
 export async function moveTo(entries: Entry[], folder: Destination): Promise<void> {
-  const put = (fileId: string, targetFolderId: string, newName: string) =>
-    call("FileService/MoveFile", { fileId, targetFolderId, newName });
+  // A move to another person's drive makes a copy, and puts the original in the trash.
+  const copyIds = new Map<string, string | undefined>();
+  const put = async (fileId: string, targetFolderId: string, newName: string) => {
+    const { copyId } = await call("FileService/MoveFile", { fileId, targetFolderId, newName, betweenDrives: true });
+    copyIds.set(fileId, copyId);
+  };
+  const undo = async ({ id, parentId, name }: Entry) => {
+    const copyId = copyIds.get(id);
+    if (!copyId) return put(id, parentId, name);
+    await call("HistoryService/RestoreFile", { fileId: id });
+    await call("FileService/DeleteFile", { fileId: copyId });
+  };
   const elsewhere = entries.filter(({ parentId }) => parentId !== folder.id);
   if (!elsewhere.length) return toast(t("Already in “{folder}”.", { folder: folder.name }));
   const outcome = await putInFolder(elsewhere, folder.id, ({ id }, name) => put(id, folder.id, name), t("Move"), [
@@ -27,7 +37,7 @@ export async function moveTo(entries: Entry[], folder: Destination): Promise<voi
     n: outcome.done.length,
     folder: folder.name,
   });
-  await reportOutcome(outcome, words, ({ id, parentId, name }) => put(id, parentId, name));
+  await reportOutcome(outcome, words, undo);
 }
 
 export async function putInFolder(

@@ -6,6 +6,7 @@ import { errorText } from "../../../lib/errors.ts";
 import { countdown, shortDate, size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { withoutMarks } from "../../../lib/direction_marks.ts";
+import { account } from "../../../lib/session.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
@@ -79,6 +80,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
   }
   const [changed, bytes] = [shortDate(entry.modifiedAt), isFolder && !entry.size ? "" : size(entry.size)];
   const where = !isFolderList(listing.peek().path) && getFolderName(entry.parent);
+  const author = describeAuthor(entry);
   return (
     <div class="row" role="row" {...row}>
       {pick}
@@ -96,8 +98,9 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
                 </>
               )}
               {where && <bdi class="where">{withoutMarks(where)}</bdi>}
+              {author && <bdi class="where by" title={entry.author?.email}>{author}</bdi>}
             </Link>
-            <span class="under">{[where, changed, bytes].filter(Boolean).join(" · ")}</span>
+            <span class="under">{[where, changed, author, bytes].filter(Boolean).join(" · ")}</span>
           </>
         )}
       </div>
@@ -106,6 +109,13 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
       {more}
     </div>
   );
+}
+
+/** Say who last changed a file. The user's own changes are only labelled in folders where others work too. */
+function describeAuthor({ author, parent }: Entry): string {
+  if (author?.name) return t("by {who}", { who: withoutMarks(author.name) });
+  const hasMembers = parent.permission !== "own" || listing.peek().hasMembers;
+  return hasMembers && author && author.email === account.value?.email ? t("by you") : "";
 }
 
 function SharedIcon(): JSX.Element {

@@ -86,6 +86,7 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
       folderId,
       pageToken,
       pageSize: pageToken ? PAGE : FIRST_PAGE_SIZE,
+      withAuthors: true,
       withStamp: !pageToken,
       withShares: !pageToken,
       withoutSideFiles: !foldersShowingSidecars.has(folderId),
@@ -146,7 +147,7 @@ async function* readAlbum(albumId: string): AsyncGenerator<Part> {
 async function* readRecent(): AsyncGenerator<Part> {
   let left = MAX_RECENT;
   const listed = paginate((pageToken) =>
-    callWithCache("FileService/ListRecentFiles", { pageToken, pageSize: MAX_RECENT })
+    callWithCache("FileService/ListRecentFiles", { pageToken, pageSize: MAX_RECENT, withShares: true })
   );
   for await (const { found = [] } of listed) {
     yield { entries: found.slice(0, left).map(fromFoundEntry) };

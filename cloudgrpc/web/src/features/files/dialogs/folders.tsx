@@ -2,8 +2,10 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call, paginate } from "../../../lib/api.ts";
+import { sortByName } from "../../../lib/collation.ts";
 import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
+import type { SharedFileEntry } from "../../../lib/rpc_types.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
@@ -20,6 +22,10 @@ interface OpenFolder extends Destination {
   /** The parent folder. Going up from a shared folder leads to the user's own files. */
   above?: Destination;
   folders: Entry[];
+  /** The shared folders that the user can edit. They're listed with the user's top-level folders. */
+  shared: SharedFileEntry[];
+  /** The owner's email address, if the folder is someone else's. */
+  owner?: string | undefined;
 }
 interface Props {
   title: string;
@@ -35,8 +41,8 @@ export function askForFolder(title: string, button: string, entries: Entry[]): P
   ));
 }
 
-async function fetchFolder(folderId: string): Promise<OpenFolder> {
-  const [{ folder = {}, path, permission }, folders] = await Promise.all([
+async function fetchFolder(folderId: string, shares: Promise<SharedFileEntry[]>): Promise<OpenFolder> {
+  const [{ folder = {}, path, permission, ownerEmail }, folders] = await Promise.all([
     call("FileService/ResolvePath", { folderId }),
     foldersIn(folderId),
   ]);
@@ -47,7 +53,20 @@ async function fetchFolder(folderId: string): Promise<OpenFolder> {
     name: folder.folderName || t("Files"),
     above: isTop ? undefined : above,
     folders,
+    shared: isTop ? await shares : [],
+    owner: permission === "own" ? undefined : ownerEmail,
   };
+}
+
+async function fetchEditableShares(): Promise<SharedFileEntry[]> {
+  const found: SharedFileEntry[] = [];
+  const listed = paginate((pageToken) =>
+    call("FileService/GetSharedFiles", { pageToken, pageSize: 1000, consent: "accepted" })
+  );
+  for await (const { sharedFiles = [] } of listed) {
+    found.push(...sharedFiles.filter(({ isFolder, permission }) => isFolder && permission === "write"));
+  }
+  return sortByName(found, ({ filename }) => filename);
 }
 
 export async function foldersIn(folderId: string): Promise<Entry[]> {
@@ -62,14 +81,27 @@ export async function foldersIn(folderId: string): Promise<Entry[]> {
 }
 
 function FolderPicker({ title, button, entries, close }: Props): JSX.Element {
-  const [id, setId] = useState(isChangeable(entries[0]) ? entries[0].parentId : "");
-  const opened = useLoaded(() => fetchFolder(id), id);
+  const [id, setId] = useState(entries.length && isChangeable(entries[0]) ? entries[0].parentId : "");
+  // The user's own folders stay usable if this fails.
+  const [shares] = useState(() => fetchEditableShares().catch(() => []));
+  const opened = useLoaded(() => fetchFolder(id, shares), id);
   const body = useRef<HTMLDivElement>(null);
   const excluded = new Set(entries.map((entry) => entry.id));
   const enter = (folderId: string) => {
     body.current?.focus();
     setId(folderId);
   };
+  const row = (folderId: string, name: string, owner?: string) =>
+    !excluded.has(folderId) && (
+      <li key={folderId}>
+        <button type="button" class="button plain wide" onClick={() => enter(folderId)}>
+          <KindIcon kind="folder" />
+          <FileName name={name} isFolder />
+          {owner && <small>{owner}</small>}
+          <Icon name="next" class="s turns" />
+        </button>
+      </li>
+    );
   const create = async () => {
     const made = await askForName({
       title: t("New folder"),
@@ -86,7 +118,7 @@ function FolderPicker({ title, button, entries, close }: Props): JSX.Element {
       </header>
       <div ref={body} class="body chooser" tabIndex={-1}>
         <Shown of={opened}>
-          {({ name, above, folders }) => (
+          {({ name, above, folders, shared, owner }) => (
             <>
               <div class="buttons">
                 {above && (
@@ -99,17 +131,22 @@ function FolderPicker({ title, button, entries, close }: Props): JSX.Element {
                   <FileName name={name} isFolder />
                 </h3>
               </div>
-              <ul>
-                {folders.filter((folder) => !excluded.has(folder.id)).map((folder) => (
-                  <li key={folder.id}>
-                    <button type="button" class="button plain wide" onClick={() => enter(folder.id)}>
-                      <KindIcon kind="folder" />
-                      <FileName name={folder.name} isFolder />
-                      <Icon name="next" class="s turns" />
-                    </button>
-                  </li>
-                ))}
-              </ul>
+              {owner && entries.some(({ parent }) => parent.permission === "own") && (
+                <p class="hint">
+                  {t("Files you put here will belong to {owner}, and everyone with access will see them.", { owner })}
+                </p>
+              )}
+              <ul>{folders.map(({ id, name }) => row(id, name))}</ul>
+              {shared.length > 0 && (
+                <section>
+                  <h3>{t("Shared with you")}</h3>
+                  <ul>
+                    {shared.map(({ fileId = "", filename = "", sharedByEmail }) =>
+                      row(fileId, filename, sharedByEmail)
+                    )}
+                  </ul>
+                </section>
+              )}
             </>
           )}
         </Shown>

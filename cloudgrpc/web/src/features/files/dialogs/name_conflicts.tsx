@@ -117,7 +117,8 @@ function isByOtherUser({ madeBy }: ExistingItem): boolean {
 }
 
 function describeLastChange(existing: ExistingItem): string {
-  const { madeBy: who = "", storedAt } = existing;
+  const { madeBy = "", madeByName, storedAt } = existing;
+  const who = madeByName || madeBy;
   const sentence = isByOtherUser(existing)
     ? msg("Modified by {who}: {time}")
     : who

@@ -59,7 +59,8 @@ async function chooseFormat({ text, form }: Draft): Promise<Draft["form"] | unde
 
 async function askAboutConflict({ id, version }: Entry): Promise<"copy" | "version" | undefined> {
   const { versions = [] } = await call("HistoryService/ListVersions", { fileId: id });
-  const { madeByEmail: who, createdAt = 0 } = versions.find((one) => one.version === version) ?? {};
+  const { madeByEmail, madeByName, createdAt = 0 } = versions.find((one) => one.version === version) ?? {};
+  const who = madeByName || madeByEmail;
   const facts = { n: version, who: who ?? "", when: shortDateTime(new Date(createdAt)) };
   return openDialog((close) => (
     <form>

@@ -83,7 +83,7 @@ function History({ folderId }: { folderId: string }): JSX.Element {
   );
 }
 
-function Row({ eventType, details = "{}", timestamp = "", byEmail }: HistoryEntry): JSX.Element {
+function Row({ eventType, details = "{}", timestamp = "", byEmail, byName }: HistoryEntry): JSX.Element {
   const facts = JSON.parse(details);
   const [icon, sentence] = ACTIONS[facts.action as FolderChange] ?? ACTIONS.changed;
   const nobody = t(eventType === "link.received" ? "a link visitor" : "a deleted account");
@@ -92,8 +92,9 @@ function Row({ eventType, details = "{}", timestamp = "", byEmail }: HistoryEntr
       <Icon name={icon} />
       <div>
         {translate(sentence, facts)}
-        <small class="author">
-          {byEmail === account.value?.email ? t("you") : byEmail || nobody} · {shortDateTime(new Date(timestamp))}
+        <small class="author" title={byEmail}>
+          {byEmail === account.value?.email ? t("you") : byName || byEmail || nobody} ·{" "}
+          {shortDateTime(new Date(timestamp))}
         </small>
       </div>
     </li>

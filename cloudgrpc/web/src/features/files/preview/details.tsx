@@ -111,7 +111,9 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
     <Shown of={loaded}>
       {({ versions = [] }) => (
         <ul class="items">
-          {versions.map(({ version: n = 0, createdAt, fileSize, isNewest, isExtra, isUnpublished, madeByEmail }) => (
+          {versions.map((
+            { version: n = 0, createdAt, fileSize, isNewest, isExtra, isUnpublished, madeByEmail, madeByName },
+          ) => (
             <li key={n} aria-current={n === viewed || undefined}>
               <div>
                 <b>{shortDateTime(new Date(createdAt ?? 0))}</b>
@@ -149,8 +151,10 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
                 )}
               </span>
               {madeByEmail && (
-                <small class="author">
-                  {madeByEmail === account.value?.email ? t("by you") : t("by {who}", { who: madeByEmail })}
+                <small class="author" title={madeByEmail}>
+                  {madeByEmail === account.value?.email
+                    ? t("by you")
+                    : t("by {who}", { who: madeByName || madeByEmail })}
                 </small>
               )}
             </li>

@@ -1,4 +1,4 @@
-/** Add files to an album. An album can only contain its owner's files, so other people's files are copied first. */
+/** Copy other people's files to the user's drive, because albums and links can only contain their owner's files. */
 import { call, isError } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { numberedName } from "../../../lib/free_names.ts";
@@ -26,27 +26,33 @@ export function describeCopies(entries: Entry[]): string {
 
 /** Add the entries in order. If a copy fails, add the remaining entries and then throw its error. */
 export async function addEntries(albumId: string, entries: Entry[]): Promise<void> {
+  const { ids, errors } = await copyToOwnDrive(entries);
+  await changeMembers(albumId, "addedIds", ids);
+  if (errors.length) throw errors[0];
+}
+
+/** Copy the entries that belong to others. Return the IDs of the user's own entries and of the copies, in order. */
+export async function copyToOwnDrive(entries: Entry[]): Promise<{ ids: string[]; errors: unknown[] }> {
   const foreign = entries.filter(isOwnedByOther);
   const folderId = foreign.length ? await ensureCopyFolder() : "";
   const copyIds = new Map<Entry, string>();
-  // Copy one at a time, because two photos may need the same name.
+  // Copy one at a time, because two files may need the same name.
   const { failed } = await runForEach(
     foreign,
     async (entry) => copyIds.set(entry, await findOrCreateCopy(entry, folderId)),
     1,
   );
-  const ids = entries.flatMap((entry) => isOwnedByOther(entry) ? copyIds.get(entry) ?? [] : entry.id);
-  await changeMembers(albumId, "addedIds", ids);
   if (foreign.length) refreshStorage().catch(() => {});
-  if (failed.length) throw failed[0].error;
+  const ids = entries.flatMap((entry) => isOwnedByOther(entry) ? copyIds.get(entry) ?? [] : entry.id);
+  return { ids, errors: failed.map(({ error }) => error) };
 }
 
-function isOwnedByOther({ parent }: Entry): boolean {
+export function isOwnedByOther({ parent }: Entry): boolean {
   return parent.permission !== "own";
 }
 
 /** The folder for copies is outside "Photos", which the user may have shared with someone else. */
-function copyFolderName(): string {
+export function copyFolderName(): string {
   return t("Saved from others");
 }
 

@@ -13,6 +13,8 @@ import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { End, Option } from "../../../ui/options.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { copyLink, isInvitation } from "../links.ts";
+import type { ItemLinks } from "./item_links.ts";
+import { HideLocation } from "./locations.tsx";
 import { summariseLink } from "./summary.ts";
 
 const OUTCOMES = { saved: msg("Saved"), copied: msg("Copied") };
@@ -26,15 +28,17 @@ export function waitForSaves(): Promise<unknown> {
   return pendingSaves;
 }
 
-export function LinkEditor(
-  { first, maxDays, ended, children }: {
-    first: LinkInfo;
-    maxDays: number;
-    ended: () => void;
-    children: ComponentChildren;
-  },
-): JSX.Element {
-  const [link, setLink] = useState(first);
+interface Props {
+  link: LinkInfo;
+  links: ItemLinks;
+  /** Whether to mention photo locations. */
+  hasPhotos?: boolean;
+  copyIsMain?: boolean;
+  children: ComponentChildren;
+}
+
+export function LinkEditor({ link, links, hasPhotos, copyIsMain, children }: Props): JSX.Element {
+  const { maxDays } = links;
   const [outcome, setOutcome] = useState<{ done?: keyof typeof OUTCOMES; error?: unknown }>({});
   const [failures, setFailures] = useState(0);
   const address = useRef<HTMLInputElement>(null);
@@ -47,7 +51,7 @@ export function LinkEditor(
   const save = (options: LinkOptions) => {
     setOutcome({});
     pendingSaves = pendingSaves.then(() => call("SharingService/ChangeLink", { linkId, options })).then((answer) => {
-      setLink(answer.link ?? link);
+      links.update(answer.link ?? link);
       setOutcome((last) => last.error ? last : { done: "saved" });
     }, fail);
   };
@@ -66,7 +70,7 @@ export function LinkEditor(
       ),
     };
     if (await confirmAction({ ...question, button: t("Disable link") })) {
-      await call("SharingService/EndLink", { linkId }).then(ended, fail);
+      await call("SharingService/EndLink", { linkId }).then(() => links.remove(link), fail);
     }
   };
   return (
@@ -78,17 +82,17 @@ export function LinkEditor(
           readOnly
           value={link.url}
           placeholder={t("This link can no longer be displayed.")}
-          aria-label={t(isInvitation(link) ? "Invitation link" : "Public link")}
+          aria-label={t(isInvitation(link) ? "Invitation link" : isRequest(link) ? "File request" : "Public link")}
         />
-        <button type="button" class="button" disabled={!link.url} onClick={copy}>
+        <button type="button" class={copyIsMain ? "button main" : "button"} disabled={!link.url} onClick={copy}>
           <Icon name={outcome.done === "copied" ? "check" : "copy"} />
           {t("Copy")}
         </button>
       </div>
       {children}
       {isInvitation(link) && <InvitationFields key={failures} link={link} maxDays={maxDays} save={save} end={end} />}
-      {["read", "upload"].includes(link.access ?? "") && (
-        <HideLocationCheckbox
+      {hasPhotos && ["read", "upload"].includes(link.access ?? "") && (
+        <HideLocation
           key={failures}
           isChecked={!!link.hidePosition}
           change={(hidePosition) => save({ hidePosition })}
@@ -107,29 +111,17 @@ export function LinkEditor(
             {" · "}
           </>
         )}
-        {summariseLink(link)} <b role="status">{outcome.done && `· ${translate(OUTCOMES[outcome.done])}`}</b>
+        {summariseLink({ ...link, hidePosition: false })}{" "}
+        <b role="status">{outcome.done && `· ${translate(OUTCOMES[outcome.done])}`}</b>
       </p>
       <FieldError id={`error-${linkId}`} error={outcome.error} />
     </div>
   );
 }
 
-export function HideLocationCheckbox(
-  { isChecked, change }: { isChecked: boolean; change: (value: boolean) => void },
-): JSX.Element {
-  return (
-    <div>
-      <label class="check">
-        <input type="checkbox" defaultChecked={isChecked} onChange={(e) => change(e.currentTarget.checked)} />
-        {t("Hide photo locations")}
-      </label>
-      {isChecked && (
-        <p class="hint">
-          {t("Visitors can't download a file if its location data can't be removed.")}
-        </p>
-      )}
-    </div>
-  );
+/** A folder's file request can't be changed into a link that shows files, because everyone who uploads has it. */
+function isRequest({ access, albumId }: LinkInfo): boolean {
+  return access === "drop" && !albumId;
 }
 
 interface FieldsProps {
@@ -186,7 +178,7 @@ function LinkFields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
   const number = { type: "number", min: 1, max: 1e9, inputMode: "numeric" };
   return (
     <div class="options">
-      {(link.isFolder || link.albumId) && (
+      {(link.isFolder || link.albumId) && !isRequest(link) && (
         // Translators: The choices are “download”, “download and upload” and “only upload”.
         <Option label={t("Visitors can")}>
           {(id) => (
@@ -198,7 +190,7 @@ function LinkFields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
             >
               <option value="read">{t("download")}</option>
               <option value="upload">{t("download and upload")}</option>
-              <option value="drop">{t("only upload")}</option>
+              {link.albumId && <option value="drop">{t("only upload")}</option>}
             </select>
           )}
         </Option>

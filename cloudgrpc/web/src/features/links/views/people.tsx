@@ -1,5 +1,5 @@
-/** The people a file is shared with. */
-import type { ComponentChildren, JSX, TargetedKeyboardEvent } from "preact";
+/** Invite people to a file or folder, and list those who have access. */
+import type { JSX, TargetedKeyboardEvent } from "preact";
 import { useState } from "preact/hooks";
 import { type Answers, call, paginate } from "../../../lib/api.ts";
 import { sortByName } from "../../../lib/collation.ts";
@@ -36,11 +36,9 @@ const MAX_LINES = 6;
 interface Props {
   fileId: string;
   shares: Loaded<ShareEntry[]>;
-  /** The invitation links. */
-  children?: ComponentChildren;
 }
 
-export function People({ fileId, shares, children }: Props): JSX.Element {
+export function InviteForm({ fileId, shares }: Props): JSX.Element {
   const work = useAsyncAction();
   const [addresses, setAddresses] = useState("");
   const [report, setReport] = useState<Report>({});
@@ -62,15 +60,8 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
       setAddresses(done.notUnderstood?.join("\n") ?? "");
       await shares.reload();
     });
-  const change = ({ shareToken, sharedWithEmail: shareWithEmail, until }: ShareEntry, permission: string) =>
-    work.run(async () => {
-      if (permission) await call("FileService/ShareFile", { fileId, shareWithEmail, permission, until });
-      else await call("SharingService/UnshareFile", { shareToken });
-      await shares.reload();
-    });
   return (
-    <section class="stack near people">
-      <h3>{t("People")}</h3>
+    <div class="stack near people">
       {offered.length > 0 && (
         <div class="buttons">
           {offered.map((member) => (
@@ -103,7 +94,7 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
             aria-label={t("Email addresses")}
             placeholder={t(startupData.hasNoCodes ? "Username or email" : "One or more emails")}
           />
-          <button type="submit" class="button" aria-disabled={work.isBusy}>{t("Invite")}</button>
+          <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Invite")}</button>
         </div>
         <InviteResult {...report} />
         {addresses && (
@@ -128,10 +119,21 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
         )}
         <FieldError id="people-error" error={work.error} />
       </form>
-      {children}
-      {!!shares.data?.length && (
-        <h3>{t(plural("{n} person has access", "{n} people have access"), { n: shares.data.length })}</h3>
-      )}
+    </div>
+  );
+}
+
+export function PeopleList({ fileId, shares }: Props): JSX.Element {
+  const work = useAsyncAction();
+  const change = ({ shareToken, sharedWithEmail: shareWithEmail, until }: ShareEntry, permission: string) =>
+    work.run(async () => {
+      if (permission) await call("FileService/ShareFile", { fileId, shareWithEmail, permission, until });
+      else await call("SharingService/UnshareFile", { shareToken });
+      await shares.reload();
+    });
+  return (
+    <div class="people">
+      {!!work.error && <FieldError id="access-error" error={work.error} />}
       <Shown of={shares}>
         {(rows) => (
           <ul class="items">
@@ -160,7 +162,7 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
           </ul>
         )}
       </Shown>
-    </section>
+    </div>
   );
 }
 

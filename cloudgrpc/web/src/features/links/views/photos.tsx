@@ -10,7 +10,7 @@ import { openDialog } from "../../../ui/dialogs.tsx";
 import { IconButton } from "../../../ui/parts.tsx";
 import { splitPath } from "../../files/index.ts";
 import { foldersIn } from "../../files/later.ts";
-import { fetchShares, People } from "./people.tsx";
+import { fetchShares, InviteForm, PeopleList } from "./people.tsx";
 
 // The destination folder for web app backups and Google Photos imports.
 const DEFAULT_PHOTO_FOLDER = "Photos";
@@ -67,7 +67,12 @@ function PhotoSharing({ close }: { close: () => void }): JSX.Element {
 
 function Members({ folderId }: { folderId: string }): JSX.Element {
   const shares = useFresh(() => fetchShares(folderId));
-  return <People fileId={folderId} shares={shares} />;
+  return (
+    <>
+      <InviteForm fileId={folderId} shares={shares} />
+      <PeopleList fileId={folderId} shares={shares} />
+    </>
+  );
 }
 
 /** Return the top-level folders and a suggestion: the default photo folder, or the one with the newest photo. */

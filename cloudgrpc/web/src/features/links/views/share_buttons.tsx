@@ -7,19 +7,33 @@ import { startupData } from "../../../lib/session.ts";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 
+interface Props {
+  /** Returns undefined if the user cancels. */
+  link: () => LinkInfo | Promise<LinkInfo | undefined>;
+  text?: string;
+  label?: string;
+  isMain?: boolean;
+}
+
 /**
  * `link` returns the link, creating it first if necessary. On a slow connection that can take so long after the click
  * that the browser refuses to open another app. A second click works, because the link then exists. `text` goes before
  * the link in the message.
  */
-export function Sending({ link, text }: { link: () => LinkInfo | Promise<LinkInfo>; text?: string }): JSX.Element {
+export function Sending(
+  { link, text, label = t("Send on WhatsApp"), isMain = !startupData.isAtHome }: Props,
+): JSX.Element {
   const [work, [isRefused, setRefused]] = [useAsyncAction(), useState(false)];
   const button = (icon: string, name: string, send: (url: string, text?: string) => unknown, look = "") => (
     <button
       type="button"
       class={`button ${look}`}
       aria-disabled={work.isBusy}
-      onClick={() => work.run(async () => setRefused(!await send((await link()).url ?? "", text)))}
+      onClick={() =>
+        work.run(async () => {
+          const url = (await link())?.url;
+          if (url) setRefused(!await send(url, text));
+        })}
     >
       <Icon name={icon} />
       {name}
@@ -28,7 +42,7 @@ export function Sending({ link, text }: { link: () => LinkInfo | Promise<LinkInf
   return (
     <>
       <div class="buttons sending">
-        {button("chat", t("Send on WhatsApp"), openWhatsApp, startupData.isAtHome ? "" : "main")}
+        {button("chat", label, openWhatsApp, isMain ? "main" : "")}
         {"share" in navigator && button("share", t("Other apps"), openShareSheet)}
       </div>
       {isRefused && <p class="hint" role="status">{t("Your link is ready. Press the button again to send it.")}</p>}

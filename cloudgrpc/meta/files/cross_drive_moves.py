@@ -1,0 +1,30 @@
+"""Move an entry to another person's drive. An entry never changes its owner, so this is a copy and a deletion."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.meta.files import changes, folder_copies, saves, tree
+from cloudgrpc.meta.files.copying import CopyTarget
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.files.changes import MoveTarget
+    from cloudgrpc.meta.files.folder_copies import Draft
+    from cloudgrpc.meta.files.tree import DriveLimits, Principal
+
+
+def move(person: Principal, entry_id: str, to: MoveTarget, limits: DriveLimits, draft: Draft | None) -> tuple[str, str]:
+    """Copy an entry and move the original to its owner's trash, together. Return the copy's ID and path.
+
+    Raises: see `copying.copy` and `changes.trash`.
+    """
+    folder_id = to.folder_id or ""
+    tree.lock([tree.resolve_entry(person, entry_id).owner_id, tree.resolve_folder(person, folder_id).owner_id])
+    source = tree.resolve_entry(person, entry_id).check_movable("file_id")
+    changes.check_version(source.version_id, source.name, to.expected_version)
+    # A file that was added while a large folder was being copied would otherwise end up only in the trash.
+    if draft:
+        folder_copies.check_source_unchanged(draft.request)
+    copy = saves.copy(person, entry_id, CopyTarget(folder_id, to.name, draft=draft), limits)
+    saves.delete(person, entry_id, changes.NO_CONDITIONS, limits)
+    return copy.entry_id, tree.resolve_entry(person, copy.entry_id).path

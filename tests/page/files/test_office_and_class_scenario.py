@@ -1,0 +1,193 @@
+"""A day's work in real browsers: two colleagues share a folder and send a client a file, and a teacher collects
+homework.
+
+Screenshots of the main steps are saved in the test's temporary folder.
+"""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+import requests
+from playwright.sync_api import expect
+
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.file_transfers import new_user
+from support.media_files import DOUALA, encode_image, jpeg, scene
+
+pytestmark = pytest.mark.slow
+
+SCREENS = [("phone", "fr"), ("desktop", "en")]
+CAPTURE_WHATSAPP = "() => void (window.open = (url) => (window.opened = url, {}))"
+
+
+def new_person(cluster, name):
+    person = new_user(cluster)
+    cluster.auth.ChangeName(pb.ChangeNameRequest(session_token=person.token, full_name=name))
+    return person
+
+
+@pytest.fixture
+def review(tmp_path):
+    """A function that checks the open dialog or page for accessibility and a single main button, and saves it."""
+
+    def check(tab, name):
+        tab.page.screenshot(path=tmp_path / f"{name}.png")
+        tab.assert_accessible()
+        assert tab.page.locator("dialog").last.locator(".button.main").count() <= 1
+
+    return check
+
+
+def sent_on_whatsapp(tab):
+    message = tab.page.wait_for_function("window.opened").json_value()
+    return requests.utils.unquote(message.partition("text=")[2])
+
+
+def expect_open_tab(tab, name):
+    expect(tab.page.get_by_role("tab", selected=True)).to_have_text(tab.say(name))
+
+
+def expect_author(tab, name, author):
+    expect(tab.row(name).get_by_text(author).filter(visible=True)).to_be_visible()
+
+
+@pytest.mark.parametrize("how", SCREENS)
+def test_colleagues_work_in_one_folder_and_send_client_a_copy(visit, idle_cluster, review, how):
+    anna, ben = new_person(idle_cluster, "Anna Mbarga"), new_person(idle_cluster, "Ben Etoa")
+    team = anna.mkdir("Team", anna.mkdir("Private plans"))
+    anna.upload("Contract.txt", b"signed", folder=team)
+    ben.upload("Quote.txt", b"1 500")
+    ben.upload("Notes.txt", b"call back")
+
+    owner = visit(anna, "/files/Private plans", *how)
+    owner.menu("Team", "Share")
+    owner.sees("Only you")
+    expect(owner.field("Hide photo locations")).to_have_count(0)
+    review(owner, "share")
+    owner.press("Invite people", "tab")
+    owner.field("Email addresses").fill(ben.email)
+    owner.field("Access").select_option("write")
+    owner.press("Invite")
+    expect(owner.page.locator(".access")).to_contain_text(ben.email)
+    review(owner, "people")
+    ben.answer(anna.email)
+
+    # Ben moves a file to the team, changes his mind, moves it again, and copies another.
+    member = visit(ben, "/", *how)
+    for is_undone in (True, False):
+        member.menu("Quote.txt", "Move")
+        team_button = member.page.get_by_role("dialog").get_by_role("button", name="Team")
+        expect(team_button).to_be_visible()
+        review(member, "picker")
+        member.touch(team_button)
+        member.sees(
+            "Files you put here will belong to {owner}, and everyone with access will see them.", owner=anna.email
+        )
+        member.press("Move here")
+        member.lists("Notes.txt")
+        if is_undone:
+            member.press("Undo")
+            member.lists("Notes.txt", "Quote.txt")
+            assert anna.names(team) == ["Contract.txt"]
+        member.expire_toast()
+    member.menu("Notes.txt", "More options", "Copy")
+    member.touch(team_button)
+    member.sees("Files you put here will belong to {owner}, and everyone with access will see them.", owner=anna.email)
+    member.press("Copy here")
+    member.expire_toast()
+
+    member.page.goto("/recent")
+    member.lists("Notes.txt", "Quote.txt", "Notes.txt", "Contract.txt")
+    expect_author(member, "Contract.txt", "Anna Mbarga")
+    expect(member.page.locator("body")).not_to_contain_text("Private plans")
+    review(member, "recent")
+
+    member.page.goto(f"/shared/{team}")
+    expect_author(member, "Quote.txt", member.say("by you"))
+    member.page.evaluate(CAPTURE_WHATSAPP)
+    member.menu("Contract.txt", "Share a copy")
+    review(member, "share-copy")
+    member.press("Copy and share")
+    member.press("Send on WhatsApp")
+    url = sent_on_whatsapp(member)
+    member.sees("Anyone with the link can download")
+    review(member, "link")
+    assert requests.get(f"{url}?download=1").content == b"signed"
+    assert not re.search("Anna|Team|Private plans", requests.get(url).text)
+    assert anna.links() == []
+
+    owner.page.goto("/files/Private plans/Team")
+    expect_author(owner, "Quote.txt", "Ben Etoa")
+    review(owner, "authors")
+    owner.press("History")
+    expect(owner.page.locator(".folder-history .author").first).to_contain_text("Ben Etoa")
+    owner.page.goto("/account")
+    owner.page.get_by_role("button", name=owner.say("Close account"), include_hidden=True).dispatch_event("click")
+    owner.sees(
+        "{n} person will immediately lose access to what you've shared, including any files they added: {items}. Ask "
+        "them to copy what they need first.",
+        n=1,
+        items="Team",
+    )
+    review(owner, "close")
+
+
+@pytest.mark.parametrize("how", SCREENS)
+def test_teacher_collects_homework_without_revealing_it_and_sends_scans(visit, idle_cluster, review, how):
+    teacher = new_person(idle_cluster, "Mme Ngo")
+    homework, scans = teacher.mkdir("Homework"), teacher.mkdir("Scans")
+    teacher.upload("Board.jpg", jpeg())
+    tab = visit(teacher, "/", *how, permissions=["clipboard-read", "clipboard-write"])
+    tab.page.evaluate(CAPTURE_WHATSAPP)
+    tab.menu("Homework", "Share")
+    tab.press("Request files", "tab")
+    tab.press("Create file request")
+    tab.press("Send request on WhatsApp")
+    url = sent_on_whatsapp(tab)
+    tab.press("Close")
+
+    pupil = visit(idle_cluster, url, *how)
+    pupil.field("Your name").fill("Jean")
+    pages = [{"name": f"{n}.jpg", "mimeType": "image/jpeg", "buffer": jpeg(seed=n)} for n in (1, 2, 3)]
+    pupil.field("Files").set_input_files(pages)
+    pupil.touch(pupil.page.locator("form .button.main"))
+    idle_cluster.wait(lambda: len(teacher.names(homework)) == 3)
+
+    # The next day, neither the dialog nor the menu creates a link to the homework without asking.
+    tab.menu("Homework", "More options", "Copy public link")
+    expect_open_tab(tab, "Request files")
+    expect(tab.page.get_by_role("button", name="WhatsApp")).to_have_count(1)
+    review(tab, "request")
+    tab.press("Send a link", "tab")
+    tab.press("Send on WhatsApp")
+    tab.sees("Let others see the files you've received?")
+    review(tab, "confirm")
+    tab.press("Cancel")
+    tab.press("Close")
+    assert [link.access for link in teacher.links()] == ["drop"]
+
+    tab.page.goto("/photos")
+    expect(tab.link("Board.jpg")).to_be_visible()
+    expect(tab.page.locator("[data-id]")).to_have_count(1)
+    tab.page.goto("/notices")
+    expect(tab.page.locator(".notices li").filter(has_text="/Homework")).to_have_text([re.compile("3 fi")])
+    review(tab, "notification")
+
+    scan = encode_image(scene((64, 48)), "TIFF")
+    teacher.upload("Exam.tif", scan, folder=scans)
+    located = encode_image(scene((64, 48)), "TIFF", tiffinfo={34853: {2: (DOUALA[0], 0.0, 0.0)}})
+    teacher.upload("Field trip.tif", located, folder=scans)
+    tab.page.goto("/")
+    tab.menu("Scans", "Share")
+    withheld = tab.page.locator(".withheld b")
+    expect(withheld).to_have_text("Field trip.tif")
+    review(tab, "withheld")
+    tab.press("Create link")
+    url = tab.field("Public link").input_value()
+    assert requests.get(f"{url}/Exam.tif?download=1").content == scan
+    assert requests.get(f"{url}/Field trip.tif?download=1").status_code == 403
+    tab.field("Hide photo locations").uncheck()
+    expect(withheld).to_have_count(0)
+    assert requests.get(f"{url}/Field trip.tif?download=1").content == located
