@@ -142,6 +142,7 @@ class PathUploads:
 
         upload = make_upload_request(request, target, file)
         if upload.size_bytes > MAX_FILE_BYTES:
+            await self._groups.wait_for_earlier(upload)
             return await self._uploads.upload(upload, read)
         reader = ByteReader(read, upload.size_bytes, self._settings.silence_s, UploadSizeWrong, count=lambda _: None)
         content = b"".join(await reader.take(upload.size_bytes))
