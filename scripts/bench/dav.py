@@ -1,7 +1,8 @@
 """Measure WebDAV: a large file against the web app's routes, and small files via rclone and nextcloudcmd.
 
-The small files are sent in turn to this checkout and the baseline, on both database engines, and to `rclone serve
-webdav`, which keeps one plain copy and has no database.
+The small files are sent in turn to this checkout and the baseline, on both database engines, and to two peers.
+`rclone serve webdav` keeps one plain copy and has no database. SeaweedFS, like us, flushes two copies. Each server is
+measured over loopback, and over a connection with a round trip of 150 ms.
 """
 
 from __future__ import annotations
@@ -13,17 +14,19 @@ import subprocess
 import time
 from collections import defaultdict
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from statistics import median
 from typing import TYPE_CHECKING
 
-from bench import ops, releases
+from bench import local_seaweedfs, ops, releases
 from bench.crowd_database import DeployedPostgres
+from bench.results import SEAWEEDFS
 from bench.web import WebBenchResult
-from environment import ROOT
+from environment import ROOT, say
 from support.clients.sync_folder import SyncFolder
 from support.cluster import LocalCluster
 from support.program import HOST, free_port
+from support.servers.tcp_proxy import TcpProxy
 from support.waiting import wait_until
 
 if TYPE_CHECKING:
@@ -40,17 +43,26 @@ PEER = "rclone serve webdav"
 # The target speed-up over the baseline for small file uploads.
 TARGET_SPEEDUP = 2
 
+SLOW_ROUND_TRIP_MS = 150
+# Over the slow connection, more files would only make the run longer.
+MAX_SLOW_FILES = 100
+
 PACER_FLAG = "--webdav-pacer-min-sleep"
 UNLIMITED = {"limits_calls_per_second": 100_000, "limits_peer_calls_per_second": 100_000}
 
 
 @dataclass(frozen=True)
 class DavBenchServer:
-    """A WebDAV server under test. `user` is None for rclone's server, which Nextcloud's app can't sync with."""
+    """A WebDAV server under test. `user` is None for a peer, which Nextcloud's app can't sync with."""
 
-    address: str
+    port: int
+    path: str = ""
     key: str = "none"
     user: GrpcUser | None = None
+
+    @property
+    def address(self) -> str:
+        return f"http://{HOST}:{self.port}{self.path}"
 
 
 def measure(disk: Path, files: Path, options: argparse.Namespace) -> list[WebBenchResult]:
@@ -65,10 +77,10 @@ def measure(disk: Path, files: Path, options: argparse.Namespace) -> list[WebBen
 
 
 def measure_small_files(disk: Path, files: Path, options: argparse.Namespace) -> Iterator[WebBenchResult]:
-    with _running_rclone(disk / "peer") as server:
-        peer = _measure_rates(server, files / "peer", options)
-    for method, rate in peer.items():
-        yield WebBenchResult(f"{PEER}, {method}: files a second", rate)
+    peers = _measure_peers(disk, files, options)
+    for name, rates in peers.items():
+        for method, rate in rates.items():
+            yield WebBenchResult(f"{name}, {method}: files a second", rate)
     if options.baseline:
         releases.unpack(options.baseline, disk / "baseline")
 
@@ -81,20 +93,39 @@ def measure_small_files(disk: Path, files: Path, options: argparse.Namespace) ->
                 before = _measure_rates(server, files / f"{engine}-before", options)
         for method, rate in ours.items():
             yield WebBenchResult(f"{engine}, {method}: files a second", rate)
-            if method in peer:
-                yield WebBenchResult(f"  times {PEER}", rate / peer[method])
+            for name, rates in peers.items():
+                if method in rates:
+                    yield WebBenchResult(f"  times {name}", rate / rates[method])
             if before:
                 target = TARGET_SPEEDUP if method.endswith("up") else None
                 yield WebBenchResult(f"  times {options.baseline}", rate / before[method], minimum=target)
 
 
+def _measure_peers(disk: Path, files: Path, options: argparse.Namespace) -> dict[str, dict[str, float]]:
+    peers = {}
+    with _running_rclone(disk / "peer") as server:
+        peers[PEER] = _measure_rates(server, files / "peer", options)
+    if shutil.which("weed"):
+        with local_seaweedfs.serve_webdav(disk / "seaweedfs") as port:
+            peers[SEAWEEDFS] = _measure_rates(DavBenchServer(port), files / "seaweedfs", options)
+    else:
+        say(f"skipping {SEAWEEDFS}: install it as docs/running/performance.md describes, and add --peers DIR/bin")
+    return peers
+
+
 def _measure_rates(server: DavBenchServer, home: Path, options: argparse.Namespace) -> dict[str, float]:
-    """Return the median files per second for each client and direction."""
-    seconds = defaultdict(list)
-    for number in range(options.rounds):
-        for method, spent_s in _run_round(server, home / f"round{number}", options.files):
-            seconds[method].append(spent_s)
-    return {method: options.files / median(spent) for method, spent in seconds.items()}
+    """Return the median files per second for each client, direction and connection."""
+    rates = defaultdict(list)
+    slow_count = min(options.files, MAX_SLOW_FILES)
+    with TcpProxy(server.port) as proxy:
+        proxy.up.delay_s = proxy.down.delay_s = SLOW_ROUND_TRIP_MS / 2000
+        distant = replace(server, port=int(proxy.address.rpartition(":")[2]))
+        for number in range(options.rounds):
+            for method, spent_s in _run_round(server, home / f"round{number}", options.files):
+                rates[method].append(options.files / spent_s)
+            for method, spent_s in _run_round(distant, home / f"slow{number}", slow_count):
+                rates[f"{method} at {SLOW_ROUND_TRIP_MS} ms"].append(slow_count / spent_s)
+    return {method: median(rounds) for method, rounds in rates.items()}
 
 
 def _run_round(server: DavBenchServer, home: Path, count: int) -> Iterator[tuple[str, float]]:
@@ -115,6 +146,7 @@ def _run_round(server: DavBenchServer, home: Path, count: int) -> Iterator[tuple
     if server.user:
         # The app syncs an account's whole drive, so give it a new, empty account.
         computer = SyncFolder(server.user.cluster.enroll(f"{home.name}@example.org"), home / "computer")
+        computer.port = server.port
         for name in names:
             computer.write(name, os.urandom(ops.SMALL_BYTES))
         yield "nextcloudcmd up", _time_call(computer.sync)
@@ -161,7 +193,7 @@ def _running_cluster(folder: Path, checkout: Path, engine: str) -> Iterator[DavB
         cluster.checkout = checkout
         cluster.settings = releases.filter_known_settings(checkout, cluster.settings)
         user = cluster.start().enroll("bench@example.org")
-        yield DavBenchServer(f"http://{HOST}:{cluster.settings['web_port']}/dav", user.add_key().key, user)
+        yield DavBenchServer(int(str(cluster.settings["web_port"])), "/dav", user.add_key().key, user)
 
 
 @contextmanager
@@ -177,6 +209,6 @@ def _running_rclone(folder: Path) -> Iterator[DavBenchServer]:
     with subprocess.Popen(command, env={"PATH": os.environ["PATH"], "HOME": str(folder.parent)}) as server:
         try:
             wait_until(listens, PEER)
-            yield DavBenchServer(f"http://{HOST}:{port}")
+            yield DavBenchServer(port)
         finally:
             server.kill()

@@ -79,7 +79,10 @@ def test_webdav_benchmark_compares_with_rclone_server() -> None:
     installed("nextcloudcmd")
     figures = run_tiny("--only", "dav", "--no-baseline", "--peers", str(rclone.parent))
     assert "times rclone serve webdav" in figures
-    assert "PostgreSQL, nextcloudcmd up" in figures
+    assert "PostgreSQL, nextcloudcmd up at 150 ms" in figures
+    assert ("times SeaweedFS" in figures) == any(
+        Path(folder, "weed").exists() for folder in (rclone.parent, *os.get_exec_path())
+    )
 
 
 def test_main_table_includes_peer_figures() -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import queue
 import socket
 import threading
 import time
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING, Self
 from support.program import HOST, PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
 BLOCK_BYTES = 64 << 10
 
@@ -94,6 +95,7 @@ class _ProxyDirection:
         self.count = 0  # forwarded bytes
         self.reads = 0  # forwarded blocks; at least one per round trip
         self.bytes_s = 0  # speed limit per connection; 0 for no limit
+        self.delay_s = 0.0  # added latency for new connections, which doesn't limit the speed
         self.garbles_after: int | None = None  # corrupt one byte in the first block after this many bytes
         self._limit: int | None = None
         self._is_held = threading.Event()
@@ -112,9 +114,31 @@ class _ProxyDirection:
         self._limit = None
         self._goes_on.set()
 
+    def _read_blocks(self, source: socket.socket) -> Iterator[bytes]:
+        """Yield each block `delay_s` after it arrived."""
+        blocks = iter(lambda: source.recv(BLOCK_BYTES), b"")
+        if not self.delay_s:
+            yield from blocks
+            return
+        in_flight: queue.SimpleQueue[tuple[float, bytes] | None] = queue.SimpleQueue()
+
+        def receive() -> None:
+            with suppress(OSError):
+                for data in blocks:
+                    in_flight.put((time.monotonic() + self.delay_s, data))
+            in_flight.put(None)
+
+        threading.Thread(target=receive, daemon=True).start()
+        for due_at, data in iter(in_flight.get, None):
+            time.sleep(max(0, due_at - time.monotonic()))
+            yield data
+
     def pump(self, source: socket.socket, target: socket.socket) -> None:
         with suppress(OSError):
-            while data := source.recv(BLOCK_BYTES):
+            if self.delay_s:  # Nagle's algorithm would add a delay of its own
+                target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            for block in self._read_blocks(source):
+                data = block
                 if self._limit is not None and self.count + len(data) > self._limit:
                     self._is_held.set()
                     self._goes_on.wait()

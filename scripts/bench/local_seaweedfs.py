@@ -1,0 +1,63 @@
+"""Run SeaweedFS on loopback as a WebDAV server that flushes two copies of each file."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import urllib.request
+from contextlib import ExitStack, contextmanager
+from typing import TYPE_CHECKING
+
+from bench.peers import START_TIMEOUT_S
+from support.program import HOST, free_port
+from support.waiting import wait_until
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+VOLUME_SERVERS = 3
+TWO_COPIES = "001"
+
+
+@contextmanager
+def serve_webdav(folder: Path) -> Iterator[int]:
+    """Start a master, the volume servers, a filer and its WebDAV server, and yield the WebDAV port."""
+    env = {"PATH": os.environ["PATH"], "HOME": str(folder)}
+    with ExitStack() as cleanup:
+
+        def start(name: str, *args: str) -> None:
+            (folder / name).mkdir(parents=True)
+            log = cleanup.enter_context((folder / f"{name}.log").open("wb"))
+            command = ["weed", "-logdir=.", *args, f"-ip.bind={HOST}"]
+            process = subprocess.Popen(command, cwd=folder / name, env=env, stdout=log, stderr=log)
+            cleanup.enter_context(process)
+            cleanup.callback(process.kill)
+
+        def start_server(name: str, *args: str) -> str:
+            """Start a server, and return its address in SeaweedFS's format, which includes the gRPC port."""
+            port, grpc_port = free_port(), free_port()
+            start(name, *args, f"-ip={HOST}", f"-port={port}", f"-port.grpc={grpc_port}")
+            return f"{HOST}:{port}.{grpc_port}"
+
+        replication = f"-defaultReplication={TWO_COPIES}"
+        master = start_server("master", "master", "-mdir=.", "-peers=none", replication, "-telemetry=false")
+        for number in range(VOLUME_SERVERS):
+            start_server(f"volume{number}", "volume", "-dir=.", "-max=100", f"-master={master}")
+        filer = start_server("filer", "filer", f"-master={master}", "-localSocket=filer.sock")
+        port = free_port()
+        start("webdav", "webdav", f"-port={port}", f"-filer={filer}", "-cacheDir=.", f"-replication={TWO_COPIES}")
+        wait_until(lambda: _can_upload(port), "SeaweedFS", START_TIMEOUT_S)
+        shell = ["weed", "shell", f"-master={master}", f"-filer={filer}"]
+        flushing = "fs.configure -locationPrefix=/ -fsync -apply\n"
+        subprocess.run(shell, input=flushing, env=env, text=True, capture_output=True, check=True, timeout=60)
+        yield port
+
+
+def _can_upload(port: int) -> bool:
+    request = urllib.request.Request(f"http://{HOST}:{port}/warm-up", b"warm-up", method="PUT")
+    try:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=START_TIMEOUT_S):
+            return True
+    except OSError:
+        return False
