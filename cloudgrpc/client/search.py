@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import paging
 from cloudgrpc.client.address import Address, address_of
 from cloudgrpc.client.places import RemotePlace
+from cloudgrpc.errors import NotOffered
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -23,13 +24,21 @@ def search(session: Session, folder: RemotePlace, request: pb.SearchFilesRequest
     `request` contains the search criteria; this function sets its session token, folder and page size. Results are in
     no particular order.
 
-    Raises: Missing.
+    Raises: Missing, NotOffered.
     """
     request.session_token = session.token
     request.folder_id = folder.entry_id
     request.page_size = PAGE
     for page in paging.pages(session, session.gateway.files.SearchFiles, request):
-        yield [place_of(entry, path_from(folder.path, entry.path), folder.permission) for entry in page.found]
+        # An older gateway would ignore these criteria, and list files that the user didn't ask for.
+        if (request.words or request.category or request.older_than) and not page.supports_words:
+            raise NotOffered(method="searching by words, category or end date")
+        yield [
+            place_of(entry, entry.path, entry.permission)
+            if entry.share_entry_id
+            else place_of(entry, path_from(folder.path, entry.path), folder.permission)
+            for entry in page.found
+        ]
 
 
 def place_of(found: pb.FoundEntry, path: str, permission: str) -> RemotePlace:

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 3b37c9d098113d4f62692fd9a87737446550c837fea8c4f28428a4b0da4942e2
+# sha256 of the proto: 1719dc3c6058cb24771776ee7b71432b37d7b3f5c742ff2df14020dc8ca21a34

@@ -3443,6 +3443,10 @@ class SearchFilesRequest(_message.Message):
     PAGE_SIZE_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     WITHOUT_HIDDEN_PHOTOS_FIELD_NUMBER: _builtins.int
+    WORDS_FIELD_NUMBER: _builtins.int
+    WITH_SHARES_FIELD_NUMBER: _builtins.int
+    CATEGORY_FIELD_NUMBER: _builtins.int
+    OLDER_THAN_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
     """"" for the root folder"""
@@ -3463,6 +3467,20 @@ class SearchFilesRequest(_message.Message):
     page_token: _builtins.str
     without_hidden_photos: _builtins.bool
     """omit photos and videos that are hidden from the timeline, and Google sidecar files"""
+    words: _builtins.str
+    """Words in any order, separated by spaces, commas or slashes. Each must be part of the item's name, or of the name of
+    a folder between it and the searched folder. Items with every word in their own name are on the earliest pages.
+    """
+    with_shares: _builtins.bool
+    """Also search the shares that the caller has accepted. A shared folder's name counts for `words`, but the names of the
+    folders above it never do.
+    """
+    category: _builtins.str
+    """Only match files with an extension of this category: "document", "spreadsheet", "presentation", "pdf", "image",
+    "video", "audio" or "archive".
+    """
+    older_than: _builtins.str
+    """only match items modified at or before this time; see newer_than"""
     def __init__(
         self,
         *,
@@ -3476,10 +3494,14 @@ class SearchFilesRequest(_message.Message):
         page_size: _builtins.int = ...,
         page_token: _builtins.str = ...,
         without_hidden_photos: _builtins.bool = ...,
+        words: _builtins.str = ...,
+        with_shares: _builtins.bool = ...,
+        category: _builtins.str = ...,
+        older_than: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "kind", b"kind", "larger_than", b"larger_than", "mime_type", b"mime_type", "name", b"name", "newer_than", b"newer_than", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "without_hidden_photos", b"without_hidden_photos"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["category", b"category", "folder_id", b"folder_id", "kind", b"kind", "larger_than", b"larger_than", "mime_type", b"mime_type", "name", b"name", "newer_than", b"newer_than", "older_than", b"older_than", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_shares", b"with_shares", "without_hidden_photos", b"without_hidden_photos", "words", b"words"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3492,8 +3514,11 @@ class SearchFilesResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     FOUND_FIELD_NUMBER: _builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    SUPPORTS_WORDS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     next_page_token: _builtins.str
+    supports_words: _builtins.bool
+    """false from older gateways, which ignore words, with_shares, category and older_than"""
     @_builtins.property
     def found(self) -> _containers.RepeatedCompositeFieldContainer[Global___FoundEntry]:
         """unsorted; an empty page isn't necessarily the last one"""
@@ -3504,10 +3529,11 @@ class SearchFilesResponse(_message.Message):
         success: _builtins.bool = ...,
         found: _abc.Iterable[Global___FoundEntry] | None = ...,
         next_page_token: _builtins.str = ...,
+        supports_words: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["found", b"found", "next_page_token", b"next_page_token", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["found", b"found", "next_page_token", b"next_page_token", "success", b"success", "supports_words", b"supports_words"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3522,10 +3548,17 @@ class FoundEntry(_message.Message):
     PATH_FIELD_NUMBER: _builtins.int
     PERMISSION_FIELD_NUMBER: _builtins.int
     MOTIONS_FIELD_NUMBER: _builtins.int
+    SHARE_ENTRY_ID_FIELD_NUMBER: _builtins.int
+    SHARE_ENTRY_NAME_FIELD_NUMBER: _builtins.int
     path: _builtins.str
     """see ResolvePathResponse; "shared:OWNER/SHARE/..." for a favourite in someone else's drive"""
     permission: _builtins.str
     """only set for favourites: "own", "write" or "read" """
+    share_entry_id: _builtins.str
+    """The ID and current name of the shared file or folder that a search with with_shares found the item in. Such an
+    item has a permission and a path like those of a favourite.
+    """
+    share_entry_name: _builtins.str
     @_builtins.property
     def file(self) -> Global___FileEntry: ...
     @_builtins.property
@@ -3542,10 +3575,12 @@ class FoundEntry(_message.Message):
         path: _builtins.str = ...,
         permission: _builtins.str = ...,
         motions: _abc.Iterable[Global___FileEntry] | None = ...,
+        share_entry_id: _builtins.str = ...,
+        share_entry_name: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["entry", b"entry", "file", b"file", "folder", b"folder"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["entry", b"entry", "file", b"file", "folder", b"folder", "motions", b"motions", "path", b"path", "permission", b"permission"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["entry", b"entry", "file", b"file", "folder", b"folder", "motions", b"motions", "path", b"path", "permission", b"permission", "share_entry_id", b"share_entry_id", "share_entry_name", b"share_entry_name"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType_entry: _TypeAlias = _typing.Literal["file", "folder"]  # noqa: Y015
     _WhichOneofArgType_entry: _TypeAlias = _typing.Literal["entry", b"entry"]  # noqa: Y015

@@ -73,6 +73,15 @@ SEARCHES: dict[str, dict[str, Any]] = {
     "a day of any year": {"month": 6, "day": 14},
     "videos": {"kind": "video"},
 }
+# The web app's search. The folders are named "album 4200", and the files "IMG_4213.jpg".
+WORD_PAGE_SIZE = 200
+WORD_SEARCHES: dict[str, dict[str, Any]] = {
+    "two words of a name": {"words": "4213 img"},
+    "words of a folder and a name": {"words": "album 4213"},
+    "a word in every name": {"words": "img"},
+    "that word, and a type that no file has": {"words": "img", "category": "spreadsheet"},
+    "that word, and a date that no file has": {"words": "img", "newer_than": "2020-01-01T00:00:00Z"},
+}
 
 Row = dict[str, object]
 
@@ -110,6 +119,9 @@ def prepare_calls(database: Meta, file_count: int) -> Iterator[tuple[str, Callab
 
     yield "on this day", partial(answer, handlers.ListOnThisDay, pb.ListOnThisDayRequest(today=TODAY.isoformat()))
     yield "search for a name", partial(answer, handlers.SearchFiles, pb.SearchFilesRequest(name="*wedding*"))
+    for name, fields in WORD_SEARCHES.items():
+        words = pb.SearchFilesRequest(**fields, with_shares=True, without_hidden_photos=True, page_size=WORD_PAGE_SIZE)
+        yield f"search for {name}", partial(answer, handlers.SearchFiles, words)
     yield "search for an album", partial(answer, handlers.ListAlbums, pb.ListAlbumsRequest(words="wedding"))
     for name, terms in SEARCHES.items():
         request = pb.ListPhotosRequest(

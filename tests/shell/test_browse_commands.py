@@ -201,6 +201,18 @@ def test_cd_ls_and_find_work_in_shared_folders(bob: ShellUser) -> None:
     bob.shell("ls", "shared:carol@example.org", exit_code=Exit.NOT_FOUND)
 
 
+def test_find_words_matches_folder_names_and_includes_shares(alice: ShellUser, bob: ShellUser) -> None:
+    def find(user: ShellUser, *options: str) -> list[str]:
+        return [entry["path"] for entry in run_json(user, "find", "--json", *options)]
+
+    assert find(alice, "--words", "BEACH", "2026") == ["/photos/2026/beach.jpg"]
+    assert find(bob, "--words", "beach photos") == [f"shared:{ALICE}/photos/2026/beach.jpg"]
+    assert find(alice, "--words", "beach", "--older", "2020-01-01") == []
+    assert find(alice, "/photos", "--type", "spreadsheet") == []
+    # Without --words, scripts still get only the names that contain the text.
+    assert find(alice, "2026") == ["/photos/2026"]
+
+
 def test_json_output_is_one_complete_document(alice: ShellUser, drive: Drive) -> None:
     listed = {entry["path"]: entry for entry in run_json(alice, "ls", "-R", "--json", "/photos")}
     assert set(listed) == {"/photos/2026", "/photos/cat.jpg", "/photos/2026/beach.jpg"}

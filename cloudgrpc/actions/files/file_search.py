@@ -8,11 +8,13 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.page_tokens import MAX_NUMBER, read_token, write_token
 from cloudgrpc.core import field_errors, units
+from cloudgrpc.core.files import categories
 from cloudgrpc.core.files.name_patterns import NamePattern
+from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.core.photos.captions import MAX_PER_CALL, Caption
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.files import favourites, file_search, recent_files
+from cloudgrpc.meta.files import favourites, file_search, recent_files, word_search
 from cloudgrpc.meta.files.file_search import SearchFilter
 from cloudgrpc.meta.photos import captions, details, photo_dates, timeline
 
@@ -40,6 +42,10 @@ class SearchTerms:
     larger_than: int
     newer_than: str
     without_hidden_photos: bool = False
+    words: str = ""
+    with_shares: bool = False
+    category: str = ""
+    older_than: str = ""
 
 
 class FileSearch:
@@ -54,9 +60,19 @@ class FileSearch:
         Raises: InvalidField, Missing.
         """
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
+        if query.words or query.with_shares:
+            return await self._search_words(person, folder_id, query, limit, page_token)
         (after,) = read_token(page_token, str) or ("",)
         results, last = await self._db.read(file_search.search, person, folder_id, _build_filter(query), after, limit)
         return results, write_token(last) if last else ""
+
+    async def _search_words(
+        self, person: Principal, folder_id: str, query: SearchTerms, limit: int, page_token: str
+    ) -> tuple[list[SearchHit], str]:
+        wanted = word_search.WordQuery(SearchWords(query.words, "words"), _build_filter(query), query.with_shares)
+        after = read_token(page_token, int, str, str, str)
+        results, last = await self._db.read(word_search.search, person, folder_id, wanted, after, limit)
+        return results, write_token(*last) if last else ""
 
     async def list_photo_months(self, person: Principal, wanted: PhotoFilter) -> list[tuple[str, int]]:
         """Return each month that has photos, with its photo count, newest first. Raises: Missing."""
@@ -124,6 +140,8 @@ def _build_filter(query: SearchTerms) -> SearchFilter:
     """Validate the search terms and convert them to a filter. Raises: InvalidField."""
     if query.kind not in {"", "file", "folder"}:
         raise InvalidField(field="kind", reason="must be file or folder")
+    if query.category and query.category not in categories.EXTENSIONS:
+        raise InvalidField(field="category", reason=f"must be one of {', '.join(categories.EXTENSIONS)}")
     if query.larger_than < 0:
         raise InvalidField(field="larger_than", reason=field_errors.NegativeValue())
     if len(query.mime_type) > MAX_MIME_TYPE_BYTES or not query.mime_type.isascii() or not query.mime_type.isprintable():
@@ -137,4 +155,6 @@ def _build_filter(query: SearchTerms) -> SearchFilter:
         larger_than=query.larger_than or None,
         newer_than=units.parse_timestamp_us(query.newer_than, "newer_than") if query.newer_than else None,
         without_hidden_photos=query.without_hidden_photos,
+        older_than=units.parse_timestamp_us(query.older_than, "older_than") if query.older_than else None,
+        category=query.category,
     )

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from peewee import JOIN, SQL, NodeList, fn
 
+from cloudgrpc.core.files import categories
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import prefer_indexes, rows
@@ -43,6 +44,14 @@ class SearchFilter:
     larger_than: int | None  # bytes
     newer_than: int | None  # microseconds since 1970
     without_hidden_photos: bool = False
+    older_than: int | None = None  # microseconds since 1970
+    # A key of `categories.EXTENSIONS`.
+    category: str = ""
+
+    def matches_name(self, name: str) -> bool:
+        """Check the criteria that `build_condition` can only approximate."""
+        is_in_category = not self.category or categories.contains(self.category, name)
+        return is_in_category and (self.name is None or self.name.matches(name))
 
 
 @dataclass(frozen=True)
@@ -54,6 +63,9 @@ class SearchHit:
     permission: str = ""
     # The video part of a Live Photo.
     motions: Sequence[File] = ()
+    # The shared file or folder that a search of all shares found the entry in.
+    share_entry_id: str = ""
+    share_entry_name: str = ""
 
 
 def search(
@@ -76,7 +88,7 @@ def search(
             break
     count = min(limit, count_fitting(len(path.encode()) for path in paths.values()))
     page_ids = list(paths)[:count]
-    return _load_results(person, page_ids, paths, is_own=folder.is_own), page_ids[-1] if count < len(paths) else last
+    return load_results(person, page_ids, paths, is_own=folder.is_own), page_ids[-1] if count < len(paths) else last
 
 
 def list_recent(
@@ -132,7 +144,7 @@ def build_dated_page(
     positions = {file_id: position for position, file_id in enumerate(file_ids)}
     # Skip the digests. They would account for most of the time it takes to read a list, and half of its size on the
     # wire.
-    results = _load_results(person, list(positions), paths, is_own=folder.is_own, with_digests=False)
+    results = load_results(person, list(positions), paths, is_own=folder.is_own, with_digests=False)
     results.sort(key=lambda result: positions[cast("File", result.entry).file_id])
 
     if len(page_rows) == len(dated_rows):
@@ -155,7 +167,7 @@ def _get_paths_below(folder: AccessibleEntry, rows: list[DatedRow]) -> dict[str,
 
 def get_files_by_id(person: Principal, folder: AccessibleEntry, file_ids: list[str]) -> dict[str, File]:
     """Return files under the folder with the same details as `build_dated_page`, but without their paths."""
-    results = _load_results(person, file_ids, dict.fromkeys(file_ids, ""), is_own=folder.is_own, with_digests=False)
+    results = load_results(person, file_ids, dict.fromkeys(file_ids, ""), is_own=folder.is_own, with_digests=False)
     return {cast("File", result.entry).file_id: cast("File", result.entry) for result in results}
 
 
@@ -215,14 +227,14 @@ def _iter_matches(
     """Yield the ID and path components of each matching entry under a folder, ordered by ID."""
     query = Entry.select(Entry.entry_id, Entry.parent, Entry.name)
     query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id)).where(
-        _build_condition(wanted)
+        build_condition(wanted)
     )
     if wanted.without_hidden_photos:
         query = query.where(is_not_hidden(folder.owner_id))
     ancestry = Ancestry()
     for batch in tree.split_batches(entry_ids):
         candidates = rows(query.where(Entry.entry_id.in_(batch)).order_by(Entry.entry_id))
-        matching = [row for row in candidates if wanted.name is None or wanted.name.matches(row[2])]
+        matching = [row for row in candidates if wanted.matches_name(row[2])]
         ancestry.load(parent_id for _, parent_id, _ in matching)
         for entry_id, parent_id, name in matching:
             names = ancestry.relative_names(parent_id, folder.entry_id)
@@ -230,7 +242,7 @@ def _iter_matches(
                 yield entry_id, [*names, name]
 
 
-def _build_condition(wanted: SearchFilter) -> Any:
+def build_condition(wanted: SearchFilter) -> Any:
     """Convert the search filter to a condition on `Entry` and `Version`, except the parts checked in Python."""
     condition = Entry.parent.is_null(False)
     if wanted.kind:
@@ -239,12 +251,20 @@ def _build_condition(wanted: SearchFilter) -> Any:
         condition &= fn.LOWER(fn.SUBSTR(Version.mime_type, 1, len(wanted.mime_type))) == wanted.mime_type
     if wanted.larger_than is not None:
         condition &= Version.size_bytes > wanted.larger_than
+    if wanted.category:
+        # A sort key ends with the name, and unlike the name it's in the indexes.
+        ending = fn.LOWER(fn.SUBSTR(Entry.sort_key, fn.LENGTH(Entry.sort_key) - 2))
+        endings = {f".{extension}"[-3:] for extension in categories.EXTENSIONS[wanted.category]}
+        condition &= (Entry.kind == "file") & ending.in_(sorted(endings))
+    modified_at = fn.COALESCE(descriptions.MODIFIED_NS / 1000, Entry.modified_at)
     if wanted.newer_than is not None:
-        condition &= fn.COALESCE(descriptions.MODIFIED_NS / 1000, Entry.modified_at) > wanted.newer_than
+        condition &= modified_at > wanted.newer_than
+    if wanted.older_than is not None:
+        condition &= modified_at <= wanted.older_than
     return condition
 
 
-def _load_results(
+def load_results(
     person: Principal, entry_ids: list[str], paths: dict[str, str], *, is_own: bool, with_digests: bool = True
 ) -> list[SearchHit]:
     """Load the entries' details and pair each with its path from `paths`. The order isn't preserved.

@@ -34,6 +34,8 @@ TYPES = {
     "pdf": "application/pdf",
     "zip": "application/zip",
 }
+# These go by file extension, because each covers many MIME types.
+CATEGORIES = ("document", "spreadsheet", "presentation", "archive")
 
 
 def _find_parser() -> CommandParser:
@@ -43,10 +45,12 @@ def _find_parser() -> CommandParser:
         Search a folder and its subfolders by partial name (ignoring case and accents),
         by a pattern with * ? [abc], or by type, size or age. An argument is treated as
         FOLDER if it starts with / or shared:, ends with /, or is . or .. on its own.
-        Any other argument is treated as NAME.
+        Any other argument is treated as NAME. With --words, each word can be anywhere in
+        the name or in its folders' names, and searching / includes your accepted shares.
         """,
         """
         find cat                        names containing "cat", here and in subfolders
+        find --words lease 2024         "2024/Office lease.pdf", for example
         find *.jpg
         find /photos beach
         find --type image --newer 7d    images from the last seven days
@@ -59,10 +63,12 @@ def _find_parser() -> CommandParser:
     )
     REMOTE_FOLDER.apply_to(positional)
     parser.add_argument("--name", metavar="NAME", help="name to search for, even if it looks like a folder path")
-    kind = parser.add_argument(
-        "--type", metavar="TYPE", help=f"file, folder, {', '.join(TYPES)}, or a MIME type such as image/png"
+    parser.add_argument(
+        "-w", "--words", dest="terms", metavar="WORD", nargs="+", default=[], help="words to search for, in any order"
     )
-    suggest(kind, ["file", "folder", *TYPES])
+    types = ["file", "folder", *TYPES, *CATEGORIES]
+    kind = parser.add_argument("--type", metavar="TYPE", help=f"{', '.join(types)}, or a MIME type such as image/png")
+    suggest(kind, types)
     # Also accept -name and -type, as the Unix command `find` does.
     for option in ("name", "type"):
         parser.add_argument(f"-{option}", dest=option, help=argparse.SUPPRESS)
@@ -74,6 +80,7 @@ def _find_parser() -> CommandParser:
         metavar="WHEN",
         help="only items modified since a date or within a period: 2026-11-01, '2026-11-01 18:00', 30m, 12h or 7d",
     )
+    parser.add_argument("--older", metavar="WHEN", help="only items last modified before a date or period")
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
 
@@ -143,9 +150,14 @@ class FindCommands:
         from cloudgrpc.client.search import search
 
         folder, name = split_arguments(args.words, args.name)
-        now = self._session().now() if args.newer else datetime.now(UTC)
+        now = self._session().now() if args.newer or args.older else datetime.now(UTC)
         request = wanted(name, args.type or "", args.larger, args.newer, now)
-        matches = (place for page in search(self._session(), self._places().folder(folder), request) for place in page)
+        if args.older:
+            request.older_than = dates.start(args.older, now)
+        searched = self._places().folder(folder)
+        request.words = " ".join(args.terms)
+        request.with_shares = bool(args.terms) and searched.path == "/"
+        matches = (place for page in search(self._session(), searched, request) for place in page)
         self._print(sorted(matches, key=lambda place: path_key(place.path)), as_json=args.json)
 
     def _favourites(self, args: argparse.Namespace) -> None:
@@ -233,23 +245,28 @@ def split_arguments(words: Sequence[str], name: str | None) -> tuple[str, str]:
             return ".", word
         case [folder, word] if name is None:
             return folder, word
-    raise UsageWrong(reason="find accepts one folder and one name; put the name in quotes if it contains spaces")
+    raise UsageWrong(
+        reason="find accepts one folder and one name; put the name in quotes if it contains spaces, or use --words"
+    )
 
 
 def wanted(name: str, kind: str, larger_than: int, newer: str | None, now: datetime) -> pb.SearchFilesRequest:
     """Build the search request for the given `find` options. Raises: UsageWrong.
 
-    `kind` is the value of --type: file, folder, a key of `TYPES` or a MIME type. `newer` is a date, or an age such as
-    7d that's counted back from `now`.
+    `kind` is the value of --type: file, folder, a key of `TYPES`, a category or a MIME type. `newer` is a date, or an
+    age such as 7d that's counted back from `now`.
     """
     request = pb.SearchFilesRequest(name=name, larger_than=larger_than)
     if kind in KINDS:
         request.kind = KINDS[kind]
+    elif kind in CATEGORIES:
+        request.category = kind
     elif kind in TYPES or "/" in kind:
         request.mime_type = TYPES.get(kind, kind)
     elif kind:
+        types = ", ".join([*TYPES, *CATEGORIES])
         raise UsageWrong(
-            reason=f"{kind} isn't a valid type; use file, folder, {', '.join(TYPES)} or a MIME type such as image/png"
+            reason=f"{kind} isn't a valid type; use file, folder, {types} or a MIME type such as image/png"
         )
     if newer is not None:
         request.newer_than = dates.start(newer, now)

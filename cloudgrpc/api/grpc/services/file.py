@@ -247,11 +247,16 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             request.larger_than,
             request.newer_than,
             request.without_hidden_photos,
+            words=request.words,
+            with_shares=request.with_shares,
+            category=request.category,
+            older_than=request.older_than,
         )
         hits, token = await self._searching.search(
             caller, serializers.folder_id(request.folder_id), query, request.page_size, request.page_token
         )
-        return pb.SearchFilesResponse(success=True, found=map(serializers.found_entry, hits), next_page_token=token)
+        found = map(serializers.found_entry, hits)
+        return pb.SearchFilesResponse(success=True, found=found, next_page_token=token, supports_words=True)
 
     async def ListPhotoMonths(self, request: pb.ListPhotoMonthsRequest, caller: Caller) -> pb.ListPhotoMonthsResponse:
         photo_filter = PhotoFilter(

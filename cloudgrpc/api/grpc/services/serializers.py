@@ -176,7 +176,14 @@ def file_info(file: File, offset: int, length: int) -> pb.FileInfo:
 
 def found_entry(found: SearchHit) -> pb.FoundEntry:
     motions = [file_entry(motion) for motion in found.motions]
-    return pb.FoundEntry(path=found.path, permission=found.permission, motions=motions, **entry(found.entry))
+    return pb.FoundEntry(
+        path=found.path,
+        permission=found.permission,
+        motions=motions,
+        share_entry_id=found.share_entry_id,
+        share_entry_name=found.share_entry_name,
+        **entry(found.entry),
+    )
 
 
 def shared_file(share: IncomingShare) -> pb.SharedFileEntry:
