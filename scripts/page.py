@@ -36,7 +36,6 @@ BUNDLES = {
     "word.js": "src/features/files/office/word.ts",
     "sheets.js": "src/features/files/office/sheets.ts",
     "slides.js": "src/features/files/office/slides.ts",
-    "thumbnails.js": "src/features/files/thumbnails/loader.ts",
     "qr.js": "src/lib/qr.ts",
     "drop.js": "src/features/transfers/visitor_uploads.ts",
     "video.js": "src/features/links/video_player.ts",

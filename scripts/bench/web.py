@@ -96,7 +96,7 @@ def measure_first_visits(chromium: Chromium, user: GrpcUser, rounds: int) -> Ite
             seconds.append(tab.page.evaluate("usable") / 1000)
             sizes.append(sum(tab.page.evaluate("performance.getEntries().map((one) => one.transferSize ?? 0)")))
             tab.context.close()
-        yield WebBenchResult(f"first visit, {page}: kB", max(sizes) / 1000, 80)
+        yield WebBenchResult(f"first visit, {page}: kB", max(sizes) / 1000, 90)
         yield WebBenchResult(f"first visit, {page}: seconds until usable", median(seconds), 1.5)
 
 

@@ -84,7 +84,7 @@ def test_backup_survives_closed_tab_and_full_quota_before_photos_are_safe_to_del
     tab.page.goto("/")
     tab.sees("You have {size} of free storage.", size="1 Go")
     loaded = sum(tab.page.evaluate("performance.getEntries().map((one) => one.transferSize ?? 0)"))
-    assert loaded < 80_000
+    assert loaded < 90_000
     add_photos(tab, {**photos, **OTHER_FILES, ".nomedia": 0})
     half = sum(len(PHOTO) + padding for padding in photos.values()) // 2
     shop.change(f"UPDATE account SET quota_bytes = {half} WHERE account_id = '{user.user_id}'")

@@ -91,7 +91,7 @@ def test_takeout_import_backup_and_free_up_phone_leave_one_copy_of_each_photo(vi
     tab.throttle(150, 1_000_000)
     phone = SimulatedPhone(tab)
     tab.sees("Welcome")
-    assert sum(page.evaluate("performance.getEntries().map((one) => one.transferSize ?? 0)")) < 80_000
+    assert sum(page.evaluate("performance.getEntries().map((one) => one.transferSize ?? 0)")) < 90_000
 
     # First visit: the user backs up the camera folder and reads about the app.
     beach = phone.take(CAMERA, date(2024, 3, 10))

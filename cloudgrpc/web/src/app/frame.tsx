@@ -14,7 +14,7 @@ import { lazyView } from "../ui/lazy.tsx";
 import { Link } from "../ui/link.tsx";
 import { Icon } from "../ui/parts.tsx";
 import { StorageBanner } from "../features/accounts/index.ts";
-import { confirmedAt } from "../features/files/index.ts";
+import { confirmedAt, searchUrl } from "../features/files/index.ts";
 import { PasskeyOffer } from "../features/passkeys/index.ts";
 import { BackupReminder } from "../features/backup/index.ts";
 import { announcement, NotificationsButton } from "../features/notifications/index.ts";
@@ -94,8 +94,9 @@ function PurchaseFrame({ children }: { children: ComponentChildren }): JSX.Eleme
 }
 
 function TopBar(): JSX.Element {
-  const words = address.value.place === "search" ? address.value.query.get("q") ?? "" : "";
-  const search = submitHandler(({ q }) => q.trim() && navigate(`/search?q=${encodeURIComponent(q.trim())}`));
+  const query = address.value.place === "search" ? address.value.query : new URLSearchParams();
+  const words = query.get("q") ?? "";
+  const search = submitHandler(({ q }) => q.trim() && navigate(searchUrl(query, { q: q.trim() })));
   return (
     <header class="top">
       <Brand />

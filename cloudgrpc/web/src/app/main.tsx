@@ -4,7 +4,7 @@ import { type JSX, render } from "preact";
 import { isOnline, setSignInPrompt, watchConnection } from "../lib/api.ts";
 import { language, loadMessages, t, translate } from "../lib/language.ts";
 import { withoutMarks } from "../lib/direction_marks.ts";
-import { clearCachedResponses, installPage, watchCacheOwner } from "../lib/offline.ts";
+import { clearCachedResponses, installPage, reloadIfOutdated, watchCacheOwner } from "../lib/offline.ts";
 import { adaptToBrowser } from "../lib/old_browsers.ts";
 import { address, startRouter } from "../lib/router.ts";
 import { account, isSignedIn, refreshAccount, refreshOffer, refreshStorage } from "../lib/session.ts";
@@ -56,6 +56,7 @@ startRouter(Object.keys(ROUTES));
 watchConnection();
 watchCacheOwner();
 watchListing();
+reloadIfOutdated();
 watchSharedUrls();
 effect(() => {
   document.documentElement.lang = language.value;

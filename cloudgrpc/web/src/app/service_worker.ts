@@ -1,10 +1,10 @@
 /**
- * The service worker, which lets the web app start offline and receives files shared by other apps.
+ * The service worker, which starts the web app without the network and receives files shared by other apps.
  *
  * It only handles the web app's own views and assets. API calls, downloads, public links, WebDAV and the admin console
  * bypass it.
  */
-import { CACHED_SUFFIX, DOWNLOAD_PATH } from "../lib/urls.ts";
+import { CACHED_SUFFIX, DOWNLOAD_PATH, PAGE_CHECK_PATH } from "../lib/urls.ts";
 import { inKeptFiles, type KeptFile } from "../lib/database.ts";
 import { randomId } from "../lib/random.ts";
 
@@ -33,7 +33,6 @@ const FILES = [
   "/static/common.js",
   "/static/later.js",
   "/static/worker.js",
-  "/static/thumbnails.js",
   "/static/style.css",
   "/static/later.css",
   "/static/icons.svg",
@@ -44,6 +43,12 @@ const FILES = [
 const CACHE_PREFIX = "page ";
 const CACHE = CACHE_PREFIX + [...FILES, "/static/index.html"].map((address) => address.slice(-8)).join("");
 const ROUTE_NAMES = ["", ...OPTIONS.get("places")?.split(",") ?? []];
+// The views that start from the cache. Others read a secret from their URL or contain a form, which a reload would lose.
+const INSTANT_ROUTES = ["", "files", "photos", "albums", "recent", "favourites", "shared", "search"];
+// The cache keys of the last signed-in page, and of the same page for as long as it's believed to be current.
+const OFFLINE_PAGE = "/";
+const INSTANT_PAGE = "/instant";
+const SIGNED_IN = /isSignedIn&quot;: true/;
 const NETWORK_TIMEOUT_MS = 6000; // for connections that are up but stalled, e.g. when prepaid data runs out
 
 worker.addEventListener("install", (event) => event.waitUntil(install()));
@@ -58,7 +63,8 @@ async function install(): Promise<void> {
   if (!(await page.clone().text()).includes(APP)) throw new Error("the page belongs to another release");
   const cache = await caches.open(CACHE);
   await cache.addAll(FILES);
-  await cache.put("/", page);
+  await cache.put(OFFLINE_PAGE, page.clone());
+  await updateCachedPage(page);
   await worker.skipWaiting();
 }
 
@@ -76,6 +82,7 @@ function handleRequest(request: Request): Promise<Response> | undefined {
   if (request.mode === "navigate") {
     return ROUTE_NAMES.includes(pathname.split("/")[1]) && !DOWNLOAD_PATH.test(pathname) ? page(request) : undefined;
   }
+  if (pathname === PAGE_CHECK_PATH) return checkPage(search.slice(1));
   if (search.endsWith(CACHED_SUFFIX)) return fetchImage(pathname + search.slice(0, -CACHED_SUFFIX.length));
   const file = FILES.find((address) => search ? address === pathname + search : address.startsWith(`${pathname}?`));
   if (!file) return;
@@ -85,12 +92,48 @@ function handleRequest(request: Request): Promise<Response> | undefined {
     : fetch(request).catch(async () => await readCache(file) ?? Response.error());
 }
 
-/** Fetch the page from the gateway so that a new release appears immediately, falling back to the cache. */
+/**
+ * Return the cached page if it was current last time (stale-while-revalidate). The page then calls `checkPage`.
+ *
+ * Otherwise, and on every reload, fetch it from the gateway, falling back to the cache.
+ */
 async function page(request: Request): Promise<Response> {
+  const isInstant = request.cache === "default" && INSTANT_ROUTES.includes(new URL(request.url).pathname.split("/")[1]);
+  const cached = isInstant && await readCache(INSTANT_PAGE);
+  if (cached) return cached;
   const fresh = fetch(request);
   const late = new Promise<undefined>((resolve) => setTimeout(resolve, NETWORK_TIMEOUT_MS));
   const answer = await Promise.race([fresh, late]).catch(() => undefined);
-  return answer && answer.status < 500 ? answer : await readCache("/") ?? fresh;
+  if (!answer || answer.status >= 500) return await readCache(OFFLINE_PAGE) ?? fresh;
+  if (answer.ok) updateCachedPage(answer.clone()).catch(() => {});
+  return answer;
+}
+
+/** Respond with 205 Reset Content if the gateway's page differs from the cached one with this digest. */
+async function checkPage(shownDigest: string): Promise<Response> {
+  const fresh = await fetch("/", { redirect: "manual" });
+  if (fresh.status >= 500) return fresh;
+  return new Response(null, { status: await updateCachedPage(fresh) === shownDigest ? 204 : 205 });
+}
+
+/** Cache a page from the gateway, unless it's signed out or from another release. Returns the page's digest. */
+async function updateCachedPage(fresh: Response): Promise<string> {
+  const html = await fresh.text();
+  // These tags contain the start-up data and the files' digests. The rest of the page depends on the request's headers.
+  const tags = new TextEncoder().encode(html.match(/<(meta|script|link rel="stylesheet")[^>]*>/g)?.join());
+  const digest = new BigUint64Array(await crypto.subtle.digest("SHA-256", tags))[0].toString(36);
+  // Signing out deletes the cache, and opening it would bring it back.
+  if (!await caches.has(CACHE)) return digest;
+  const cache = await caches.open(CACHE);
+  const isThisRelease = html.match(/\/static\/(?!messages-)[\w.-]+\.(js|css|svg)\?v=\w+/g)?.every((url) =>
+    FILES.includes(url)
+  );
+  if (isThisRelease && SIGNED_IN.test(html)) {
+    const marked = html.replace("</head>", `<meta name="cached-page" content="${digest}"></head>`);
+    await cache.put(OFFLINE_PAGE, new Response(html, fresh));
+    await cache.put(INSTANT_PAGE, new Response(marked, fresh));
+  } else await cache.delete(INSTANT_PAGE);
+  return digest;
 }
 
 /** Fetch an image from the browser's cache if possible, without the usual revalidation with the gateway. */

@@ -2,6 +2,11 @@
 
 const failures: Record<string, number> = {};
 
+/** Return a URL that the page lists in a meta tag. It includes a digest, so the browser caches it permanently. */
+export function getAssetUrl(name: string): string {
+  return document.querySelector<HTMLMetaElement>(`meta[name=${name}]`)!.content;
+}
+
 /** Import a bundle. `Module` is the type of its source module. */
 export function loadBundle<Module>(name: string): Promise<Module> {
   const address = new URL(`/static/${name}`, location.href);

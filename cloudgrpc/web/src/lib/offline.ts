@@ -1,5 +1,5 @@
 /** Cache data in the browser so that the web app can start offline, and clear that data again. */
-import { CACHED_SUFFIX } from "./urls.ts";
+import { CACHED_SUFFIX, PAGE_CHECK_PATH } from "./urls.ts";
 import { type Answers, ApiError, call, isOnline, type Method, type Requests } from "./api.ts";
 import { inBackupFolders, inDrafts, inKeptFiles, inThumbnailBatches, inUnwantedPhotos, inUploads } from "./database.ts";
 import { language, messageFiles } from "./language.ts";
@@ -61,6 +61,13 @@ export function installPage(places: string[]): void {
   if (isCleared) return;
   const messages = encodeURIComponent(messageFiles(language.value, ["first", "later"]).join());
   navigator.serviceWorker?.register(trustedWorkerUrl(`/sw.js?places=${places}&messages=${messages}`)).catch(() => {});
+}
+
+/** Reload if this page came from the service worker's cache, and a release, sign-out or setting has outdated it. */
+export async function reloadIfOutdated(): Promise<void> {
+  const digest = document.querySelector<HTMLMetaElement>("meta[name=cached-page]")?.content;
+  const answer = digest ? await fetch(`${PAGE_CHECK_PATH}?${digest}`).catch(() => undefined) : undefined;
+  if (answer?.status === 205) location.reload();
 }
 
 /** Record which account owns the cached data. Returns whether another account's data had to be cleared. */

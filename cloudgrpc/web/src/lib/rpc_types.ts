@@ -526,12 +526,17 @@ export interface SearchFilesRequest {
   pageSize?: number;
   pageToken?: string;
   withoutHiddenPhotos?: boolean;
+  words?: string;
+  withShares?: boolean;
+  category?: string;
+  olderThan?: string;
 }
 
 export interface SearchFilesResponse {
   success?: boolean;
   found?: FoundEntry[];
   nextPageToken?: string;
+  supportsWords?: boolean;
 }
 
 export interface FoundEntry {
@@ -540,6 +545,8 @@ export interface FoundEntry {
   path?: string;
   permission?: string;
   motions?: FileEntry[];
+  shareEntryId?: string;
+  shareEntryName?: string;
 }
 
 export interface ListRecentFilesRequest {

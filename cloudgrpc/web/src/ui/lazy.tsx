@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { isOnline } from "../lib/api.ts";
+import { getAssetUrl } from "../lib/bundles.ts";
 import { errorText } from "../lib/errors.ts";
 import { loadMessages } from "../lib/language.ts";
 import { useLoaded } from "../lib/loading.ts";
@@ -43,10 +44,6 @@ function loadStyles(): Promise<unknown> {
     };
     document.head.append(link);
   });
-}
-
-function getAssetUrl(name: string): string {
-  return document.querySelector<HTMLMetaElement>(`meta[name=${name}]`)!.content;
 }
 
 /** Return a view that is loaded when it's first opened. `Module` is the type of a `later.ts`. */

@@ -1,15 +1,18 @@
 /** Small components shared by many views. */
 import type { JSX } from "preact";
+import { getAssetUrl } from "../lib/bundles.ts";
 import { errorText } from "../lib/errors.ts";
 import { tailStart } from "../lib/name_parts.ts";
 import type { Kind } from "../lib/kinds.ts";
 import { withoutMarks } from "../lib/direction_marks.ts";
 
+let iconsUrl: string | undefined;
+
 /** An icon from icons.svg. Set `class` to "s" for a small icon, or to a colour such as "bad-ink". */
 export function Icon({ name, class: extra = "" }: { name: string; class?: string }): JSX.Element {
   return (
     <svg class={`icon ${extra}`} aria-hidden="true">
-      {name && <use href={`/static/icons.svg#${name}`} />}
+      {name && <use href={`${iconsUrl ??= getAssetUrl("icons")}#${name}`} />}
     </svg>
   );
 }

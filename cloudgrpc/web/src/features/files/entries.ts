@@ -49,6 +49,8 @@ export interface Entry {
   isFavourite: boolean;
   /** Whether the owner has hidden the entry from Photos. */
   isHidden?: boolean | undefined;
+  /** Whether a search found some of its words only in the names of the entry's folders. */
+  isFoundByPath?: boolean;
   media?: Media | undefined;
   /** A Live Photo's video, in lists that show the photo and video as one item. */
   motions?: Entry[] | undefined;
@@ -93,6 +95,12 @@ function toMedia({ takenAt = "", width = 0, height = 0, durationMs, state }: Med
 export function fromFoundEntry(found: FoundEntry): Entry {
   const { file, folder, permission = "own" } = found;
   if (permission === "own") return toNestedEntry(found, OWN_ROOT, 0);
+  const { shareEntryId, shareEntryName: top = "" } = found;
+  if (shareEntryId && shareEntryId !== (file?.fileId ?? folder?.folderId)) {
+    // The path starts with "shared:OWNER/SHARE".
+    const share = { base: `/shared/${shareEntryId}`, names: [], top, permission: permission as Permission };
+    return toNestedEntry(found, share, 2);
+  }
   const parent = { ...OWN_ROOT, base: "/shared", permission: permission as Permission };
   return toEntry({ ...file, ...folder, ...folder && { parentFolderId: "" } }, parent);
 }
@@ -143,5 +151,5 @@ export function pictureUrl({ id, version }: Pick<Entry, "id" | "version">, size:
 
 /** Return whether to offer rename, move and delete. The server makes the final decision. */
 export function isChangeable({ parent, parentId }: Entry): boolean {
-  return parent.permission !== "read" && parentId !== "";
+  return parent.permission === "own" || parent.permission === "write" && parentId !== "";
 }

@@ -10,6 +10,7 @@ export { handleListKey } from "./browse/keyboard.ts";
 export { HAS_MOUSE } from "./browse/layout.ts";
 export { List } from "./browse/list.tsx";
 export {
+  addEntries,
   confirmedAt,
   listing,
   pollCount,
@@ -21,6 +22,7 @@ export {
 export { watchSharedUrls } from "./browse/shared_folder_urls.ts";
 export { parsePhotoFilter, type PhotoFilter, timelineUrl } from "./browse/photo_filter.ts";
 export { pointerHandlers } from "./browse/pointer_events.ts";
+export { searchUrl } from "./browse/search_queries.ts";
 export { selection } from "./browse/selection.ts";
 export { countPhotos, getDayKey, type Month } from "./browse/timeline.ts";
 export { loadVisibleRange, selectDays, selectMonth } from "./browse/timeline_queries.ts";
@@ -28,6 +30,6 @@ export { currentDestination } from "./destination.ts";
 export { askForName } from "./dialogs/name.tsx";
 export type { ConflictChoices } from "./dialogs/name_conflicts.tsx";
 export { type Drive, drive, type ExistingItem } from "./drive.ts";
-export { type Entry, entryUrl, fromFoundEntry, sharedItemUrl, splitPath, withLiveVideos } from "./entries.ts";
+export { type Entry, entryUrl, fromFoundEntry, sharedItemUrl, splitPath, toEntry, withLiveVideos } from "./entries.ts";
 export { useWasInView } from "./thumbnails/in_view.ts";
 export { useThumbnail } from "./thumbnails/thumbnail.ts";

@@ -4,7 +4,7 @@ import { randomId } from "../../lib/random.ts";
 import { account } from "../../lib/session.ts";
 import { withLater } from "../../ui/lazy.tsx";
 import type { ConflictChoices, ExistingItem } from "../files/index.ts";
-import { flagPossibleDuplicates } from "./contents/deduplication.ts";
+import { findStoredSizes, flagPossibleDuplicates } from "./contents/deduplication.ts";
 import { notifyChanged } from "./list.ts";
 import { dirname, reserveName } from "./names.ts";
 import { loadRecords, saveRecords, TAB_ID, type UploadRecord } from "./resuming/saved_uploads.ts";
@@ -22,7 +22,10 @@ import { type Batch, isOwnDrive, type Upload } from "./upload.ts";
 export async function prepareUploads(batch: Batch, uploads: Upload[], emptyFolders: string[] = []): Promise<Upload[]> {
   const known = await loadBatchRecords(batch);
   const fresh = uploads.filter((upload) => !restoreUnfinished(upload, known.get(upload.fingerprint)));
-  const taken = await withRetries(() => batch.folders.survey(fresh.map(({ path }) => path), emptyFolders));
+  const [taken, storedSizes] = await Promise.all([
+    withRetries(() => batch.folders.survey(fresh.map(({ path }) => path), emptyFolders)),
+    isOwnDrive(batch) && withRetries(() => findStoredSizes(uploads.filter(({ url }) => !url))),
+  ]);
   const open = fresh.filter((upload) => {
     // Skip files that finished before a reload or in another tab. If the user adds a file twice in the same tab, they
     // expect to be asked.
@@ -38,7 +41,7 @@ export async function prepareUploads(batch: Batch, uploads: Upload[], emptyFolde
   const gone = new Set(left);
   const ready = uploads.filter((upload) => upload.state === "preparing" && !gone.has(upload));
   makeNamesUnique(ready.filter(({ path }) => !taken.has(path)));
-  if (isOwnDrive(batch)) await withRetries(() => flagPossibleDuplicates(ready.filter(({ url }) => !url)));
+  if (storedSizes) flagPossibleDuplicates(ready.filter(({ url }) => !url), storedSizes);
   await saveRecords(ready.map(toRecord));
   for (const upload of ready) if (upload.state === "preparing") upload.state = "waiting";
   notifyChanged();

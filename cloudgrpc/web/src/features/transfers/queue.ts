@@ -4,7 +4,7 @@ import { plural, t } from "../../lib/language.ts";
 import { randomId } from "../../lib/random.ts";
 import { refreshStorage } from "../../lib/session.ts";
 import { toast } from "../../ui/dialogs.tsx";
-import { drive, listing, refresh } from "../files/index.ts";
+import { addEntries, drive, listing, refresh, toEntry } from "../files/index.ts";
 import { recordOriginal } from "./contents/originals.ts";
 import { failureText, FileChangedError, isReadable } from "./failures.ts";
 import { Folders } from "./folders.ts";
@@ -12,6 +12,7 @@ import { addToList, announcement, getUploads, notifyChanged, removeFromList, spe
 import { dirname } from "./names.ts";
 import { prepareUploads } from "./preflight.ts";
 import { deleteRecords, saveRecords } from "./resuming/saved_uploads.ts";
+import { getModifiedNs } from "./sending/file_time.ts";
 import { chooseRecovery } from "./sending/recovery.ts";
 import { canStart, isSmall } from "./sending/scheduling.ts";
 import { keyOf, sendUpload, toRecord } from "./sending/sending.ts";
@@ -37,6 +38,7 @@ const REFRESH_MS = 300;
 const MS_PER_ENTRY = 10;
 const FORGET_DELAY_MS = 10_000;
 const MAX_RENAME_TRIES = 10;
+const MAX_INSTANT_ENTRIES = 2000; // a longer list is too slow to update after every upload
 
 /** Upload files to a folder. `emptyFolders` lists the paths of empty folders. */
 export function addFiles(items: UploadItem[], target: Target, emptyFolders: string[] = []): void {
@@ -123,6 +125,7 @@ async function runGroup(uploads: Upload[], size: number): Promise<void> {
     else if (stop.signal.aborted) upload.state = "waiting"; // aborted by another upload in its group
     else handleUploadError(upload, outcome, uploads.length > 1);
   });
+  showInList(uploads);
   saveRecords(uploads.filter(({ state }) => state === "done").map(toRecord));
   processQueue();
   if (!getUploads().some(isActive)) handleQueueIdle();
@@ -200,6 +203,20 @@ function handleQueueIdle(): void {
   const complete = getUploads().filter(({ batch }) => !open.has(batch)).map(keyOf);
   // Wait first, because another tab with the same files may still need these records.
   setTimeout(() => deleteRecords(complete), FORGET_DELAY_MS);
+}
+
+/** Add finished uploads to the open folder, a round trip before its next refresh would show them. */
+function showInList(uploads: Upload[]): void {
+  const { id, base, names, top, permission, entries } = listing.peek();
+  // The root folder's listing has no ID.
+  const parentFolderId = id || entries[0]?.parentId;
+  const added = uploads.flatMap(({ state, stored, batch, path, name, file }) => {
+    if (state !== "done" || !stored || batch.target.folderId !== id || dirname(path)) return [];
+    const details = { filename: name, fileSize: String(file.size), mimeType: file.type, parentFolderId };
+    const times = { modifiedAt: new Date().toISOString(), attributes: { modifiedNs: getModifiedNs(file) } };
+    return toEntry({ ...stored, ...details, ...times }, { base, names, top, permission });
+  });
+  if (added.length && entries.length < MAX_INSTANT_ENTRIES) addEntries(added);
 }
 
 let refreshTimer = 0;

@@ -110,10 +110,10 @@ function openFolderMenu(beside: Element): void {
  * row.
  */
 function ShowSidecarsButton(): JSX.Element | null {
-  const { id, sideFileCount } = listing.value;
+  const { path, sideFileCount } = listing.value;
   if (!sideFileCount) return null;
   const show = () => {
-    foldersShowingSidecars.add(id);
+    foldersShowingSidecars.add(path);
     refresh();
   };
   return (

@@ -8,10 +8,10 @@ import { isSignedIn, refreshStorage } from "../../../lib/session.ts";
 import { type Entry, type Parent, splitPath } from "../entries.ts";
 import { order } from "./layout.ts";
 import { parsePhotoFilter, timelineUrl } from "./photo_filter.ts";
-import { folderFromUrl, readList, type SharedRoot } from "./queries.ts";
+import { folderFromUrl, type Part, readList, type SharedRoot } from "./queries.ts";
 import { NO_SELECTION, pruneSelection, selection } from "./selection.ts";
 import { createComparator, sortEntries, sortIncrementally } from "./sorting.ts";
-import { applyCounts, type Month, toListingFields, updateMonths } from "./timeline.ts";
+import { applyCounts, countPhotos, mergePage, type Month, toListingFields, updateMonths } from "./timeline.ts";
 
 export interface Listing extends Parent {
   /** The list's URL, or "" when no list is shown. */
@@ -35,6 +35,8 @@ export interface Listing extends Parent {
   album?: AlbumInfo;
   /** Whether the number of photos fetched differs from the earlier count. */
   isMiscounted?: boolean;
+  /** Whether a search has more results than were fetched. */
+  hasMoreResults?: boolean;
   isComplete: boolean;
   error?: unknown;
 }
@@ -52,7 +54,13 @@ export const listing = signal<Listing>(createEmptyListing(""));
 /** The entries in the user's chosen sort order. */
 export const shownEntries = computed(() => {
   const { path, entries } = listing.value;
-  return isSortedByDate(path) ? entries : sortEntries(entries, order.value);
+  if (isSortedByDate(path)) return entries;
+  const sorted = sortEntries(entries, order.value);
+  if (!path.startsWith("/search") || order.value.column !== "name") return sorted;
+  return [
+    ...sorted.filter(({ isFoundByPath }) => !isFoundByPath),
+    ...sorted.filter(({ isFoundByPath }) => isFoundByPath),
+  ];
 });
 export const shownIds = computed(() => shownEntries.value.map(({ id }) => id));
 export const selectedEntries = computed(() => shownEntries.value.filter(({ id }) => selection.value.picked.has(id)));
@@ -84,6 +92,8 @@ const requestedPath = computed(() => {
 });
 let isRefreshing = false;
 let pendingChanges = 0;
+/** The entries added since the latest refresh began, which its responses may not include. */
+let addedEntries: Entry[] = [];
 
 /** Return whether the URL points to a folder, rather than a list of files from several folders. */
 export function isFolderList(path: string): boolean {
@@ -138,17 +148,26 @@ export async function refresh(): Promise<void> {
   const read = refreshCount.value = refreshCount.peek() + 1;
   const { path, isComplete } = listing.value;
   isRefreshing = !!path;
+  addedEntries = [];
   if (!path) return;
   let fresh: Partial<Listing> & Pick<Listing, "entries"> = { entries: [], error: undefined, isMiscounted: false };
+  let newest: Part["newest"];
   try {
-    for await (const part of readList(parse(path))) {
+    for await (const part of readList(parse(path), !isComplete)) {
+      newest = part.newest;
       if (read !== refreshCount.peek()) return;
       fresh = { ...fresh, ...part.about, entries: fresh.entries.concat(part.entries) };
       if (!isComplete && !fresh.months) updateListing(fresh);
     }
     if (read !== refreshCount.peek()) return;
     if (isOnline.value) confirmationTimes.set(path, new Date());
-    const months = fresh.months && applyCounts(listing.value.months ?? [], fresh.months);
+    let months = fresh.months && applyCounts(listing.value.months ?? [], fresh.months);
+    if (months?.length && newest) {
+      const [count, range] = [countPhotos(months), { newest: "9999", oldest: "" }];
+      months = mergePage(months, range, newest.photos, newest.token);
+      fresh.isMiscounted = countPhotos(months) !== count;
+    }
+    fresh.entries = withEntries(fresh.entries, addedEntries);
     updateListing({ ...fresh, ...months && toListingFields(months), isComplete: true });
   } catch (error) {
     if (read === refreshCount.peek()) await handleLoadError(error);
@@ -167,9 +186,22 @@ export function pausePolling<T>(change: Promise<T>): Promise<T> {
   return change.finally(() => pendingChanges--);
 }
 
+/** Show new entries in the current folder immediately, without waiting for it to reload. */
+export function addEntries(entries: Entry[]): void {
+  addedEntries.push(...entries);
+  updateEntries((known) => withEntries(known, entries));
+}
+
+function withEntries(known: Entry[], added: Entry[]): Entry[] {
+  if (!added.length) return known;
+  const ids = new Set(known.map(({ id }) => id));
+  return [...known, ...added.filter(({ id }) => !ids.has(id))];
+}
+
 /** Remove entries from the list immediately, because reloading a large folder takes seconds. */
 export function removeEntries(entries: Entry[]): void {
   const gone = new Set(entries.map(({ id }) => id));
+  addedEntries = addedEntries.filter(({ id }) => !gone.has(id));
   updateEntries((known) => known.filter(({ id }) => !gone.has(id)));
 }
 

@@ -1,8 +1,7 @@
 /** Fetch a folder, search results or another list from the server, one page at a time. */
-import { call, paginate } from "../../../lib/api.ts";
-import { fold } from "../../../lib/collation.ts";
+import { type Answers, call, paginate } from "../../../lib/api.ts";
 import { callWithCache } from "../../../lib/offline.ts";
-import type { Address } from "../../../lib/router.ts";
+import { type Address, pathTo } from "../../../lib/router.ts";
 import type { AlbumInfo, SharedFileEntry } from "../../../lib/rpc_types.ts";
 import {
   type Entry,
@@ -15,6 +14,7 @@ import {
   toNestedEntry,
 } from "../entries.ts";
 import { parsePhotoFilter, type PhotoFilter } from "./photo_filter.ts";
+import { readSearchResults } from "./search_queries.ts";
 import { createMonth, type Month } from "./timeline.ts";
 
 /** The shared folder whose photos a timeline shows. See `toNestedEntry` for `top` and `depth`. */
@@ -26,6 +26,8 @@ export interface SharedRoot {
 
 export interface Part {
   entries: Entry[];
+  /** The newest photos in a timeline, and the page token for the rest. */
+  newest?: { photos: Entry[]; token: string } | undefined;
   /** Details of the list itself, included with a folder's first page and with the photo timeline. */
   about?: Partial<
     Parent & {
@@ -39,6 +41,7 @@ export interface Part {
       hasWaitingShares: boolean;
       sideFileCount: number;
       hidesScreenshots: boolean;
+      hasMoreResults: boolean;
     }
   >;
 }
@@ -46,9 +49,10 @@ export interface Part {
 const FIRST_PAGE_SIZE = 200; // Enough to fill the screen straight away.
 const PAGE = 2000;
 const MAX_RECENT = 100;
+const FIRST_PHOTOS = 120;
 
-/** The IDs of folders where the user has chosen to show sidecar files during this visit. */
-export const foldersShowingSidecars = new Set<string | undefined>();
+/** The URLs of folders where the user has chosen to show sidecar files during this visit. */
+export const foldersShowingSidecars = new Set<string>();
 
 /** Return the folder details that can be derived from the URL alone. */
 export function folderFromUrl({ place, parts }: Address): Parent {
@@ -56,42 +60,46 @@ export function folderFromUrl({ place, parts }: Address): Parent {
   return { base: `/shared/${parts[0]}`, names: parts.slice(1), top: "…", permission: "read" };
 }
 
-export function readList(address: Address): AsyncGenerator<Part> {
+export function readList(address: Address, isFirstLoad: boolean): AsyncGenerator<Part> {
   const { place, query } = address;
   const today = query.get("today");
   if (place === "hidden") return readHidden();
-  if (place === "search") return readSearchResults(query.get("q") ?? "");
+  if (place === "search") return readSearchResults(query);
   if (place === "albums") return readAlbum(address.parts[0]);
-  if (place === "photos") return today ? readOnThisDay(today) : readMonths(parsePhotoFilter(address.path));
+  if (place === "photos") return today ? readOnThisDay(today) : readMonths(parsePhotoFilter(address.path), isFirstLoad);
   return place === "recent" ? readRecent() : place === "favourites" ? readFavourites() : readFolder(address);
 }
 
 async function* readFolder(address: Address): AsyncGenerator<Part> {
   const parent = folderFromUrl(address);
+  const withoutSideFiles = !foldersShowingSidecars.has(pathTo(parent.names, parent.base));
+  const getPageRequest = (pageToken: string) => ({
+    pageToken,
+    pageSize: pageToken ? PAGE : FIRST_PAGE_SIZE,
+    withAuthors: true,
+    withStamp: !pageToken,
+    withShares: !pageToken,
+    withoutSideFiles,
+    naturalOrder: true, // Makes the first page match the top of the list.
+  });
   let [folderId, hasMembers] = ["", false];
+  let firstPage: Answers["FileService/ListFiles"] | undefined;
   if (address.parts.length) {
     const from = address.place === "shared" ? address.parts[0] : "";
     const found = await callWithCache("FileService/ResolvePath", {
       folderId: from,
       withMembers: true,
       path: `/${parent.names.join("/")}`,
+      listing: getPageRequest(""), // Saves a round trip.
     });
+    firstPage = found.listing;
     folderId = found.folder?.folderId ?? found.file?.fileId ?? "";
     hasMembers = !!found.hasMembers;
     parent.permission = found.permission as Permission;
     if (from) parent.top = splitPath(found.path).at(-parent.names.length - 1) ?? found.ownerEmail ?? "";
   }
-  const listed = paginate((pageToken) =>
-    callWithCache("FileService/ListFiles", {
-      folderId,
-      pageToken,
-      pageSize: pageToken ? PAGE : FIRST_PAGE_SIZE,
-      withAuthors: true,
-      withStamp: !pageToken,
-      withShares: !pageToken,
-      withoutSideFiles: !foldersShowingSidecars.has(folderId),
-      naturalOrder: true, // Makes the first page match the top of the list.
-    })
+  const listed = paginate(async (pageToken) =>
+    !pageToken && firstPage || await callWithCache("FileService/ListFiles", { folderId, ...getPageRequest(pageToken) })
   );
   let sideFileCount = 0;
   for await (const page of listed) {
@@ -103,15 +111,23 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
   }
 }
 
-/** Fetch the photo count for each month. timeline_queries.ts fetches the photos as they come into view. */
-async function* readMonths(filter: PhotoFilter): AsyncGenerator<Part> {
+/**
+ * Fetch the photo count for each month and, if `withNewest` is set, the first photos in the same round trip.
+ *
+ * timeline_queries.ts fetches the other photos as they come into view.
+ */
+async function* readMonths(filter: PhotoFilter, withNewest: boolean): AsyncGenerator<Part> {
   const { folderId } = filter;
-  const [{ months = [], stamp = "" }, shared] = await Promise.all([
+  const firstPage = { ...filter, joinLivePhotos: true, pageSize: FIRST_PHOTOS };
+  const [{ months = [], stamp = "" }, shared, page] = await Promise.all([
     getPhotoCaller(filter)("FileService/ListPhotoMonths", { ...filter, joinLivePhotos: true }),
     folderId ? fetchSharedRoot(folderId) : undefined,
+    withNewest ? getPhotoCaller(filter)("FileService/ListPhotos", firstPage).catch(() => undefined) : undefined,
   ]);
   const unread = months.map(({ month = "", count = 0 }) => createMonth(month, count));
-  yield { entries: [], about: { stamp, months: unread, ...shared && { shared } } };
+  const photos = page?.found?.map((one) => toNestedEntry(one, shared?.top ?? OWN_ROOT, shared?.depth ?? 0));
+  const newest = photos && { photos, token: page?.nextPageToken ?? "" };
+  yield { entries: [], newest, about: { stamp, months: unread, ...shared && { shared } } };
 }
 
 /**
@@ -167,38 +183,4 @@ async function* readFavourites(): AsyncGenerator<Part> {
     callWithCache("FileService/ListFavourites", { pageToken, pageSize: FIRST_PAGE_SIZE })
   );
   for await (const { found = [] } of listed) yield { entries: found.map(fromFoundEntry) };
-}
-
-/** Search the user's own drive, then the items shared with them. */
-async function* readSearchResults(words: string): AsyncGenerator<Part> {
-  yield* searchFolder("", words, OWN_ROOT, 0);
-  const shares = paginate((pageToken) =>
-    call("FileService/GetSharedFiles", { pageToken, pageSize: 1000, consent: "accepted" })
-  );
-  for await (const { sharedFiles = [] } of shares) {
-    for (const { fileId = "", filename = "", isFolder, permission } of sharedFiles) {
-      const isFound = fold(filename).includes(fold(words));
-      if (!isFound && !isFolder) continue;
-      const { file, folder, path } = await call("FileService/ResolvePath", { folderId: fileId });
-      const parent = { base: `/shared/${fileId}`, names: [], top: filename, permission: permission as Permission };
-      const itself = toEntry({ ...file, ...folder, parentFolderId: "" }, { ...parent, base: "/shared", top: "" });
-      if (isFound) yield { entries: [itself] };
-      if (isFolder) yield* searchFolder(fileId, words, parent, splitPath(path).length);
-    }
-  }
-}
-
-/** Search inside a folder. `depth` is the number of segments in a result's path that lead to that folder. */
-async function* searchFolder(folderId: string, words: string, top: Parent, depth: number): AsyncGenerator<Part> {
-  // Treat brackets and question marks as literal parts of the name. Only an asterisk makes the query a pattern.
-  const name = words.includes("*") ? words : `*${words.replace(/[[?]/g, "[$&]")}*`;
-  // `withoutHiddenPhotos` also excludes the photos' .json sidecar files, so turn it off when searching for .json files.
-  // Such a search can't match a hidden photo.
-  const withoutHiddenPhotos = !/\.json$/i.test(words);
-  const results = paginate((pageToken) =>
-    call("FileService/SearchFiles", { folderId, name, withoutHiddenPhotos, pageToken, pageSize: 1000 })
-  );
-  for await (const { found = [] } of results) {
-    yield { entries: found.map((one) => toNestedEntry(one, top, depth)) };
-  }
 }

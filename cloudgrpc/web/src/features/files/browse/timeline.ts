@@ -102,7 +102,12 @@ export function getNextRequest(months: Month[], range: PhotoRange): Read | undef
 }
 
 /** Merge a response into the months, and correct their counts, which may be out of date. */
-export function mergePage(months: Month[], read: Read, found: Entry[], token: string): Month[] {
+export function mergePage(
+  months: Month[],
+  read: Pick<Read, "newest" | "oldest">,
+  found: Entry[],
+  token: string,
+): Month[] {
   const ids = new Set(found.map(({ id }) => id));
   const all = new Map(
     updateMonths(months, (known) => known.filter(({ id }) => !ids.has(id))).map((one) => [one.key, one]),

@@ -1,5 +1,5 @@
 /**
- * Batch thumbnails that appear together into one request. This module is the thumbnails.js bundle.
+ * Batch thumbnails that appear together into one request.
  *
  * A thumbnail's name is "ID.VERSION". Thumbnails are looked up in memory, then in the browser's HTTP cache, and only
  * then fetched from the gateway. They are displayed using object URLs.

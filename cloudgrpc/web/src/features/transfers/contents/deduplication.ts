@@ -10,17 +10,22 @@ const MIN_BYTES = 32 << 10; // uploading a smaller file is faster than the two r
 const MIN_BATCH_DUPLICATE_BYTES = 256 << 10;
 export const MAX_FILES_PER_REQUEST = 500; // files per request
 
-/** Flag the uploads worth hashing: those whose size matches a stored file or an earlier upload in the list. */
-export async function flagPossibleDuplicates(uploads: Upload[]): Promise<void> {
-  const large = uploads.filter(({ file }) => file.size >= MIN_BYTES);
-  const sizes = [...new Set(large.map(({ file }) => file.size))];
+/** Return those of the uploads' sizes that a stored file has too. Raises: ApiError. */
+export async function findStoredSizes(uploads: Upload[]): Promise<Set<number>> {
+  const sizes = [...new Set(uploads.map(({ file }) => file.size))].filter((size) => size >= MIN_BYTES);
   const known = new Set<number>();
   for (let start = 0; start < sizes.length; start += MAX_FILES_PER_REQUEST) {
     const contents = sizes.slice(start, start + MAX_FILES_PER_REQUEST).map((size) => ({ size: String(size) }));
     const { found = [] } = await call("UploadService/FindContents", { contents });
     found.forEach((isFound, at) => isFound && known.add(sizes[start + at]));
   }
-  for (const upload of large) {
+  return known;
+}
+
+/** Flag the uploads worth hashing: those whose size matches a stored file or an earlier upload in the list. */
+export function flagPossibleDuplicates(uploads: Upload[], storedSizes: Set<number>): void {
+  const known = new Set(storedSizes);
+  for (const upload of uploads) {
     if (known.has(upload.file.size)) upload.mayBeKnown = upload.isAlone = true;
     if (upload.file.size >= MIN_BATCH_DUPLICATE_BYTES) known.add(upload.file.size);
   }
