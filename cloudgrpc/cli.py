@@ -17,15 +17,16 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
-from cloudgrpc import __version__
+from cloudgrpc import __version__, deployment
 from cloudgrpc.about.flags import add_about
 from cloudgrpc.admin.flags import DATABASE_SUBCOMMANDS, add_admin, add_certs, add_secrets, build_database_parser
 from cloudgrpc.doctor.flags import add_doctor
 from cloudgrpc.errors import CloudError, Exit, OutputFailed, SystemUnsupported, Unexpected
 from cloudgrpc.export.flags import add_export
+from cloudgrpc.serve.flags import add_serve
 from cloudgrpc.setup import service_user
 from cloudgrpc.setup.flags import add_move, add_setup
-from cloudgrpc.system import executable, late_imports
+from cloudgrpc.system import container_user, executable, late_imports
 from cloudgrpc.system.invocation import Invocation
 from cloudgrpc.terminal import language, streams
 from cloudgrpc.terminal.flags import add_trust_flags, flags_among
@@ -53,6 +54,7 @@ MODULES = {
 # `run` function receives a settings loader instead of the settings themselves.
 UTILITY_MODULES = {
     "version": "cloudgrpc.about.version",
+    "serve": "cloudgrpc.serve.role",
     "setup": "cloudgrpc.setup.role",
     "upgrade": "cloudgrpc.setup.role",
     "uninstall": "cloudgrpc.setup.role",
@@ -64,7 +66,9 @@ UTILITY_MODULES = {
     "config": "cloudgrpc.about.settings",
 }
 WINDOWS_MODULES = {MODULES["shell"], MODULES["admin"], UTILITY_MODULES["version"], UTILITY_MODULES["completion"]}
-SERVERS = (("gateway",), ("node",), ("demo-cluster",), ("pay", "sandbox"))
+# Roles that also work on the data folder of `serve`, using the settings stored in it.
+SERVED_ROLES = frozenset({"serve", "export", "doctor", *MODULES}) - {"demo-cluster"}
+SERVERS = (("serve",), ("gateway",), ("node",), ("demo-cluster",), ("pay", "sandbox"))
 
 # The admin reports ("views"). Each is both a flag and a subcommand, so `admin status` means `admin --status`.
 VIEWS = ("status", "users", "nodes", "payments", "events", "monitor")
@@ -80,6 +84,7 @@ Try it on this machine:       cloudgrpc demo-cluster
 Then, in another terminal:    cloudgrpc shell
 Or run one shell command:     cloudgrpc ls
 Set up a server:              cloudgrpc setup
+Or run one without root:      cloudgrpc serve
 """
 GATEWAY_HELP = (
     "gateway to connect to, or a comma-separated list (default: the one in your settings, then the one you last signed "
@@ -135,6 +140,7 @@ def run(argv: Sequence[str]) -> int:
         if sys.platform == "win32" and args.module not in WINDOWS_MODULES:
             raise SystemUnsupported(role=" ".join([args.role, *getattr(args, "words", [])[:1]]))
         args.invocation = Invocation()
+        _enter_deployment(args)
         if args.role in service_user.ADMIN_ROLES:
             # When run as root on a machine installed by `setup`, restart the process as the service user.
             service_user.rerun_as_user(args, argv)
@@ -164,6 +170,16 @@ def run(argv: Sequence[str]) -> int:
         # This is a bug. Log the traceback and show the user only a message.
         logging.getLogger(__name__).exception("%s failed unexpectedly", args.role)
         return _print_error(Unexpected(fault=f"{type(error).__name__}: {error}"))
+
+
+def _enter_deployment(args: argparse.Namespace) -> None:
+    """Drop root in the container image, and find out whether the command is for a server that `serve` runs."""
+    if deployment.is_container():
+        container_user.drop_root(args.role)
+    if args.role == "serve":
+        deployment.select_served_folder(args.data_dir, may_be_new=True)
+    elif args.role in SERVED_ROLES and not (args.config or os.environ.get("CLOUDGRPC_CONFIG")):
+        deployment.select_served_folder(args.data_dir, may_be_new=False)
 
 
 def _resume_gc() -> None:
@@ -296,7 +312,8 @@ def build_parser(*, only: str = "") -> argparse.ArgumentParser:
         "secrets": add_secrets,
         "demo-cluster": _add_demo_cluster,
     }
-    for add in [adders[only]] if only else [*adders.values(), add_setup, add_move, add_export, add_doctor, add_about]:
+    utilities = [add_serve, add_setup, add_move, add_export, add_doctor, add_about]
+    for add in [adders[only]] if only else [*adders.values(), *utilities]:
         add(roles, common)
     return parser
 
@@ -310,7 +327,7 @@ def _common_flags() -> argparse.ArgumentParser:
         choices=["debug", "info", "warning", "error"],
         help="minimum severity of messages logged to stderr",
     )
-    # demo-cluster passes this flag to its child processes so that they exit with it, even if it's killed.
+    # serve and demo-cluster pass this flag to their child processes, so that those exit even if the parent is killed.
     common.add_argument("--exit-with-parent", action="store_true", help=argparse.SUPPRESS)
     return common
 
@@ -497,9 +514,10 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
 
     flags: dict[Key, object] = {}
     options = vars(args)
-    if args.data_dir:
-        flags["data", "folder"] = setting_path(args.data_dir)
-    if args.log_level:
+    served_folder = deployment.served_folder()
+    if served_folder or args.data_dir:
+        flags["data", "folder"] = str(served_folder) if served_folder else setting_path(args.data_dir)
+    if options.get("log_level"):
         flags["logging", "level"] = args.log_level
     if options.get("ca"):
         flags["tls", "ca_file"] = setting_path(args.ca)
@@ -510,10 +528,12 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
     elif args.role == "node" and args.gateway:
         host, _, port = args.gateway.rpartition(":")
         flags |= {("gateway", "host"): host or port, ("gateway", "port"): port, ("node", "gateways"): ""}
-    path = args.config or (Path(os.environ["CLOUDGRPC_CONFIG"]) if os.environ.get("CLOUDGRPC_CONFIG") else None)
+    path = options.get("config") or (
+        Path(os.environ["CLOUDGRPC_CONFIG"]) if os.environ.get("CLOUDGRPC_CONFIG") else None
+    )
     keys: set[Key] = set()
     with args.invocation.as_service():
-        loaded = config.load(path, flags=flags, tolerated=tolerated, given=keys)
+        loaded = config.load(path, flags=flags, folder=served_folder, tolerated=tolerated, given=keys)
     args.is_gateway_set = bool(keys & {("gateway", "host"), ("gateway", "port")})
     return loaded
 

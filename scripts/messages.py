@@ -27,7 +27,7 @@ ADMINS = "operators"
 
 # The parts of the package whose messages only admins see.
 ADMIN_PATHS = (
-    *("admin", "cli.py", "doctor", "export", "servers", "setup", "shell", "terminal"),
+    *("admin", "cli.py", "doctor", "export", "serve", "servers", "setup", "shell", "terminal"),
     *("actions/monitoring", "config", "core/database", "core/monitoring", "core/nodes", "text/reasons.py"),
 )
 

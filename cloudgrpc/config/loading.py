@@ -69,8 +69,8 @@ VARIABLE_ALIASES = {
 }
 PREFIX = "CLOUDGRPC_"
 
-# Variables that use the settings prefix but aren't settings. Read by cli.py.
-NON_SETTING_VARIABLES = frozenset({"CLOUDGRPC_CONFIG"})
+# Variables that use the settings prefix but aren't settings. Read by cli.py, deployment.py and serve/.
+NON_SETTING_VARIABLES = frozenset({"CLOUDGRPC_CONFIG", "CLOUDGRPC_CONTAINER", "CLOUDGRPC_URL", "CLOUDGRPC_OWNER"})
 
 # Read by client/access_key.py.
 KEY_VARIABLES = frozenset({"CLOUDGRPC_KEY", "CLOUDGRPC_KEY_FILE"})

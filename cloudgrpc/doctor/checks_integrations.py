@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from cloudgrpc import deployment
 from cloudgrpc.doctor.checks_machine import check_clock_skew
 from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
 from cloudgrpc.errors import SettingsWrong
@@ -73,6 +74,8 @@ def _report_email_disabled(config: Config) -> DoctorFinding:
     if not config.site.sells:
         return ok("mail", message)
     advice = tr("Customers can't sign up without email. To add a mail server, run: sudo cloudgrpc setup")
+    if deployment.has_no_systemd():
+        advice = tr("Customers can't sign up without email. Add a mail server in the [mail] settings.")
     return note("mail", message, advice)
 
 

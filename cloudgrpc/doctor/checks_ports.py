@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from cloudgrpc import deployment
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.client.trusted_gateways import connect
@@ -85,7 +86,12 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
         yield port_finding
         is_ours = False
         if (config.data_folder / "gateway.lock").exists() and port_finding.status == "ok":
-            yield note(GATEWAY, tr("not running on this machine"), tr("Start it with: cloudgrpc gateway"))
+            advice = (
+                tr("Start it with: cloudgrpc serve")
+                if deployment.served_folder()
+                else tr("Start it with: cloudgrpc gateway")
+            )
+            yield note(GATEWAY, tr("not running on this machine"), advice)
     yield from _check_other_ports(config, is_ours=is_ours)
     if is_ours:
         yield from _check_copies(config)

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
+from cloudgrpc import deployment
 from cloudgrpc.api.http import webhook
 from cloudgrpc.doctor.checks_ports import WILDCARD_TO_LOOPBACK
 from cloudgrpc.doctor.checks_trust import EXPIRY_WARNING_DAYS
@@ -131,8 +132,12 @@ def check_home_web_app(config: Config) -> Iterator[DoctorFinding]:
     for warning in (*home_address.get_warnings(running), *home_address.get_hostname_warnings(running)):
         yield wrong("page", translate(warning), translate_advice(warning))
     url = running.web.public_url
-    if error := diagnose_web_app(config, url):
+    # A container often can't reach the address that its port is published on.
+    checked_url = f"http://127.0.0.1:{config.web.port}" if deployment.is_container() else url
+    if error := diagnose_web_app(config, checked_url):
         advice = tr("Run sudo cloudgrpc setup to start the services and detect any change to this machine's address.")
+        if deployment.has_no_systemd():
+            advice = tr("To find out why, check the server's log.")
         yield wrong("page", error, advice)
     else:
         yield ok("page", tr("{url} is responding on the home network (unencrypted)", url=url))
@@ -163,6 +168,8 @@ def check_gateways(config: Config) -> Iterator[DoctorFinding]:
     for number in (idle := idle_gateways(config)):
         port = config.cluster_endpoint[1] + number - 1
         advice = tr("Open TCP port {port} for nodes, and check the logs: journalctl -u 'cloudgrpc-gateway*'", port=port)
+        if deployment.has_no_systemd():
+            advice = tr("To find out why, check the server's log.")
         yield wrong(
             "gateway", tr("gateway {number} isn't running, or hasn't connected to all nodes", number=number), advice
         )

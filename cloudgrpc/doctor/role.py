@@ -15,7 +15,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import __version__
+from cloudgrpc import __version__, deployment
 from cloudgrpc.doctor.findings import CheckStatus, DoctorFinding, check_label, has_only_nodes, note, ok, wrong
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
 from cloudgrpc.terminal import render
@@ -235,7 +235,8 @@ def _load_settings(load: Callable[[list[str]], Config], args: argparse.Namespace
     advice = tr("Nothing will start until you fix the settings. To see what each setting means, run: cloudgrpc config")
     results = [wrong("settings", translate(problem), advice if problem == errors[-1] else "") for problem in errors]
     if not errors:
-        path = args.config or Path(os.environ.get("CLOUDGRPC_CONFIG", "config.toml"))
+        default_path = (deployment.served_folder() or Path()) / "config.toml"
+        path = args.config or Path(os.environ.get("CLOUDGRPC_CONFIG", default_path))
         if path.exists():
             message = tr("loaded from {path}", path=path)
         else:

@@ -1,5 +1,6 @@
 """Account errors: enrolment, sign-in, sessions, access keys and admin keys."""
 
+from cloudgrpc import deployment
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import (
     BadInput,
@@ -13,6 +14,7 @@ from cloudgrpc.errors.base import (
     TooMany,
     Unavailable,
 )
+from cloudgrpc.languages import Phrase
 
 
 class CodeWrong(BadInput):
@@ -282,6 +284,10 @@ class ServerSecretsNeeded(NotAllowed):
     words = "Importing requires the secrets stored on the gateway's machine. An admin key isn't enough."
     hint = "Run the import on that machine, using sudo or the gateway's --data-dir."
     shown_in = Shown.TERMINAL
+
+    @property
+    def advice(self) -> str:
+        return Phrase("Run the command in the gateway's container.") if deployment.is_container() else super().advice
 
 
 class NoServiceAccount(NotAllowed):

@@ -4,6 +4,7 @@ import os
 import sys
 from contextlib import suppress
 
+from cloudgrpc import deployment
 from cloudgrpc.catalogue import Entry, Shown
 from cloudgrpc.errors.base import BadInput, CloudError, Exit, Limit, NotAllowed, Status, TooMany, TooSlow, Unavailable
 from cloudgrpc.languages import Phrase
@@ -100,6 +101,8 @@ class GatewayUnreachable(Unavailable):
 
     @property
     def advice(self) -> str:
+        if deployment.served_folder():
+            return Phrase("Start the server, or check its log to find out why it isn't running.")
         # setup/service_user.py sets SWITCHED_TO and HOME for commands that talk to this machine's own gateway. Only for
         # those commands do we check whether the local disk is full.
         if sys.platform == "win32" or "SWITCHED_TO" not in os.environ:

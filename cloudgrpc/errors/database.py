@@ -1,7 +1,7 @@
 """Database errors: schema, backups, restores and moves to another server."""
 
 from cloudgrpc.catalogue import Shown
-from cloudgrpc.errors.base import Cause, CloudError, Exit, Missing, NotNow, Status, Unavailable
+from cloudgrpc.errors.base import Cause, CloudError, Exit, Missing, NotNow, Place, Status, Unavailable
 
 
 class NoBackupFound(Missing):
@@ -141,6 +141,20 @@ class SchemaNewer(NotNow):
     hint = "Start the newer version of CloudGrpc."
     shown_in = Shown.TERMINAL
     steps: str
+
+
+class SqliteUnsupported(NotNow):
+    code = "sqlite_unsupported"
+    words = (
+        "The file system at {folder} can't hold the database, because it doesn't support the memory-mapped files that "
+        "SQLite needs."
+    )
+    hint = (
+        "Put the data folder directly on a local disk, not on a pooled or network file system. With mergerfs, you can "
+        "also set cache.files=auto-full."
+    )
+    shown_in = Shown.TERMINAL
+    folder: Place
 
 
 class SqliteTooOld(NotNow):

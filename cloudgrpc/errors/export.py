@@ -1,7 +1,9 @@
 """Errors from `cloudgrpc export`."""
 
+from cloudgrpc import deployment
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import Cause, NotAllowed, NotNow
+from cloudgrpc.languages import Phrase
 
 
 class ExportFailed(NotNow):
@@ -17,3 +19,7 @@ class ExportNeedsSecrets(NotAllowed):
     words = "Exporting requires the secrets stored on the gateway's machine. An admin key isn't enough."
     hint = "Run the export on that machine with sudo or --data-dir, or use --from to read from the nodes' disks."
     shown_in = Shown.TERMINAL
+
+    @property
+    def advice(self) -> str:
+        return Phrase("Run the command in the gateway's container.") if deployment.is_container() else super().advice

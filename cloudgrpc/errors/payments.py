@@ -371,9 +371,15 @@ class QuotasShared(NotNow):
     # The admin console doesn't show hints, so the message includes the fix.
     words = (
         "You can't sell storage yet because every new account can use all of the server's storage for free. To start "
-        "selling, run this command on the server: sudo cloudgrpc setup --sells yes"
+        "selling, [{no_systemd:unless}run this command on the server: sudo cloudgrpc setup --sells yes]"
+        "[{no_systemd:if}turn off shared_space and set new_account_mb in the settings.]"
     )
-    hint = "Setup will also ask for the mail server and the public hostname that customers need."
+    hint = (
+        "[{no_systemd:unless}Setup will also ask for][{no_systemd:if}Also set up] the mail server and the public "
+        "hostname that customers need."
+    )
+    # Whether the server is run by `serve` or in a container.
+    no_systemd: bool | None = None
 
 
 class PaymentsOff(Unavailable):

@@ -12,6 +12,14 @@ class SetupFailed(NotNow):
     reason: Cause
 
 
+class ServeFailed(NotNow):
+    code = "serve_failed"
+    words = "Can't continue: {reason}."
+    hint = "Fix the problem, then run the command again."
+    shown_in = Shown.TERMINAL
+    reason: Cause
+
+
 class UpgradeUndone(NotNow):
     code = "upgrade_undone"
     words = "The upgrade failed, so this machine was rolled back to {release}. No data was lost."

@@ -97,7 +97,7 @@ class RecoveryCodeIncomplete(BadInput):
     code = "recovery_code_incomplete"
     words = "A recovery code has {expected} characters (letters and digits), but you entered {typed}."
     hint = "Enter all the groups on one line. In a script, pass that line on standard input."
-    shown_in = Shown.TERMINAL
+    shown_in = Shown.CONSOLE | Shown.TERMINAL
     typed: int
     expected: int
 
@@ -106,7 +106,7 @@ class RecoveryCodeMistyped(BadInput):
     code = "recovery_code_mistyped"
     words = "There's a typo in group {group} of the recovery code."
     hint = "Check that group against your recovery sheet."
-    shown_in = Shown.TERMINAL
+    shown_in = Shown.CONSOLE | Shown.TERMINAL
     group: int
 
 
@@ -114,7 +114,14 @@ class RecoveryCodeWrong(BadInput):
     code = "recovery_code_wrong"
     words = "This recovery code isn't valid. It was replaced, belongs to another server, or contains a typo."
     hint = "Use the latest recovery sheet for this server."
-    shown_in = Shown.TERMINAL
+    shown_in = Shown.CONSOLE | Shown.TERMINAL
+
+
+class RecoveryCodeExists(NotNow):
+    code = "recovery_code_exists"
+    words = "This server already has a recovery code. To replace it, run this on the server: cloudgrpc secrets code"
+    hint = "The admin console can only create the first code."
+    shown_in = Shown.CONSOLE
 
 
 class AuthorityInUse(NotNow):

@@ -9,6 +9,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
+from cloudgrpc import deployment
 from cloudgrpc.actions.database.backup_reader import BackupReader
 from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.core.encryption.sealing import Keyring
@@ -49,7 +50,9 @@ def find_folders(places: Sequence[Path], warn: Callable[[str], None]) -> list[Pa
             raise ExportFailed(reason=_no_folder_message(root, unreadable_nodes or unreadable))
         for folder in unreadable_nodes:
             warn(
-                tr(
+                tr("Warning: {reason}.", reason=_describe_other_owner(folder))
+                if deployment.is_container()
+                else tr(
                     "Warning: {folder} was skipped because only its owner can read it. Run the command with sudo.",
                     folder=folder,
                 )
@@ -164,7 +167,13 @@ def _get_node_id(reader: FolderReader) -> str:
     return identity.node_id if identity else Path(reader.name).name.removeprefix(PREFIX)
 
 
+def _describe_other_owner(folder: Path) -> str:
+    return tr("only the owner of {folder} can read it; set PUID to that user's ID", folder=folder)
+
+
 def _no_folder_message(root: Path, unreadable: Sequence[Path]) -> str:
+    if unreadable and deployment.is_container():
+        return _describe_other_owner(unreadable[0])
     if unreadable:
         return tr("only the owner of {folder} can read it; run the command with sudo", folder=unreadable[0])
     return tr(

@@ -8,10 +8,13 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import errno
 import functools
 import logging
+import mmap
 import os
 import sqlite3
+import tempfile
 import time
 from collections import defaultdict
 from contextvars import ContextVar
@@ -21,7 +24,7 @@ import peewee
 import psycopg2
 from psycopg2 import errorcodes
 
-from cloudgrpc.errors import DatabaseDamaged, DatabaseUnavailable, SqliteTooOld
+from cloudgrpc.errors import DatabaseDamaged, DatabaseUnavailable, SqliteTooOld, SqliteUnsupported
 from cloudgrpc.meta import connection, prepared
 from cloudgrpc.meta.events import event_notifier
 from cloudgrpc.meta.events.event_notifier import EventNotifier, PostgresNotifier
@@ -245,13 +248,29 @@ class Database:
 def open_database(settings: config.Database, folder: Path) -> Database:
     """Open PostgreSQL if `settings` has a host, or SQLite in `folder` otherwise. Migrations aren't run.
 
-    Raises: SqliteTooOld.
+    Raises: SqliteTooOld, SqliteUnsupported.
     """
     if settings.host:
         return _open_postgres(settings)
     check_sqlite()
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    check_file_system(folder)
     return _open_sqlite(folder / SQLITE_FILE)
+
+
+def check_file_system(folder: Path) -> None:
+    """Check that files in `folder` can be mapped into shared memory, as the write-ahead log's index is.
+
+    FUSE file systems without a page cache can't, and SQLite would only report "disk I/O error". Other errors, such as a
+    full disk, are left for SQLite to handle. Raises: SqliteUnsupported.
+    """
+    try:
+        with tempfile.TemporaryFile(dir=folder) as file:
+            file.truncate(mmap.PAGESIZE)
+            mmap.mmap(file.fileno(), mmap.PAGESIZE).close()
+    except OSError as error:
+        if error.errno == errno.ENODEV:
+            raise SqliteUnsupported(folder=folder) from error
 
 
 def check_sqlite() -> None:

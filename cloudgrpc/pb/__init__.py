@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 1719dc3c6058cb24771776ee7b71432b37d7b3f5c742ff2df14020dc8ca21a34
+# sha256 of the proto: 5c8167b7e39775c76b6c655f136a05072c7d18f0d2552f104c11cb5472d5f3d8

@@ -6839,6 +6839,16 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListMasterKeysRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListMasterKeysResponse.FromString,
                 _registered_method=True)
+        self.CreateRecoveryCode = channel.unary_unary(
+                '/cloudstorage.AdminService/CreateRecoveryCode',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateRecoveryCodeRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateRecoveryCodeResponse.FromString,
+                _registered_method=True)
+        self.ConfirmRecoveryCode = channel.unary_unary(
+                '/cloudstorage.AdminService/ConfirmRecoveryCode',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmRecoveryCodeRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmRecoveryCodeResponse.FromString,
+                _registered_method=True)
         self.InviteNode = channel.unary_unary(
                 '/cloudstorage.AdminService/InviteNode',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.InviteNodeRequest.SerializeToString,
@@ -7390,6 +7400,21 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def CreateRecoveryCode(self, request, context):
+        """Create the server's first recovery code, replacing any that wasn't confirmed. Once a code has been confirmed, only
+        `cloudgrpc secrets code` can replace it.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ConfirmRecoveryCode(self, request, context):
+        """Confirm that the first recovery code has been written down.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def InviteNode(self, request, context):
         """--- Node certificates ---
 
@@ -7771,6 +7796,16 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.ListMasterKeys,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListMasterKeysRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListMasterKeysResponse.SerializeToString,
+            ),
+            'CreateRecoveryCode': grpc.unary_unary_rpc_method_handler(
+                    servicer.CreateRecoveryCode,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateRecoveryCodeRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateRecoveryCodeResponse.SerializeToString,
+            ),
+            'ConfirmRecoveryCode': grpc.unary_unary_rpc_method_handler(
+                    servicer.ConfirmRecoveryCode,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmRecoveryCodeRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmRecoveryCodeResponse.SerializeToString,
             ),
             'InviteNode': grpc.unary_unary_rpc_method_handler(
                     servicer.InviteNode,
@@ -9707,6 +9742,60 @@ class AdminService:
             '/cloudstorage.AdminService/ListMasterKeys',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListMasterKeysRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListMasterKeysResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CreateRecoveryCode(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/CreateRecoveryCode',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateRecoveryCodeRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateRecoveryCodeResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ConfirmRecoveryCode(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ConfirmRecoveryCode',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmRecoveryCodeRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmRecoveryCodeResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -2441,6 +2441,12 @@ class AdminServiceStub:
     """Revoke an admin key created with AddAdminKey."""
     ListMasterKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListMasterKeysRequest, _cloud_storage_pb2.ListMasterKeysResponse]
     """List the master keys and how many accounts use each one. The keys themselves are never returned."""
+    CreateRecoveryCode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateRecoveryCodeRequest, _cloud_storage_pb2.CreateRecoveryCodeResponse]
+    """Create the server's first recovery code, replacing any that wasn't confirmed. Once a code has been confirmed, only
+    `cloudgrpc secrets code` can replace it.
+    """
+    ConfirmRecoveryCode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmRecoveryCodeRequest, _cloud_storage_pb2.ConfirmRecoveryCodeResponse]
+    """Confirm that the first recovery code has been written down."""
     InviteNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteNodeRequest, _cloud_storage_pb2.InviteNodeResponse]
     """--- Node certificates ---
 
@@ -2654,6 +2660,12 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Revoke an admin key created with AddAdminKey."""
     ListMasterKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListMasterKeysRequest, _cloud_storage_pb2.ListMasterKeysResponse]  # type: ignore[assignment]
     """List the master keys and how many accounts use each one. The keys themselves are never returned."""
+    CreateRecoveryCode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateRecoveryCodeRequest, _cloud_storage_pb2.CreateRecoveryCodeResponse]  # type: ignore[assignment]
+    """Create the server's first recovery code, replacing any that wasn't confirmed. Once a code has been confirmed, only
+    `cloudgrpc secrets code` can replace it.
+    """
+    ConfirmRecoveryCode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmRecoveryCodeRequest, _cloud_storage_pb2.ConfirmRecoveryCodeResponse]  # type: ignore[assignment]
+    """Confirm that the first recovery code has been written down."""
     InviteNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteNodeRequest, _cloud_storage_pb2.InviteNodeResponse]  # type: ignore[assignment]
     """--- Node certificates ---
 
@@ -3290,6 +3302,24 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListMasterKeysResponse, _abc.Awaitable[_cloud_storage_pb2.ListMasterKeysResponse]]:
         """List the master keys and how many accounts use each one. The keys themselves are never returned."""
+
+    @_abc_1.abstractmethod
+    def CreateRecoveryCode(
+        self,
+        request: _cloud_storage_pb2.CreateRecoveryCodeRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.CreateRecoveryCodeResponse, _abc.Awaitable[_cloud_storage_pb2.CreateRecoveryCodeResponse]]:
+        """Create the server's first recovery code, replacing any that wasn't confirmed. Once a code has been confirmed, only
+        `cloudgrpc secrets code` can replace it.
+        """
+
+    @_abc_1.abstractmethod
+    def ConfirmRecoveryCode(
+        self,
+        request: _cloud_storage_pb2.ConfirmRecoveryCodeRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ConfirmRecoveryCodeResponse, _abc.Awaitable[_cloud_storage_pb2.ConfirmRecoveryCodeResponse]]:
+        """Confirm that the first recovery code has been written down."""
 
     @_abc_1.abstractmethod
     def InviteNode(

@@ -98,12 +98,12 @@ def find_mount(folder: Path) -> MountedFileSystem:
     return max(containing, key=lambda mount: len(mount.point.parts))
 
 
-def find_disk(folder: Path) -> CandidateDisk:
-    """Return the disk that a folder is on. `ROOT` means the data folder's disk, which isn't necessarily /."""
-    mount = find_mount(HOME if folder == ROOT else folder)
+def find_disk(folder: Path, home: Path = HOME) -> CandidateDisk:
+    """Return the disk that a folder is on. `ROOT` means the disk of `home`, which contains the data folder."""
+    mount = find_mount(home if folder == ROOT else folder)
     free_bytes = shutil.disk_usage(mount.point).free
     return CandidateDisk(
-        folder, physical_devices(mount), free_bytes, has_data_folder=mount.number == find_mount(HOME).number
+        folder, physical_devices(mount), free_bytes, has_data_folder=mount.number == find_mount(home).number
     )
 
 

@@ -36,7 +36,7 @@ from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 from cloudgrpc.trust.join_record import IS_LOCAL_ENV_VAR, LOOPBACK
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Container, Iterable, Sequence
 
     from cloudgrpc.config import Config
     from cloudgrpc.setup.disks import CandidateDisk
@@ -65,6 +65,10 @@ class NewNode:
     cluster_id: str = ""
     stored_bytes: int = 0
     is_damaged: bool = False
+
+    @property
+    def capacity_gb(self) -> str:
+        return f"{float(self.disk.capacity_gb) + self.stored_bytes / GIB:.1f}"
 
 
 def installed() -> dict[str, dict[str, str]]:
@@ -151,21 +155,26 @@ def ask(
     chosen = (
         proposal if names == [ALL] else [_validate_disk(folder) for folder in wanted if folder not in folders.values()]
     )
-    _check_independent(chosen, taken)
-    return _assign_node_ids(chosen, set(folders))
+    check_independent(chosen, taken)
+    return assign_node_ids(chosen, set(folders))
 
 
 def find_previous(kit: dict[str, bytes]) -> list[NewNode]:
     """Return the nodes that a previous machine or OS left on the disks, if they match this recovery kit."""
     usable, _ = _scan_disks()
     search_folders = [*(disk.folder for disk in usable if not disk.is_system), COPIED_CHUNKS_FOLDER]
-    known = node.installed()
-    nodes = {}
     stores = [store for parent in search_folders for store in sorted(parent.glob(f"{node.STORE_PREFIX}*"))]
     stores = [store for store in stores if not os.path.islink(store)]  # noqa: PTH114 - never raises
-    for store in choose_own_folders(stores, read_secrets(kit), note=lambda line: print(render.printable(line))):
+    own_stores = choose_own_folders(stores, read_secrets(kit), note=lambda line: print(render.printable(line)))
+    return read_previous(own_stores, node.installed().keys(), HOME)
+
+
+def read_previous(stores: Iterable[Path], known_ids: Container[str], home: Path) -> list[NewNode]:
+    """Return a node for each readable folder in `stores`. `home` is on the same disk as the data folder."""
+    nodes = {}
+    for store in stores:
         node_id = store.name.removeprefix(node.STORE_PREFIX)
-        if node_id in known or not NODE_ID.match(node_id):
+        if node_id in known_ids or not NODE_ID.match(node_id):
             continue
         cluster_id = FolderReader(store).cluster_id()
         if not cluster_id:
@@ -182,20 +191,25 @@ def find_previous(kit: dict[str, bytes]) -> list[NewNode]:
                     folder=store.parent,
                 )
             )
-        nodes[node_id] = NewNode(node_id, disks.find_disk(store.parent), cluster_id, stored_bytes, is_damaged)
+        nodes[node_id] = NewNode(node_id, disks.find_disk(store.parent, home), cluster_id, stored_bytes, is_damaged)
     return list(nodes.values())
 
 
 def set_accepted_copies(settings: SettingsFile, new: Sequence[NewNode], *, is_new_drive: bool) -> None:
+    if new:
+        raise_accepted_copies(settings, len(installed()) + len(new), is_new_drive=is_new_drive)
+
+
+def raise_accepted_copies(settings: SettingsFile, node_count: int, *, is_new_drive: bool) -> None:
     """Raise `accepted_copies` to one copy per local node, up to the replication factor.
 
     This only applies when adding nodes to a server that doesn't sell storage, and only if the server is new
     (`is_new_drive`) or already has the setting.
     """
     config = settings.load([])
-    if config.site.sells or not new or not (is_new_drive or config.cluster.accepted_copies):
+    if config.site.sells or not (is_new_drive or config.cluster.accepted_copies):
         return
-    copies = min(len(installed()) + len(new), config.cluster.replication_factor)
+    copies = min(node_count, config.cluster.replication_factor)
     settings.put("cluster", accepted_copies=max(copies, config.cluster.accepted_copies))
 
 
@@ -214,7 +228,7 @@ def add_steps(plan: machine.SetupPlan, new: Sequence[NewNode]) -> None:
     # `upgrade` updates these nodes along with the gateway. All nodes on a machine share this setting.
     upgrades = next((values[UPGRADES_VARIABLE] for values in known.values() if UPGRADES_VARIABLE in values), "no")
     for new_node in new:
-        capacity_gb = f"{float(new_node.disk.capacity_gb) + new_node.stored_bytes / GIB:.1f}"
+        capacity_gb = new_node.capacity_gb
         values = node.initial_env(known) | {"OPTIONS": f"--host {LOOPBACK}", "CAPACITY_GB": capacity_gb}
         known[new_node.node_id] = values | {
             UPGRADES_VARIABLE: upgrades,
@@ -266,7 +280,7 @@ def start(config: Config, new: Sequence[NewNode], *, only_earlier: bool = False)
 
 def _start_node(config: Config, node_id: str, values: dict[str, str], cluster_id: str) -> None:
     if not node.has_joined(node_id):
-        node.join(node_id, values, _create_join_code(config, node_id, cluster_id), is_quiet=True)
+        node.join(node_id, values, create_join_code(config, node_id, cluster_id), is_quiet=True)
     if fault := node.start(node_id, int(values["PORT"])):
         raise SetupFailed(reason=fault)
 
@@ -297,7 +311,7 @@ def run_smoke_test(config: Config, *, is_recovery: bool) -> bool:
     return True
 
 
-def _create_join_code(config: Config, node_id: str, cluster_id: str) -> str:
+def create_join_code(config: Config, node_id: str, cluster_id: str) -> str:
     """Return a join code that points to the gateway on this machine, regardless of its public address.
 
     During a recovery, `cluster_id` is the cluster that the node's chunks belong to, and replaces the empty database's
@@ -376,6 +390,12 @@ def _validate_disk(folder: Path) -> CandidateDisk:
     if folder == disks.ROOT:
         return disks.find_disk(folder)
     node.check_folder(folder)
+    check_file_system(folder)
+    return disks.find_disk(folder)
+
+
+def check_file_system(folder: Path, *, allows_memory: bool = False) -> None:
+    """Check that a node can use the file system that a folder is on. Raises: SetupFailed."""
     mount = disks.find_mount(folder)
     if mount.kind in disks.NON_LINUX_TYPES:
         raise SetupFailed(
@@ -385,16 +405,15 @@ def _validate_disk(folder: Path) -> CandidateDisk:
                 file_system=mount.kind,
             )
         )
-    if mount.kind in disks.MEMORY_TYPES:
+    if mount.kind in disks.MEMORY_TYPES and not allows_memory:
         raise SetupFailed(
             reason=tr("{folder} is in memory, not on a disk, so a reboot would erase its contents", folder=folder)
         )
     if not mount.is_writable:
         raise SetupFailed(reason=tr("{folder} is read-only", folder=folder))
-    return disks.find_disk(folder)
 
 
-def _check_independent(chosen: Sequence[CandidateDisk], taken: Sequence[CandidateDisk]) -> None:
+def check_independent(chosen: Sequence[CandidateDisk], taken: Sequence[CandidateDisk]) -> None:
     separate = disks.pick_independent(chosen, taken)
     for disk in chosen:
         if disk.free_bytes < disks.MIN_FREE_BYTES:
@@ -408,7 +427,7 @@ def _check_independent(chosen: Sequence[CandidateDisk], taken: Sequence[Candidat
             )
 
 
-def _assign_node_ids(chosen: Sequence[CandidateDisk], used_ids: set[str]) -> list[NewNode]:
+def assign_node_ids(chosen: Sequence[CandidateDisk], used_ids: set[str]) -> list[NewNode]:
     """Assign node IDs, largest disk first. Folders from a previous installation are left untouched."""
     earlier = [store for disk in chosen for store in sorted(disk.folder.glob(f"{node.STORE_PREFIX}*"))]
     for store in earlier:
@@ -482,7 +501,7 @@ def _plan_replaced_disk(plan: machine.SetupPlan, node_id: str) -> None:
     """Check a replacement disk like any new disk, and plan to mount it at boot. Raises: SetupFailed."""
     folder = _disk_folder(node_id)
     others = [other for other_id, other in _disk_folders(()).items() if other_id != node_id]
-    _check_independent([_validate_disk(folder)], _mounted_disks(others))
+    check_independent([_validate_disk(folder)], _mounted_disks(others))
     _plan_mounting(plan, folder)
     _plan_test(plan, node_id, folder)
 

@@ -19,12 +19,13 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from dotenv import dotenv_values
 
-from cloudgrpc import __version__
+from cloudgrpc import __version__, deployment
 from cloudgrpc.doctor.checks_setup import UNFINISHED_MARKERS
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup import system_files
 from cloudgrpc.setup.releases import DOWNLOADS_FOLDER, Releases
 from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, as_user, process_options
+from cloudgrpc.system import executable
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import format_name_list, tr
 from cloudgrpc.text import text_files
@@ -210,9 +211,12 @@ def digest(*paths: Path) -> str:
 
 def run(*words: str, **options: Any) -> str:
     """Run a command, and return its output. Raises: SetupFailed."""
-    result = try_run(*words, **options)
+    return _get_output(try_run(*words, **options))
+
+
+def _get_output(result: subprocess.CompletedProcess[str]) -> str:
     if result.returncode:
-        command = " ".join(words)
+        command = " ".join(result.args)
         output_tail = (result.stderr or result.stdout).strip()[-1000:].rstrip(".")
         raise SetupFailed(reason=tr("`{command}` failed: {reason}", command=command, reason=output_tail))
     return result.stdout
@@ -223,13 +227,24 @@ def try_run(*words: str, **options: Any) -> subprocess.CompletedProcess[str]:
 
 
 def run_cli(*words: str) -> str:
-    """Like `run`, but run a `cloudgrpc` command as the service user."""
-    return run(str(PROGRAM), *words, **process_options())
+    """Like `run`, but run a `cloudgrpc` command as the server's user, with the server's settings."""
+    return _get_output(_run_cli(words))
 
 
 def try_run_cli(*words: str) -> str:
     """Like `run_cli`, but return the output regardless of the exit code."""
-    return try_run(str(PROGRAM), *words, **process_options()).stdout
+    return _run_cli(words).stdout
+
+
+def _run_cli(words: Sequence[str]) -> subprocess.CompletedProcess[str]:
+    folder = deployment.served_folder()
+    if folder is None:
+        return try_run(str(PROGRAM), *words, **process_options())
+    # `serve` already runs as the server's user, and its program isn't installed anywhere.
+    pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    with executable.spawn_self(words, os.environ, cwd=folder, text=True, **pipes) as process:
+        stdout, stderr = process.communicate()
+    return subprocess.CompletedProcess(["cloudgrpc", *words], process.returncode, stdout, stderr)
 
 
 def wait_for(message: str, poll: Callable[[], T], timeout_s: float) -> T:

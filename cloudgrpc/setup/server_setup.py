@@ -24,6 +24,7 @@ from cloudgrpc.setup import (
     nightly_export,
     recovery,
     recovery_sheet,
+    server_defaults,
     settings_file,
     takeover,
     time_service,
@@ -214,11 +215,8 @@ def _collect_settings(
     settings.put_assignments(args.set)
     address.update_machine_address(settings)
     settings.put_missing("gateway", behind_proxy=True)
-    settings.put_missing("cluster", listen=f"0.0.0.0:{settings.load([]).gateway.port + 1}")
+    server_defaults.put_common(settings, is_new=not text)
     settings.put_missing("http", port=9090)
-    # Only new servers get this limit. On an existing server, link traffic is only counted until the admin sets one.
-    if not text:
-        settings.put_missing("links", daily_mb=102_400)
     is_asking = terminal.can_ask() and not args.yes and not (args.recover and text)
     before = settings.load([])
     questions = interview.SetupWizard(args, settings, kit, is_asking=is_asking, is_new=not text)

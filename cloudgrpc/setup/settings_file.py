@@ -32,17 +32,19 @@ class SettingsFile:
     """The editable text of a config.toml file.
 
     If `text` is empty, it starts from the documented defaults. `dotenv` is the text of the .env file next to it.
+    `path` is where the file belongs, for use in error messages.
     """
 
-    def __init__(self, text: str, dotenv: str = "") -> None:
+    def __init__(self, text: str, dotenv: str = "", path: Path = PATH) -> None:
+        self.path = path
         self.text = text or defaults.FILE.read_text(encoding="utf-8")
         self.dotenv = dotenv
         self._saved_text = self.text
-        self._before = _parse_values(self.text)
+        self._before = _parse_values(self.text, path)
 
     def saved(self) -> SettingsFile:
         """Return the settings as they were before any change."""
-        return SettingsFile(self._saved_text, self.dotenv)
+        return SettingsFile(self._saved_text, self.dotenv, self.path)
 
     def has(self, section: str, key: str) -> bool:
         return (section, key) in _parse_values(self.text)
@@ -63,7 +65,7 @@ class SettingsFile:
             raise SettingsWrong(
                 faults=tr(
                     "{path}: [{section}] {key}: can't be changed automatically; edit it in the file",
-                    path=PATH,
+                    path=self.path,
                     section=section,
                     key=key,
                 )
@@ -100,7 +102,7 @@ class SettingsFile:
             try:
                 return config.load(None, {}, None, folder, tolerated)
             except SettingsWrong as error:
-                raise SettingsWrong.told(translate(error).replace(name, str(HOME))) from None
+                raise SettingsWrong.told(translate(error).replace(name, str(self.path.parent))) from None
 
     def changes(self) -> list[str]:
         """Return a line for each changed setting, without secrets."""
@@ -126,11 +128,11 @@ def installed() -> config.Config:
         return config.load(None, {}, None, HOME)
 
 
-def _parse_values(text: str) -> dict[config.Key, object]:
+def _parse_values(text: str, path: Path = PATH) -> dict[config.Key, object]:
     try:
         tables = tomllib.loads(text)
     except ValueError as error:
-        raise SettingsWrong(faults=f"{PATH}: {error}") from error
+        raise SettingsWrong(faults=f"{path}: {error}") from error
     return {
         (name, key): value for name, table in tables.items() if isinstance(table, dict) for key, value in table.items()
     }

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.config import Drive
 from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_legacy_shared_space
-from cloudgrpc.core.accounts.site import INVITATION
 from cloudgrpc.errors import SetupFailed
+from cloudgrpc.setup import server_defaults
 from cloudgrpc.setup.answers import is_yes
 from cloudgrpc.terminal import yes_no
 from cloudgrpc.terminal.language import tr
@@ -34,10 +34,7 @@ def ask(answers: SetupAnswers, settings: SettingsFile, *, is_new: bool) -> None:
     if sells != was_selling:
         settings.put("site", sells=sells)
     if is_new and not sells:
-        settings.put_missing("site", join=INVITATION)
-        settings.put_missing("drive", shared_space=True)
-        if settings.load([]).drive.shared_space:
-            settings.put_missing("drive", new_account_mb=0)
+        server_defaults.put_family(settings)
     elif sells and has_shared_quotas(settings.saved().load([])):
         _disable_shared_quotas(settings)
     else:

@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import languages
+from cloudgrpc import deployment, languages
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.units import format_size
 from cloudgrpc.languages import ENGLISH
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from cloudgrpc.catalogue import Entry
 
 TRANSLATED_SUBCOMMANDS = frozenset({("secrets", "code"), ("secrets", "confirm"), ("admin", "import")})
-TRANSLATED_ROLES = frozenset({"setup", "upgrade", "uninstall", "move", "export", "doctor"})
+TRANSLATED_ROLES = frozenset({"serve", "setup", "upgrade", "uninstall", "move", "export", "doctor"})
 
 # As in GNU gettext, the first of these variables that is set wins.
 LOCALE_VARIABLES = ("LANGUAGE", "LC_ALL", "LC_MESSAGES", "LANG")
@@ -41,7 +41,7 @@ _current_locale = Locale(ENGLISH)
 
 def tr(english: str, /, *, context: str = "", **facts: object) -> str:
     """Translate a message into the selected language. Call this at the point of use, never at import time."""
-    return _current_locale.tr(english, context=context, **facts)
+    return deployment.without_sudo(_current_locale.tr(english, context=context, **facts))
 
 
 def trn(singular: str, plural: str, n: int, /, *, context: str = "", **facts: object) -> str:

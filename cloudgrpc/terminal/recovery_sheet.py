@@ -6,6 +6,7 @@ import secrets
 import sys
 import time
 
+from cloudgrpc import deployment
 from cloudgrpc.core.encryption import recovery_code
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import tr
@@ -22,6 +23,25 @@ def text(code: str, address: str) -> str:
     groups = code.replace("-", "  ")
     numbers = "  ".join(f"({number})".center(recovery_code.GROUP_LENGTH) for number in _group_numbers())
     title = render.printable(f"{time.strftime('%Y-%m-%d')}  {address}")
+    if deployment.has_no_systemd():
+        return tr(
+            """CLOUDGRPC SERVER RECOVERY CODE
+{title}
+
+    {groups}
+    {numbers}
+
+If the server fails, only this code can unlock your files. Keep it on paper,
+away from the server. Anyone with the code and one disk can read everything.
+To recover, start CloudGrpc with the same disks and an empty data folder.
+Then run this command, inside the container if you use one:
+    {command}
+""",
+            title=title,
+            groups=groups,
+            numbers=numbers,
+            command="cloudgrpc serve --recover" if deployment.served_folder() else "cloudgrpc secrets restore DISK",
+        )
     return tr(
         """CLOUDGRPC SERVER RECOVERY CODE
 {title}

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from cloudgrpc.core.encryption import recovery_code
-from cloudgrpc.errors import RecoveryCodeWrong
+from cloudgrpc.errors import RecoveryCodeExists, RecoveryCodeWrong
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.recovery_kit_sealing import SealingKey, derive_sealing_key
 
@@ -41,18 +41,29 @@ class SealingKeys:
         """Return the key for sealing new kits. A confirmed code is used until its replacement is confirmed."""
         return self.confirmed_key() or self._read(UNCONFIRMED_FILE)
 
-    def create_code(self) -> str:
-        """Create a new recovery code, replacing any unconfirmed code."""
+    def create_code(self, *, only_first: bool = False) -> str:
+        """Create a new recovery code, replacing any unconfirmed code.
+
+        Raises: RecoveryCodeExists if `only_first` is set and a code has been confirmed.
+        """
         code = recovery_code.generate(secrets.choice)
         with private_files.lock_folder(self._folder):
+            if only_first and self.confirmed_key():
+                raise RecoveryCodeExists
             previous = self.active_key()
             made_at = max(int(time.time()), previous.made_at + 1 if previous else 0)
             private_files.write(self._folder / UNCONFIRMED_FILE, msgspec.json.encode(derive_sealing_key(code, made_at)))
         return code
 
-    def confirm(self, code: str) -> None:
-        """Confirm the new code, or verify the confirmed code. Raises: RecoveryCodeWrong for any other code."""
+    def confirm(self, code: str, *, only_first: bool = False) -> None:
+        """Confirm the new code, or verify the confirmed code.
+
+        Raises: RecoveryCodeWrong for any other code; RecoveryCodeExists if `only_first` is set and a different code has
+        been confirmed.
+        """
         with private_files.lock_folder(self._folder):
+            if only_first and self.confirmed_key() and not self._matches_code(CONFIRMED_FILE, code):
+                raise RecoveryCodeExists
             if self._matches_code(UNCONFIRMED_FILE, code):
                 private_files.rename(self._folder / UNCONFIRMED_FILE, self._folder / CONFIRMED_FILE)
             elif not self._matches_code(CONFIRMED_FILE, code):

@@ -28,6 +28,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from cloudgrpc import deployment
 from cloudgrpc.errors import LocalFile, NameTaken, SecretsBackupWrong, SecretsThere
 from cloudgrpc.text.reasons import system_reason
 from cloudgrpc.trust import private_files
@@ -140,9 +141,10 @@ def _read_secret_files(config: Config) -> dict[str, bytes]:
 def _read_settings_files(config_file: Path | None) -> dict[str, bytes]:
     """Return the contents of the existing, non-empty settings files, keyed by their names in a backup."""
     config_name, env_name = SETTINGS_FILES
+    folder = deployment.served_folder() or Path()
     paths = {
-        config_name: config_file or Path(os.environ.get("CLOUDGRPC_CONFIG") or config_name),
-        env_name: Path(env_name),
+        config_name: config_file or Path(os.environ.get("CLOUDGRPC_CONFIG") or folder / config_name),
+        env_name: folder / env_name,
     }
     files = {}
     for name, path in paths.items():

@@ -576,6 +576,7 @@ def test_admin_rpcs_succeed_with_admin_key(stranger: grpc.Channel, carol: Seeded
         ["RestoreMetadata", "RestoreNewerState", "ReconcileCluster", "ReviewRestoredAccess"], "FAILED_PRECONDITION"
     )
     expected["RemoveUser"] = "INVALID_ARGUMENT"  # sent without confirmation, as other requests need the account
+    expected["ConfirmRecoveryCode"] = "INVALID_ARGUMENT"  # sent without a code
     expected["BeginImport"] = "PERMISSION_DENIED"  # requires the server's secrets
     expected["AddUserKey"] = "PERMISSION_DENIED"  # only for service accounts
     for name in methods_needing(RequiredCredentials.ADMIN_KEY):

@@ -37,6 +37,7 @@ pytestmark = pytest.mark.quick
 PACKAGE = ROOT / "cloudgrpc"
 TRANSLATED_FILES = sorted(
     [
+        *PACKAGE.glob("serve/*.py"),
         *PACKAGE.glob("setup/**/*.py"),
         *PACKAGE.glob("doctor/**/*.py"),
         *PACKAGE.glob("export/*.py"),

@@ -83,7 +83,7 @@ _RULES = {
         MoveDrive RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode Announce HandleReport
         RestoreNewerState""",
     ("OWN_ROLE", "MANAGES"): """AddAdminKey RevokeAdminKey AddUserKey SetPaymentPlaces MakeSignInLink BeginImport
-        SetForwarder""",
+        SetForwarder CreateRecoveryCode ConfirmRecoveryCode""",
     ("NODE", "MANAGES"): "RegisterNode Heartbeat RenewCertificate Tunnel",
     ("MACHINE", "READS"): "RetrieveChunk",
     ("GATEWAY", "READS"): "RetrieveChunks ListChunks GetDirectAccess GetUpkeepLimits",
@@ -776,6 +776,9 @@ RPCS: dict[str, RpcCase] = {
     "AdminService/RevokeNode": _admin_rpc(lambda p: pb.RevokeNodeRequest(node_id="node9")),
     "AdminService/ListCertificates": _admin_rpc(lambda p: pb.ListCertificatesRequest()),
     "AdminService/ListMasterKeys": _admin_rpc(lambda p: pb.ListMasterKeysRequest()),
+    "AdminService/CreateRecoveryCode": _admin_rpc(lambda p: pb.CreateRecoveryCodeRequest()),
+    # This request is rejected on purpose, because CreateRecoveryCode would fail once a code is confirmed.
+    "AdminService/ConfirmRecoveryCode": _admin_rpc(lambda p: pb.ConfirmRecoveryCodeRequest(code="no")),
     "AdminService/SetQuota": _admin_rpc(lambda p: pb.SetQuotaRequest(user=p.email, quota_bytes=1 << 30)),
     "AdminService/CreateUser": _admin_rpc(
         lambda p: pb.CreateUserRequest(email=f"{secrets.token_hex(8)}@example.org", full_name="New", quota_bytes=1)

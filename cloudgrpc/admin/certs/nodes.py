@@ -6,6 +6,7 @@ import ipaddress
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc import deployment
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.admin.role import connect_to_gateway
@@ -109,12 +110,12 @@ def _describe_direct_access(config: Config) -> list[str]:
     if not host:
         return []
     ports = f"{config.program_port}, {config.gateway.port}, {config.cluster_endpoint[1]}"
+    remedy = "run: sudo cloudgrpc setup --address-for-boxes HOST"
+    if deployment.has_no_systemd():
+        remedy = "change the [cluster] gateway_host setting and restart the server."
     return [
         f"The new machine must be able to reach TCP ports {ports} on {host}.",
-        (
-            "To use a hostname or VPN address that it can reach from its own network, first run: sudo cloudgrpc setup "
-            "--address-for-boxes HOST"
-        ),
+        f"To use a hostname or VPN address that it can reach from its own network, first {remedy}",
     ]
 
 

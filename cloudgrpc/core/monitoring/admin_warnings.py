@@ -7,6 +7,7 @@ apply. The status, admin console, alerts and metrics all use these same entries.
 import json
 from typing import ClassVar
 
+from cloudgrpc import deployment
 from cloudgrpc.catalogue import Entry, Gravity, Shown
 from cloudgrpc.core import units
 from cloudgrpc.core.accounts.locales import Locale
@@ -63,6 +64,15 @@ class RootCauseWarning(AdminWarning):
     @property
     def symptom(self) -> AdminWarning:
         return getattr(self, "_symptom", self)
+
+
+class MachineWarning(AdminWarning):
+    """A warning whose advice depends on how the server is run. `no_systemd` means by `serve` or in a container."""
+
+    no_systemd: bool = False
+
+    def __init__(self, **facts: object) -> None:
+        vars(self).update({"no_systemd": deployment.has_no_systemd(), **facts})
 
 
 class DataLostWarning(AdminWarning):
@@ -177,19 +187,26 @@ class NodeOfflineWarning(AdminWarning):
     lost_id: str = ""
 
 
-class NodeDiskFailed(RootCauseWarning):
+class NodeDiskFailed(RootCauseWarning, MachineWarning):
     code = "offline.disk"
     words = "The disk at {folder} ({node_id}) is missing or has failed."
     gravity = "critical"
-    hint = "Mount that disk or a replacement at the same path, then run: sudo cloudgrpc setup"
+    hint = (
+        "[{no_systemd:unless}Mount that disk or a replacement at the same path, then run: sudo cloudgrpc setup]"
+        "[{no_systemd:if}Mount that disk again, or mount a replacement there and run: cloudgrpc serve --replace-disk "
+        "{folder}]"
+    )
     folder: str
 
 
-class NodeStopped(RootCauseWarning):
+class NodeStopped(RootCauseWarning, MachineWarning):
     code = "offline.stopped"
     words = "{node_id} is offline, although its disk at {folder} is present."
     gravity = "critical"
-    hint = "To start it, run: sudo systemctl restart cloudgrpc-node@{node_id}"
+    hint = (
+        "[{no_systemd:unless}To start it, run: sudo systemctl restart cloudgrpc-node@{node_id}]"
+        "[{no_systemd:if}To find out why, check the server's log.]"
+    )
     folder: str
 
 
@@ -306,12 +323,14 @@ class GatewayClockOff(AdminWarning):
     offset: str
 
 
-class ServerDiskLow(AdminWarning):
+class ServerDiskLow(MachineWarning):
     code = "disk_low"
     words = "The server's own disk has only {free_bytes:size} free. If it fills up, nothing more can be stored."
     gravity = "critical"
     hint = "Free up space on the disk that contains {folder}, or increase its size."
-    extra_hint = "To remove old logs and packages, run: journalctl --vacuum-size=100M; apt-get clean"
+    extra_hint = (
+        "[{no_systemd:unless}To remove old logs and packages, run: journalctl --vacuum-size=100M; apt-get clean]"
+    )
     free_bytes: int
     folder: str
 
@@ -450,36 +469,39 @@ class CampayFailing(AdminWarning):
     error: str
 
 
-class ServerAddressChanged(AdminWarning):
+class ServerAddressChanged(MachineWarning):
     code = "address_changed"
     words = (
         "This machine's address changed from {former} to {present}, so apps and links that use the old address no "
         "longer work."
     )
     hint = (
-        "Reserve {former} for this machine in your router settings, or keep the new address by running: sudo cloudgrpc "
-        "setup"
+        "Reserve {former} for this machine in your router settings, or keep the new address by "
+        "[{no_systemd:unless}running: sudo cloudgrpc setup][{no_systemd:if}changing the server's URL.]"
     )
     former: str
     present: str
 
 
-class LocalHostnameChanged(AdminWarning):
+class LocalHostnameChanged(MachineWarning):
     code = "local_name_changed"
     words = (
         "This machine's hostname changed from {former} to {present}, so apps and links that use the old hostname no "
         "longer work."
     )
-    hint = "To restore the old hostname, run: sudo cloudgrpc setup"
+    hint = (
+        "[{no_systemd:unless}To restore the old hostname, run: sudo cloudgrpc setup]"
+        "[{no_systemd:if}Restore the old hostname, or change the server's URL.]"
+    )
     former: str
     present: str
 
 
-class ProxyDown(AdminWarning):
+class ProxyDown(MachineWarning):
     code = "proxy_down"
     words = "No one can access the server because its proxy isn't running."
     gravity = "critical"
-    hint = "Start the proxy, for example: systemctl restart caddy"
+    hint = "[{no_systemd:unless}Start the proxy, for example: systemctl restart caddy][{no_systemd:if}Start the proxy.]"
 
 
 class ProxyUntrusted(AdminWarning):
@@ -540,10 +562,13 @@ class MasterKeyNotBackedUp(AdminWarning):
     )
 
 
-class ExportOverdue(AdminWarning):
+class ExportOverdue(MachineWarning):
     code = "export_overdue"
     words = "The nightly export to {folder} hasn't succeeded since {since_at:day}."
-    hint = "Connect the export disk, or find the cause by running: journalctl -u cloudgrpc-export"
+    hint = (
+        "Connect the export disk, or find the cause [{no_systemd:unless}by running: journalctl -u cloudgrpc-export]"
+        "[{no_systemd:if}in the server's log.]"
+    )
     folder: str
     since_at: int
 
@@ -620,10 +645,13 @@ class PoolFullWarning(AdminWarning):
     deleted_bytes: int
 
 
-class SellsSharedQuotas(AdminWarning):
+class SellsSharedQuotas(MachineWarning):
     code = "shared_quotas"
     words = "This server sells storage, but any new account can use all of the server's space for free."
-    hint = "To fix this, run: sudo cloudgrpc setup --sells yes"
+    hint = (
+        "[{no_systemd:unless}To fix this, run: sudo cloudgrpc setup --sells yes]"
+        "[{no_systemd:if}To fix this, turn off shared_space and set new_account_mb in the settings.]"
+    )
 
 
 class PoolOvercommitted(AdminWarning):

@@ -7,6 +7,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc import deployment
 from cloudgrpc.doctor.findings import check_label, failed, has_only_nodes, note
 from cloudgrpc.doctor.live_test import certificate, forwarding, messages, payment, photos
 from cloudgrpc.doctor.live_test.dialogue import LiveTestDialogue, StepFailed, StepSkipped
@@ -100,7 +101,8 @@ def _print_summary(report: LiveTestReport) -> None:
         print(f"{check_label(name):<13} {labels[step.outcome]}")
     # After `setup`, the report is owned by the service user. The copy is created by the admin's shell, so the admin
     # owns it. It needs a different name, because the shell would truncate the report if both were the same file.
-    copy_command = f"sudo cat {shell_quote(str(report.path))} > cloudgrpc-report.json"
+    sudo = "" if deployment.has_no_systemd() else "sudo "
+    copy_command = sudo + f"cat {shell_quote(str(report.path))} > cloudgrpc-report.json"
     print(
         tr(
             "\n"

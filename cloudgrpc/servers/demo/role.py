@@ -23,9 +23,10 @@ from typing import TYPE_CHECKING, NoReturn
 from cloudgrpc import __version__
 from cloudgrpc.config import Gateway
 from cloudgrpc.errors import CallTooSlow, ChildFailed, CloudError, Exit, NodeRemoved
-from cloudgrpc.servers.demo.child_process import ChildProcess, launch_command
+from cloudgrpc.servers.child_process import ChildProcess, launch_command
 from cloudgrpc.servers.demo.credentials import DemoCertificates
 from cloudgrpc.servers.demo.plan import HOST, build_environment, build_plan
+from cloudgrpc.servers.supervisor import EMAIL_PREFIXES, GATEWAY_READY, POLL_INTERVAL_S, Supervisor
 from cloudgrpc.system.executable import debounce_signal
 from cloudgrpc.trust.secrets import cluster_secret
 
@@ -38,10 +39,6 @@ if TYPE_CHECKING:
 
 NODE_GB = 2
 READY_TIMEOUT_S = 30.0
-POLL_INTERVAL_S = 0.2
-
-# The prefix of the line that the gateway prints when it's ready.
-GATEWAY_READY = "  listens on"
 
 # The prefix of the line in which the gateway prints the web app's URL.
 PAGE = "  web"
@@ -50,9 +47,6 @@ CONSOLE_PREFIX = "  console"
 
 # The prefix of the line that the sandbox prints when it's ready.
 SANDBOX_READY = "Campay sandbox"
-
-# The line prefixes of an email printed by the gateway.
-EMAIL_PREFIXES = ("Mail for ", "  | ")
 
 OTP_LINE = re.compile(r"OTP code for (\S+): ([0-9]{6}) ")
 
@@ -81,7 +75,6 @@ class DemoCluster:
         self._report = report
         self._ready: queue.Queue[str] = queue.Queue()
         self._reported_ready: set[str] = set()
-        self._closing = threading.Event()
         logs = plan.folder / "logs"
         # Create each folder separately, because `mkdir` only applies the mode to the last path component.
         for folder in (plan.folder, logs):
@@ -107,21 +100,22 @@ class DemoCluster:
         if plan.sandbox_port:
             args = ("pay", "sandbox", "--port", str(plan.sandbox_port), "--webhook", plan.webhook)
             self.sandbox = child("sandbox", *args)
+        self.supervisor = Supervisor(self.gateway, report, self._was_removed)
 
     def start(self) -> None:
         """Start all children, and wait until the gateway has registered every node.
 
         Raises: CallTooSlow, ChildFailed, and the gateway's errors.
         """
-        for child in self._children():
-            if child not in self.nodes.values():
-                child.start()
+        if self.sandbox:
+            self.supervisor.start(self.sandbox)
+        self.supervisor.start(self.gateway)
         # With TLS, the nodes need join codes, and only a running gateway can issue them.
         if self.trust:
             self._wait_until_ready({self.gateway.name})
             self.trust.invite(self.plan.gateway, list(self.nodes))
         for child in self.nodes.values():
-            child.start()
+            self.supervisor.start(child)
         self._wait_until_ready({*self.nodes, *([self.sandbox.name] if self.sandbox else [])})
 
     def _wait_until_ready(self, waiting: set[str]) -> None:
@@ -130,36 +124,17 @@ class DemoCluster:
         while waiting - self._reported_ready:
             with contextlib.suppress(queue.Empty):
                 self._reported_ready.add(self._ready.get(timeout=POLL_INTERVAL_S))
-            for child in self._children():
+            for child in self.supervisor.children:
                 if self._was_removed(child):
                     waiting.discard(child.name)
                 elif child.is_wanted and child.exit_reason:
-                    raise ChildFailed(obituary=_failure_message(child))
+                    raise ChildFailed(obituary=child.describe_failure())
             if time.monotonic() > deadline:
                 raise CallTooSlow(peer=", ".join(sorted(waiting - self._reported_ready)))
 
-    def watch(self) -> None:
-        """Restart children that fail, until `close` is called."""
-        reported: set[ChildProcess] = set()
-        while not self._closing.wait(POLL_INTERVAL_S):
-            for child in self._children():
-                if self._was_removed(child) or not child.is_wanted or not child.exit_reason:
-                    reported.discard(child)
-                elif child not in reported:
-                    reported.add(child)
-                    self._report(_failure_message(child))
-                elif child.can_restart:
-                    reported.discard(child)
-                    child.restart()
-                    self._report(f"Restarting {child.name}…")
-
     def close(self) -> None:
         """Stop all children and wait for them to exit."""
-        self._closing.set()
-        for child in self._children():
-            child.terminate()
-        for child in self._children():
-            child.wait_stopped()
+        self.supervisor.close()
         if self.trust:
             self.trust.delete_join_codes()
 
@@ -181,9 +156,6 @@ class DemoCluster:
             f"To add it back as a new, empty node, move {folder} somewhere else and restart the demo cluster."
         )
         return True
-
-    def _children(self) -> list[ChildProcess]:
-        return [*([self.sandbox] if self.sandbox else []), self.gateway, *self.nodes.values()]
 
     def _handle_line(self, name: str, line: str) -> None:
         """Handle one line of a child's standard output.
@@ -230,7 +202,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
         cluster = DemoCluster(plan, _common_args(args, folder), environment, _print, trust=trust)
         try:
             cluster.start()
-            threading.Thread(target=cluster.watch, name="watch", daemon=True).start()
+            threading.Thread(target=cluster.supervisor.watch, name="watch", daemon=True).start()
             if args.self_test:
                 return int(args.self_test(cluster, cluster_secret(_with_folder(config, folder))))
             _print(_startup_message(plan, trust, cluster))
@@ -343,11 +315,6 @@ def _payment_lines(plan: DemoPlan) -> list[str]:
     if not plan.sandbox_port:
         return [http]
     return [http, f"  sandbox   {HOST}:{plan.sandbox_port}   simulates Campay; no money is charged"]
-
-
-def _failure_message(child: ChildProcess) -> str:
-    heading = [f"{child.name} stopped ({child.exit_reason}). Last lines of {child.log}:"]
-    return "\n".join([*heading, *(f"    {line}" for line in child.read_log_tail())])
 
 
 def _print(text: str) -> None:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import grpc
 
+from cloudgrpc.actions.encryption.first_recovery_code import FirstRecoveryCode
 from cloudgrpc.api.calls import CredentialGuard, GuardedRpc, RequestRunner
 from cloudgrpc.api.grpc.admin.service import AdminService
 from cloudgrpc.api.grpc.handlers import add_rpcs
@@ -168,6 +169,7 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
         links=components.public.links,
         access_keys=components.people.access_keys,
         master_keys=components.database.master_keys,
+        first_code=FirstRecoveryCode(components.base.config, components.base.config_file),
     )
     return _build_guard(components).wrap_servicers(service)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING
 
+from cloudgrpc import deployment
 from cloudgrpc.config import MIB, Web
 from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
@@ -85,6 +86,9 @@ class HttpServers:
                 # Disable links, because their tokens would be sent to whichever program is using the port.
                 components.public.links.is_enabled = False
                 self.page = f"unavailable because port {config.web.port} is in use; set a different one with [web] port"
+        # After `setup`, Caddy serves this port.
+        if deployment.served_folder() and config.cluster.gateway_host:
+            await self._start_listener(_build_program_listener(config, components))
 
     async def _start_listener(self, listener: HttpListener) -> int:
         port = await listener.start()
@@ -118,6 +122,20 @@ def _build_internal_listener(
         watched=[*routes(metrics), probe_route(IN_SERVICE_PATH, rotation.is_in_service)],
     )
     return HttpListener(app, config.gateway.own_host(config.http.host), config.http.port, "[http] port")
+
+
+def _build_program_listener(config: Config, components: GatewayComponents) -> HttpListener:
+    """Return the HTTP server from which remote nodes download the program.
+
+    A router may forward this plain HTTP port from the internet, so it must serve nothing else.
+    """
+    from starlette.applications import Starlette
+
+    from cloudgrpc.api.http import release_downloads
+    from cloudgrpc.servers.http_listener import HttpListener
+
+    app = Starlette(routes=release_downloads.routes(components.cluster.upgrades, lambda: offered_release.files(config)))
+    return HttpListener(app, config.cluster_endpoint[0], config.program_port, "[gateway] port")
 
 
 def _build_web_listener(

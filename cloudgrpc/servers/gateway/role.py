@@ -10,7 +10,7 @@ import signal
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc import __version__
+from cloudgrpc import __version__, deployment
 from cloudgrpc.core.encryption.rotation import fingerprint
 from cloudgrpc.core.monitoring.admin_warnings import SAVE_SECRETS_COMMAND
 from cloudgrpc.core.units import format_size
@@ -102,12 +102,12 @@ async def _serve_at_current_address(configured: Config, args: argparse.Namespace
 
 
 async def _restart_on_address_change(configured: Config, running: Config) -> None:
-    """Stop when the machine's address changes, provided that systemd will restart the gateway.
+    """Stop when the machine's address changes, provided that systemd or `serve` will restart the gateway.
 
     Components that generate links get the address when they're constructed. Connections to the old address are dead
     anyway.
     """
-    if configured.cluster.gateway_host and "INVOCATION_ID" in os.environ:
+    if configured.cluster.gateway_host and ("INVOCATION_ID" in os.environ or deployment.served_folder()):
         await home_address.wait_for_change(configured, running)
         signal.raise_signal(signal.SIGTERM)
 

@@ -46,6 +46,13 @@ def remember(folder: Path) -> None:
         )
 
 
+def forget(folder: Path) -> None:
+    """Delete the record of a node's mount point, because the admin has accepted a different disk."""
+    for path in _record_paths(folder):
+        with contextlib.suppress(OSError):
+            path.unlink()
+
+
 async def wait_mounted(folder: Path) -> None:
     """Wait until the folder's disk (or a replacement) is mounted, or the admin deletes the record."""
     warned_at = None

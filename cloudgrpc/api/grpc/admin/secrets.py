@@ -1,4 +1,4 @@
-"""Serve AdminService's RPC for master keys."""
+"""Serve AdminService's RPCs for master keys and the recovery code."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
+    from cloudgrpc.actions.encryption.first_recovery_code import FirstRecoveryCode
     from cloudgrpc.actions.encryption.master_keys import MasterKeys
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
 
@@ -15,9 +16,21 @@ if TYPE_CHECKING:
 @dataclass(kw_only=True)
 class AdminSecrets:
     master_keys: MasterKeys
+    first_code: FirstRecoveryCode
 
     async def ListMasterKeys(
         self, _request: pb.ListMasterKeysRequest, _admin: AdminIdentity
     ) -> pb.ListMasterKeysResponse:
         keys = [pb.MasterKeyInfo(**asdict(use)) for use in await self.master_keys.list_usage()]
         return pb.ListMasterKeysResponse(success=True, keys=keys)
+
+    async def CreateRecoveryCode(
+        self, _request: pb.CreateRecoveryCodeRequest, _admin: AdminIdentity
+    ) -> pb.CreateRecoveryCodeResponse:
+        return pb.CreateRecoveryCodeResponse(success=True, code=await self.first_code.create())
+
+    async def ConfirmRecoveryCode(
+        self, request: pb.ConfirmRecoveryCodeRequest, _admin: AdminIdentity
+    ) -> pb.ConfirmRecoveryCodeResponse:
+        await self.first_code.confirm(request.code)
+        return pb.ConfirmRecoveryCodeResponse(success=True)

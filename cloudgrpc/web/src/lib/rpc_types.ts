@@ -3109,6 +3109,21 @@ export interface MasterKeyInfo {
   isHere?: boolean;
 }
 
+export type CreateRecoveryCodeRequest = object;
+
+export interface CreateRecoveryCodeResponse {
+  success?: boolean;
+  code?: string;
+}
+
+export interface ConfirmRecoveryCodeRequest {
+  code?: string;
+}
+
+export interface ConfirmRecoveryCodeResponse {
+  success?: boolean;
+}
+
 export interface InviteNodeRequest {
   nodeId?: string;
   address?: string;
@@ -3482,6 +3497,8 @@ export interface AdminCalls {
   ListAdminKeys: [ListAdminKeysRequest, ListAdminKeysResponse];
   RevokeAdminKey: [RevokeAdminKeyRequest, RevokeAdminKeyResponse];
   ListMasterKeys: [ListMasterKeysRequest, ListMasterKeysResponse];
+  CreateRecoveryCode: [CreateRecoveryCodeRequest, CreateRecoveryCodeResponse];
+  ConfirmRecoveryCode: [ConfirmRecoveryCodeRequest, ConfirmRecoveryCodeResponse];
   InviteNode: [InviteNodeRequest, InviteNodeResponse];
   RevokeNode: [RevokeNodeRequest, RevokeNodeResponse];
   ListCertificates: [ListCertificatesRequest, ListCertificatesResponse];
@@ -3576,8 +3593,15 @@ export const MEDIA = {
 };
 
 export interface Concerns {
-  "offline.disk": { node_id: string; folder: string };
-  "offline.stopped": { node_id: string; folder: string };
+  "offline.disk": { node_id: string; no_systemd: boolean; folder: string };
+  "offline.stopped": { node_id: string; no_systemd: boolean; folder: string };
+  "disk_low": { node_id: string; no_systemd: boolean; free_bytes: number; folder: string };
+  "disk_low.full": { node_id: string; no_systemd: boolean; free_bytes: number; folder: string };
+  "address_changed": { node_id: string; no_systemd: boolean; former: string; present: string };
+  "local_name_changed": { node_id: string; no_systemd: boolean; former: string; present: string };
+  "proxy_down": { node_id: string; no_systemd: boolean };
+  "export_overdue": { node_id: string; no_systemd: boolean; folder: string; since_at: number };
+  "shared_quotas": { node_id: string; no_systemd: boolean };
   "lost": { node_id: string; count: number };
   "unreadable": { node_id: string; count: number };
   "no_writes": { node_id: string; takers: number; quorum: number };
@@ -3604,8 +3628,6 @@ export interface Concerns {
   "missing": { node_id: string; count: number; copies: number; size_bytes: number };
   "clock": { node_id: string; finding: string };
   "gateway_clock": { node_id: string; offset: string };
-  "disk_low": { node_id: string; free_bytes: number; folder: string };
-  "disk_low.full": { node_id: string; free_bytes: number; folder: string };
   "database_fails": { node_id: string; error: string };
   "database_damaged": { node_id: string; reason: string };
   "keys_damaged": { node_id: string; count: number };
@@ -3621,9 +3643,6 @@ export interface Concerns {
   "jobs_failing": { node_id: string; count: number; details: string };
   "mail": { node_id: string; error: string };
   "campay": { node_id: string; error: string };
-  "address_changed": { node_id: string; former: string; present: string };
-  "local_name_changed": { node_id: string; former: string; present: string };
-  "proxy_down": { node_id: string };
   "proxy.untrusted": { node_id: string; host: string; error: string };
   "proxy.ending": { node_id: string; host: string; ends_at: number };
   "backup.failed": { node_id: string; error: string };
@@ -3632,7 +3651,6 @@ export interface Concerns {
   "backup.missing": { node_id: string };
   "backup.old": { node_id: string; made_at: number };
   "key_unsaved": { node_id: string };
-  "export_overdue": { node_id: string; folder: string; since_at: number };
   "placeholder_admin_key": { node_id: string };
   "placeholder_cluster_secret": { node_id: string };
   "placeholder_digest_key": { node_id: string };
@@ -3641,7 +3659,6 @@ export interface Concerns {
   "certificate.file": { node_id: string; name: string; ends_at: number };
   "certificate.authority": { node_id: string; name: string; ends_at: number };
   "pool_full": { node_id: string; share: string; deleted_bytes: number };
-  "shared_quotas": { node_id: string };
   "promised": { node_id: string; promised_bytes: number; limit_bytes: number };
   "too_small": { node_id: string };
   "payments": { node_id: string; count: number };

@@ -5,12 +5,14 @@ import { duration } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import type { Concern, Concerns as Catalogue } from "../../../lib/rpc_types.ts";
 import { Link } from "../../../ui/link.tsx";
+import { currentAdmin } from "../../lib/api.ts";
 import { cluster, nodes } from "../../lib/live_updates.ts";
 import { Bar } from "../../ui/charts.tsx";
 import { Item } from "../../ui/parts.tsx";
 import { ActionButton } from "../../ui/confirmations.tsx";
 import { addNode, repair, timeLeftSuffix } from "../nodes/index.ts";
 import { checkCluster, ClockItem, reclaimSpace, reconcile, restoreNewerState } from "../maintenance/index.ts";
+import { RecoveryCodeItem } from "./recovery_code.tsx";
 
 const addNodeButton = () => <ActionButton name={t("Add node")} run={addNode} />;
 /**
@@ -54,6 +56,7 @@ function Warning({ coded: symptom, diagnosis, nodeId: node, gravity, title = "",
   const coded = diagnosis ?? symptom;
   const code = coded?.code as keyof Catalogue;
   if (code === "clock") return <ClockItem />;
+  if (code === "key_unsaved" && currentAdmin.value?.role === "own") return <RecoveryCodeItem />;
   const { chunks = {}, totalChunks } = cluster.value;
   const words = translateCoded("concern", coded) ?? title;
   const hint = FIX_BUTTONS[code] ? "" : translateCoded("concern", coded, "hint") ?? advice;

@@ -1,8 +1,8 @@
 """Start, monitor, restart and stop other subcommands of this program as child processes.
 
-A child's stderr goes to its log file. Its stdout is read line by line and never logged, because the gateway prints
-sign-in codes there. Its stdin is a pipe that closes when this process exits, so the child stops even if this process is
-killed.
+A child's stderr goes to its log file, or to this process's stderr if it has none. Its stdout is read line by line and
+never logged, because the gateway prints sign-in codes there. Its stdin is a pipe that closes when this process exits,
+so the child stops even if this process is killed.
 """
 
 from __future__ import annotations
@@ -27,9 +27,6 @@ if TYPE_CHECKING:
 
 # The number of log lines to show when a child fails.
 LOG_TAIL_LINES = 5
-
-# How long a child has to stop before it's killed.
-STOP_TIMEOUT_S = 5.0
 
 # The bounds of the restart backoff, which grows while a child keeps failing.
 MIN_BACKOFF_S = 1.0
@@ -58,21 +55,24 @@ def launch_command() -> str:
 
 
 class ChildProcess:
-    """A child process. `on_line(line)` is called for each line of its standard output."""
+    """A child process. `on_line(line)` is called for each line of its standard output, and it runs in `folder`."""
 
     def __init__(
         self,
         name: str,
         words: Sequence[str],
-        log: Path,
+        log: Path | None,
         environment: Mapping[str, str],
         on_line: Callable[[str], None],
+        *,
+        folder: Path | None = None,
     ) -> None:
         self.name = name
         self.log = log
         self._words = [*words, "--exit-with-parent"]
         self._environment = {**os.environ, **environment}
         self._on_line = on_line
+        self._folder = folder
         self._process: subprocess.Popen[str] | None = None
         self._started_at = 0.0
         self._pause_s = MIN_BACKOFF_S
@@ -82,13 +82,15 @@ class ChildProcess:
     def start(self) -> None:
         self.is_wanted = True
         self._started_at = time.monotonic()
-        with self.log.open("ab") as log:
+        # Without a log file, the child inherits stderr. Opening /dev/stderr would fail after dropping root.
+        with self.log.open("ab") if self.log else contextlib.nullcontext() as log:
             self._process = executable.spawn_self(
                 self._words,
                 self._environment,
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=log,
+                cwd=self._folder,
                 text=True,
                 errors="replace",
                 # This way, Ctrl-C only reaches the parent, which then stops the children.
@@ -99,9 +101,13 @@ class ChildProcess:
         ).start()
 
     @property
+    def exit_code(self) -> int | None:
+        return self._process.poll() if self._process else None
+
+    @property
     def exit_reason(self) -> str:
         """Describe how the child exited, or return "" if it's running or hasn't been started."""
-        code = self._process.poll() if self._process else None
+        code = self.exit_code
         if code is None:
             return ""
         return f"exit code {code}" if code >= 0 else f"killed by {signal.Signals(-code).name}"
@@ -118,9 +124,16 @@ class ChildProcess:
         self.start()
 
     def read_log_tail(self) -> list[str]:
-        with contextlib.suppress(OSError), self.log.open(errors="replace") as log:
-            return [line.rstrip("\n") for line in deque(log, LOG_TAIL_LINES)]
+        if self.log:
+            with contextlib.suppress(OSError), self.log.open(errors="replace") as log:
+                return [line.rstrip("\n") for line in deque(log, LOG_TAIL_LINES)]
         return []
+
+    def describe_failure(self) -> str:
+        heading = f"{self.name} stopped ({self.exit_reason})."
+        if not self.log:
+            return heading
+        return "\n".join([f"{heading} Last lines of {self.log}:", *(f"    {line}" for line in self.read_log_tail())])
 
     def kill(self) -> None:
         """Kill the child abruptly, as a power failure would. It won't be restarted."""
@@ -134,11 +147,12 @@ class ChildProcess:
         if self._process and self._process.poll() is None:
             self._process.terminate()
 
-    def wait_stopped(self) -> None:
+    def wait_stopped(self, timeout_s: float) -> None:
+        """Wait for the child to exit, and kill it if it takes too long."""
         if self._process is None:
             return
         try:
-            self._process.wait(STOP_TIMEOUT_S)
+            self._process.wait(timeout_s)
         except subprocess.TimeoutExpired:
             self.kill()
 

@@ -1,0 +1,43 @@
+"""Create and confirm the first recovery code over the network, for admins whose server has no terminal.
+
+Later codes need the command line. Otherwise, anyone who got hold of the admin key could silently invalidate the sheet
+that the owner relies on.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.encryption import recovery_code
+from cloudgrpc.trust import secrets_backup
+from cloudgrpc.trust.sealing_keys import SealingKeys
+from cloudgrpc.trust.secrets import secrets_folder
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from cloudgrpc.config import Config
+
+log = logging.getLogger(__name__)
+
+
+class FirstRecoveryCode:
+    def __init__(self, config: Config, config_file: Path | None) -> None:
+        self._config = config
+        self._config_file = config_file
+        self._keys = SealingKeys(secrets_folder(config))
+
+    async def create(self) -> str:
+        """Raises: RecoveryCodeExists, SettingsWrong, LocalFile."""
+        # A code would be useless if there were no kit to seal with it.
+        await asyncio.to_thread(secrets_backup.build_kit, self._config, self._config_file)
+        code = await asyncio.to_thread(self._keys.create_code, only_first=True)
+        log.info("an admin created a recovery code")
+        return code
+
+    async def confirm(self, typed: str) -> None:
+        """Raises: RecoveryCodeIncomplete, RecoveryCodeMistyped, RecoveryCodeWrong, RecoveryCodeExists."""
+        await asyncio.to_thread(self._keys.confirm, recovery_code.parsed(typed), only_first=True)
+        log.info("an admin confirmed the recovery code")

@@ -1,0 +1,1 @@
+"""`cloudgrpc serve`: a complete server in the foreground, without root or systemd."""

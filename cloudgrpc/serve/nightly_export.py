@@ -1,0 +1,114 @@
+"""Run `cloudgrpc export` every night, as the timer installed by `setup` does."""
+
+from __future__ import annotations
+
+import os
+import time
+from datetime import datetime, timedelta
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.export import schedule
+from cloudgrpc.errors import ServeFailed
+from cloudgrpc.serve.disks import check_writable
+from cloudgrpc.serve.options import format_command, report
+from cloudgrpc.servers.child_process import ChildProcess
+from cloudgrpc.setup import disks
+from cloudgrpc.system import clock
+from cloudgrpc.terminal.language import tr
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+# The same limits as in cloudgrpc-export.service.
+RETRY_S = 600.0
+MAX_ATTEMPTS = 6
+
+
+def last_start_before(now: datetime) -> datetime:
+    """Return the most recent 02:30."""
+    today = now.replace(hour=2, minute=30, second=0, microsecond=0)
+    return today if today <= now else today - timedelta(days=1)
+
+
+def configure(data_folder: Path, export_to: str, node_folders: Iterable[str]) -> None:
+    """Apply --export-to. An unusable folder only causes a warning, so that the server still starts."""
+    saved = schedule.read(data_folder)
+    if export_to == "-":
+        (data_folder / schedule.RECORD_FILE).unlink(missing_ok=True)
+    elif export_to and not (saved and saved.folder == export_to):
+        try:
+            accept_disk(Path(export_to), [str(data_folder), *node_folders])
+        except ServeFailed as error:
+            report(tr("Warning: not using {folder}: {reason}.", folder=export_to, reason=error.reason))
+        else:
+            schedule.renew(data_folder, Path(export_to))
+
+
+def accept_disk(folder: Path, used_folders: Iterable[str]) -> None:
+    """Mark the export folder, so that it can be told from the empty folder that an unmounted disk leaves behind.
+
+    Raises: ServeFailed, OSError.
+    """
+    check_writable(folder if folder.exists() else folder.parent)
+    folder.mkdir(mode=0o700, exist_ok=True)
+    (folder / schedule.STATE_FOLDER).mkdir(mode=0o700, exist_ok=True)
+    devices = disks.physical_devices(disks.find_mount(folder))
+    if any(devices & disks.physical_devices(disks.find_mount(Path(used))) for used in used_folders):
+        report(
+            tr("Warning: {folder} is on a disk that the server uses, so a failure would affect both.", folder=folder)
+        )
+
+
+class NightlyExport:
+    """Starts the export when it's due. A server that was off during the night catches up."""
+
+    def __init__(self, data_folder: Path, environment: Mapping[str, str]) -> None:
+        self._data_folder = data_folder
+        self._environment = environment
+        self._schedule = schedule.read(data_folder)
+        self._child: ChildProcess | None = None
+        self._night: datetime | None = None
+        self._attempts = 0
+        self._retry_at = 0.0
+
+    def describe(self) -> list[str]:
+        if self._schedule is None:
+            return []
+        return [tr("All files will be copied to {folder} every night at 02:30.", folder=self._schedule.folder)]
+
+    def update(self) -> None:
+        if self._schedule is None or (self._child and self._child.exit_code is None):
+            return
+        night = last_start_before(clock.utc_now().astimezone())
+        if night != self._night:
+            self._night = night
+            self._attempts = 0
+        if self._attempts >= MAX_ATTEMPTS or time.monotonic() < self._retry_at:
+            return
+        self._retry_at = time.monotonic() + RETRY_S
+        # A successful export renews the record.
+        record = schedule.read(self._data_folder)
+        if record and record.since_at < night.timestamp() * 1_000_000:
+            self._attempts += 1
+            self._start(Path(record.folder))
+
+    def _start(self, folder: Path) -> None:
+        if not os.path.isdir(folder / schedule.STATE_FOLDER):  # noqa: PTH112 - never raises
+            report(
+                tr(
+                    "Warning: skipping the nightly export because the disk at {folder} is missing.\n"
+                    "If you've replaced it with a new disk, run:  {command}",
+                    folder=folder,
+                    command=format_command("serve", "--replace-disk", folder),
+                )
+            )
+            return
+        words = ["export", str(folder), "--yes"]
+        self._child = ChildProcess("export", words, None, self._environment, report, folder=self._data_folder)
+        self._child.start()
+
+    def stop(self) -> None:
+        """Stop a running export. The next one continues where it left off."""
+        if self._child:
+            self._child.kill()

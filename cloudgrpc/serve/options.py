@@ -1,0 +1,97 @@
+"""Work out what `serve` was asked to run, from its flags, the environment and the container's mounts."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cloudgrpc import deployment
+from cloudgrpc.config.rules import EMAIL_PATTERN
+from cloudgrpc.config.settings import is_this_machine
+from cloudgrpc.errors import ServeFailed, UsageWrong
+from cloudgrpc.servers.child_process import launch_command
+from cloudgrpc.setup import address, disks
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.language import tr
+
+if TYPE_CHECKING:
+    import argparse
+
+
+@dataclass(frozen=True)
+class ServeOptions:
+    """Empty values weren't specified, so the saved ones apply. `export_to` is "-" to turn the export off."""
+
+    data_folder: Path
+    url: str
+    owner: str
+    folders: list[Path]
+    export_to: str
+    assignments: list[str]
+
+
+def read_options(args: argparse.Namespace, data_folder: Path) -> ServeOptions:
+    """Raises: UsageWrong."""
+    url = (args.url or os.environ.get("CLOUDGRPC_URL", "")).strip()
+    owner = (args.owner or os.environ.get("CLOUDGRPC_OWNER", "")).strip().lower()
+    if owner and not re.fullmatch(EMAIL_PATTERN, owner):
+        raise UsageWrong(reason=tr("the owner must be an email address, such as anna@example.org"))
+    folders = args.disks
+    export_to = args.export_to or ""
+    if deployment.is_container():
+        folders = folders or sorted(filter(os.path.isdir, deployment.CONTAINER_DISKS.glob("*")))
+        is_mounted = is_outside_container(deployment.CONTAINER_EXPORT)
+        export_to = export_to or (str(deployment.CONTAINER_EXPORT) if is_mounted else "-")
+    if export_to not in {"", "-"}:
+        export_to = os.path.realpath(export_to)
+    real_folders = list(dict.fromkeys(Path(os.path.realpath(folder)) for folder in folders))
+    return ServeOptions(data_folder, url and parse_url(url), owner, real_folders, export_to, args.set)
+
+
+def parse_url(typed: str) -> str:
+    """Validate and normalise the server's URL. Raises: UsageWrong."""
+    parts = address.ADDRESS.fullmatch(typed.lower())
+    if not (parts and parts[1] and 0 < int(parts[3] or 80) <= 65535):
+        raise UsageWrong(reason=tr("the URL must look like https://drive.example.org or http://192.168.1.20:8080"))
+    scheme, host, port = parts.groups()
+    if scheme == "http" and not (address.is_home_host(host) or is_this_machine(host)):
+        raise UsageWrong(
+            reason=tr(
+                "{host} isn't on a home network, and plain HTTP would expose your files to the internet", host=host
+            )
+        )
+    is_default_port = not port or int(port) == {"http": 80, "https": 443}[scheme]
+    return f"{scheme}://{host}" if is_default_port else f"{scheme}://{host}:{int(port)}"
+
+
+def is_outside_container(folder: Path) -> bool:
+    """Return whether a folder is on a mount, and so outlives the container."""
+    return disks.find_mount(folder).point != disks.ROOT
+
+
+def check_persistent(folder: Path) -> None:
+    """Reject a folder that would be deleted with the container. Raises: ServeFailed."""
+    if deployment.is_container() and not is_outside_container(folder):
+        raise ServeFailed(
+            reason=tr(
+                "{folder} isn't a mount, so its contents would be deleted with the container; add a volume for it",
+                folder=folder,
+            )
+        )
+
+
+def format_command(role: str, *words: object) -> str:
+    """Return the command that the admin has to type to run a role against this server."""
+    arguments = [str(word) for word in words]
+    if deployment.is_container():
+        return f"docker compose exec cloudgrpc cloudgrpc {shlex.join([role, *arguments])}"
+    return f"{launch_command()} {shlex.join([role, '--data-dir', str(deployment.served_folder()), *arguments])}"
+
+
+def report(message: str) -> None:
+    # A single write, so that lines from other threads and processes don't end up in the middle.
+    print("".join(f"{render.printable(line)}\n" for line in message.split("\n")), end="", flush=True)

@@ -1,0 +1,129 @@
+"""The entry point for `cloudgrpc serve`.
+
+Each task imports its own modules, because Docker runs `--check` several times a minute.
+"""
+
+from __future__ import annotations
+
+import gc
+import os
+import signal
+import sys
+import time
+from typing import TYPE_CHECKING
+
+from cloudgrpc import deployment
+from cloudgrpc.errors import Exit, LocalFile, ServeFailed, SetupFailed, UsageWrong
+from cloudgrpc.terminal.language import tr
+from cloudgrpc.text.reasons import system_reason
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from cloudgrpc.config import Config
+    from cloudgrpc.serve.options import ServeOptions
+
+
+def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
+    """Run the server or one of its maintenance tasks, and return the exit code."""
+    # The CLI disabled garbage collection during imports.
+    gc.enable()
+    os.umask(0o077)
+    os.environ.setdefault("GRPC_VERBOSITY", "ERROR")
+    data_folder = deployment.served_folder()
+    assert data_folder is not None  # noqa: S101 - the CLI always selects one for this role
+    if args.lost and not args.recover:
+        raise UsageWrong(reason=tr("--lost requires --recover"))
+    if sys.platform != "linux":
+        raise ServeFailed(reason=tr("this command requires Linux; on other systems, use the container image"))
+    if "CLOUDGRPC_CONFIG" in os.environ:
+        raise UsageWrong(
+            reason=tr(
+                "unset CLOUDGRPC_CONFIG, because the settings are kept in {path}", path=data_folder / "config.toml"
+            )
+        )
+    try:
+        return _check(load, data_folder) if args.check else _run_task(args, data_folder)
+    except SetupFailed as error:
+        raise ServeFailed(reason=error.reason) from error
+    except OSError as error:
+        raise LocalFile(path=error.filename or data_folder, reason=system_reason(error)) from error
+
+
+def _check(load: Callable[[], Config], data_folder: Path) -> int:
+    from cloudgrpc.serve import health
+
+    problem = health.find_saved_problem(data_folder) or health.find_status_problem(load())
+    print(problem or tr("The server can store and read files."))
+    return Exit.FAILED if problem else Exit.OK
+
+
+def _run_task(args: argparse.Namespace, data_folder: Path) -> int:
+    from cloudgrpc.serve import recovery, replacement
+    from cloudgrpc.serve.options import read_options
+
+    if args.replace_disk:
+        return replacement.replace_disk(data_folder, args)
+    options = read_options(args, data_folder)
+    if not args.recover:
+        _check_options(options)
+    _prepare_data_folder(data_folder)
+    if args.recover:
+        recovery.recover(options, args)
+    else:
+        _serve(options)
+    return Exit.OK
+
+
+def _check_options(options: ServeOptions) -> None:
+    """Reject missing options before anything is created. A lost server gets its options from its kit."""
+    from cloudgrpc.serve import lost_data, settings
+    from cloudgrpc.serve.options import check_persistent
+    from cloudgrpc.serve.state import read_state
+
+    check_persistent(options.data_folder)
+    state = read_state(options.data_folder)
+    state.folders += map(str, options.folders)
+    if not lost_data.describe_loss(state, options.data_folder):
+        settings.choose_url_and_owner(options, settings.load(options.data_folder, tolerated=[]))
+
+
+def _prepare_data_folder(folder: Path) -> None:
+    """Create the data folder, and check that the server can use it. Raises: ServeFailed, SqliteUnsupported."""
+    from cloudgrpc.meta import db
+    from cloudgrpc.serve import disks
+    from cloudgrpc.serve.options import check_persistent
+
+    check_persistent(folder)
+    if not (folder / deployment.STATE_FILE).exists() and (folder / db.SQLITE_FILE).exists():
+        raise ServeFailed(
+            reason=tr(
+                "{folder} belongs to a server that wasn't created by this command; use another folder", folder=folder
+            )
+        )
+    if not folder.exists():
+        disks.check_writable(next(parent for parent in folder.parents if parent.exists()))
+        folder.mkdir(mode=0o700, parents=True)
+    disks.check_writable(folder)
+    db.check_file_system(folder)
+
+
+def _serve(options: ServeOptions) -> None:
+    from cloudgrpc.serve.options import report
+    from cloudgrpc.serve.server import Server
+    from cloudgrpc.servers.supervisor import POLL_INTERVAL_S
+
+    # Signals are only recorded, so that a second one can't interrupt the shutdown.
+    received: list[int] = []
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        # `nohup` makes the process ignore SIGHUP.
+        if number != signal.SIGHUP or signal.getsignal(number) is not signal.SIG_IGN:
+            signal.signal(number, lambda received_number, _frame: received.append(received_number))
+    server = Server(options, {})
+    with server.running():
+        while not received:
+            server.check()
+            time.sleep(POLL_INTERVAL_S)
+        report(tr("Stopping the server…"))

@@ -1,0 +1,235 @@
+"""Run the server: prepare its settings and disks, start the gateway, then keep everything in line with the state file.
+
+This happens in a background thread, so that the main thread can stop the children promptly whatever it's waiting for.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import threading
+import time
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import CloudError, FolderInUse, ServeFailed
+from cloudgrpc.network import home_address, rpc
+from cloudgrpc.serve import disks, health, lost_data, nightly_export, settings, welcome
+from cloudgrpc.serve.nodes import LocalNodes, needs_admin
+from cloudgrpc.serve.options import format_command, report
+from cloudgrpc.serve.state import RUNNING_LOCK, edit_state, is_locked, read_state
+from cloudgrpc.servers.child_process import ChildProcess
+from cloudgrpc.servers.data_folder import LOCK_FILE
+from cloudgrpc.servers.supervisor import (
+    EMAIL_PREFIXES,
+    GATEWAY_READY,
+    GATEWAY_STOP_TIMEOUT_S,
+    POLL_INTERVAL_S,
+    Supervisor,
+)
+from cloudgrpc.setup import local_nodes, machine
+from cloudgrpc.terminal import language
+from cloudgrpc.terminal.language import tr, translate
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+    from pathlib import Path
+
+    from cloudgrpc.config import Config
+    from cloudgrpc.serve.options import ServeOptions
+    from cloudgrpc.serve.state import ServerState
+
+UPDATE_INTERVAL_S = 1.0
+RETRY_S = 10.0
+# `--check` also takes the lock, for an instant.
+LOCK_TIMEOUT_S = 2.0
+# A problem is only reported if it lasts this long, because the nodes need a moment to connect.
+QUIET_S = 30.0
+
+
+class Server:
+    """`environment` is added to that of each child process."""
+
+    def __init__(self, options: ServeOptions, environment: Mapping[str, str]) -> None:
+        self._options = options
+        self._folder = options.data_folder
+        self._environment = {**environment, **language.child_environment()}
+        self._gateway = ChildProcess(
+            "gateway", ["gateway"], None, self._environment, self._handle_line, folder=self._folder
+        )
+        self._supervisor = Supervisor(self._gateway, report, needs_admin)
+        self._export: nightly_export.NightlyExport | None = None
+        self._stopping = threading.Event()
+        self._gateway_start_count = 0
+        self._error: Exception | None = None
+        self._problem = ""
+        self._problem_since = 0.0
+        self._reported = ""
+
+    @contextmanager
+    def running(self) -> Iterator[None]:
+        """Run the server during the block, which should call `check` regularly. Raises: FolderInUse, OSError."""
+        with _lock(self._folder):
+            self._save_problem(tr("The server is starting."))
+            threading.Thread(target=self._run, name="server", daemon=True).start()
+            try:
+                yield
+            finally:
+                self._stopping.set()
+                if self._export:
+                    self._export.stop()
+                self._supervisor.close()
+
+    def check(self) -> None:
+        """Raise the error that kept the server from starting, if any."""
+        if self._error:
+            raise self._error
+
+    def _run(self) -> None:
+        try:
+            self._wait_for_recovery()
+            config = self._configure()
+            self._start_gateway(config)
+            threading.Thread(target=self._supervisor.watch, name="watch", daemon=True).start()
+            self._maintain(config)
+        except Exception as error:  # noqa: BLE001 - `check` raises it in the main thread
+            self._error = error
+
+    def _wait_for_recovery(self) -> None:
+        """Wait while files exist that this data folder can't open. New keys would never open them."""
+        if self._options.folders:
+            with edit_state(self._folder) as state:
+                state.folders = [str(folder) for folder in self._options.folders]
+        if message := lost_data.describe_loss(read_state(self._folder), self._folder):
+            report(message)
+            self._save_problem(message)
+            # Only `--recover` ends the wait. A disk that's unmounted in the meantime mustn't.
+            while not read_state(self._folder).is_recovering or lost_data.describe_loss(
+                read_state(self._folder), self._folder
+            ):
+                time.sleep(UPDATE_INTERVAL_S)
+
+    def _configure(self) -> Config:
+        """Save the settings and the new disks, and create the certificate authority."""
+        with edit_state(self._folder) as state:
+            is_new = not (state.disks or state.cluster_id or state.is_recovering)
+            settings_file = settings.build(self._options, state)
+            state.is_owner_pending |= is_new
+            # During a recovery, an empty node must not join before the database is restored.
+            if not state.is_recovering and disks.add_new(state, self._folder):
+                local_nodes.raise_accepted_copies(settings_file, len(state.disks), is_new_drive=is_new)
+            settings.save(settings_file)
+        nightly_export.configure(self._folder, self._options.export_to, [disk.folder for disk in state.disks])
+        config = settings.load(self._folder)
+        machine.run_cli("certs", "init", "--name", config.cluster.gateway_host or "localhost", "--yes")
+        return config
+
+    def _start_gateway(self, config: Config) -> None:
+        """Start the gateway and wait until it's ready. Raises: ServeFailed, FolderInUse, PortInUse."""
+        # If `serve` was killed, its previous gateway may still be shutting down.
+        waiting = tr("Waiting for the previous gateway to stop…")
+        if not machine.wait_for(waiting, lambda: not is_locked(self._folder / LOCK_FILE), GATEWAY_STOP_TIMEOUT_S):
+            raise FolderInUse(folder=self._folder)
+        # The gateway would run without the web app if its default port were taken.
+        rpc.check_port(config.web_host, config.web.port, "--url, or --set web.port=PORT")
+        self._supervisor.start(self._gateway)
+        while not self._gateway_start_count:
+            if self._gateway.exit_reason:
+                raise ServeFailed(reason=tr("the gateway didn't start; see the message above"))
+            time.sleep(POLL_INTERVAL_S)
+
+    def _maintain(self, config: Config) -> None:
+        nodes = LocalNodes(config, self._supervisor, self._environment)
+        file_test = health.FileTest(config)
+        self._export = nightly_export.NightlyExport(self._folder, self._environment)
+        is_welcomed = False
+        self._problem_since = time.monotonic()
+        self._forget_removed_disks(config)
+        while not self._stopping.is_set():
+            wait_s = UPDATE_INTERVAL_S
+            try:
+                state = self._update_state()
+                try:
+                    nodes.update(state)
+                except (CloudError, OSError) as error:
+                    self._report_once(translate(error))
+                    wait_s = RETRY_S
+                if state.is_recovering:
+                    self._set_problem(_describe_unfinished_recovery())
+                elif not nodes.are_joining:
+                    file_test.update(nodes.change_count + self._gateway_start_count)
+                    if not (file_test.problem or is_welcomed):
+                        welcome.show(home_address.with_current_address(config), self._export.describe())
+                        is_welcomed = True
+                    self._set_problem(file_test.problem)
+                    if not file_test.problem:
+                        self._export.update()
+            except (CloudError, OSError) as error:
+                # Keep running, because the gateway can still serve files when the data folder's disk is full.
+                self._report_once(translate(error))
+                wait_s = RETRY_S
+            self._stopping.wait(wait_s)
+
+    def _update_state(self) -> ServerState:
+        with edit_state(self._folder) as state:
+            disks.update(state, self._folder)
+        return state
+
+    def _forget_removed_disks(self, config: Config) -> None:
+        """Forget each disk that's no longer specified, once the admin has removed its node from the cluster."""
+        with suppress(CloudError), edit_state(self._folder) as state:
+            unlisted = [disk for disk in state.disks if disk.folder not in state.folders and not disk.is_new]
+            if unlisted and state.folders and not state.is_recovering:
+                with health.open_admin_client(config) as client:
+                    node_ids = {node.node_id for node in client.nodes()}
+                for disk in (disk for disk in unlisted if disk.node_id not in node_ids):
+                    state.disks.remove(disk)
+                    disks.unlink(disk, self._folder)
+
+    def _set_problem(self, problem: str) -> None:
+        if not self._problem:
+            self._problem_since = time.monotonic()
+        if problem and time.monotonic() - self._problem_since > QUIET_S:
+            self._report_once(problem)
+        if problem != self._problem:
+            self._save_problem(problem)
+
+    def _save_problem(self, problem: str) -> None:
+        self._problem = problem
+        # The server must be able to start on a full disk.
+        with suppress(CloudError, OSError), edit_state(self._folder) as state:
+            state.problem = problem
+
+    def _report_once(self, message: str) -> None:
+        if message != self._reported and not self._stopping.is_set():
+            report(message)
+        self._reported = message
+
+    def _handle_line(self, line: str) -> None:
+        if line.startswith(GATEWAY_READY):
+            self._gateway_start_count += 1
+        # The gateway only prints these if the admin has turned on `[mail] print_codes`.
+        elif line.startswith(("OTP code for ", *EMAIL_PREFIXES)):
+            report(line)
+
+
+def _describe_unfinished_recovery() -> str:
+    return tr(
+        "The recovery hasn't finished. If it was interrupted, continue it by running:  {command}",
+        command=format_command("serve", "--recover"),
+    )
+
+
+@contextmanager
+def _lock(data_folder: Path) -> Iterator[None]:
+    deadline = time.monotonic() + LOCK_TIMEOUT_S
+    with os.fdopen(os.open(data_folder / RUNNING_LOCK, os.O_RDWR | os.O_CREAT, 0o600), "wb") as lock:
+        while True:
+            try:
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                break
+            except BlockingIOError as error:
+                if time.monotonic() > deadline:
+                    raise FolderInUse(folder=data_folder) from error
+                time.sleep(POLL_INTERVAL_S)
+        yield

@@ -1,0 +1,116 @@
+"""Write the server's config.toml, with the defaults that `setup` gives a family's server."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from msgspec import json
+
+from cloudgrpc import config, deployment
+from cloudgrpc.config.settings import is_home_url
+from cloudgrpc.errors import UsageWrong
+from cloudgrpc.meta.accounts import locales
+from cloudgrpc.setup import machine, region, server_defaults
+from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.terminal.language import tr
+from cloudgrpc.trust import private_files
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from cloudgrpc.config import Config
+    from cloudgrpc.serve.options import ServeOptions
+    from cloudgrpc.serve.state import ServerState
+
+FILE_NAME = "config.toml"
+
+# In a container, the proxy connects from one of Docker's networks or from the home network.
+PRIVATE_NETWORKS = ["127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "::1", "fc00::/7"]
+
+
+def load(data_folder: Path, tolerated: list[str] | None = None) -> Config:
+    """Return the settings that the gateway uses, including those from the environment. Raises: SettingsWrong."""
+    return config.load(None, None, {("data", "folder"): str(data_folder)}, data_folder, tolerated)
+
+
+def choose_url_and_owner(options: ServeOptions, saved: Config) -> tuple[str, str]:
+    """Raises: UsageWrong if one of them is neither specified nor saved."""
+    url = options.url or saved.web.public_url
+    owner = options.owner or next(iter(saved.alerts.emails), "")
+    if not (url and owner):
+        raise UsageWrong(
+            reason=tr("a new server needs --url and --owner, or the variables CLOUDGRPC_URL and CLOUDGRPC_OWNER")
+        )
+    return url, owner
+
+
+def build(options: ServeOptions, state: ServerState) -> SettingsFile:
+    """Return the saved settings with the options applied, and update `state` to match.
+
+    Raises: UsageWrong, SettingsWrong.
+    """
+    path = options.data_folder / FILE_NAME
+    text = machine.read(path)
+    settings = SettingsFile(text, machine.read(path.with_name(".env")), path)
+    before = settings.load([])
+    url, owner = choose_url_and_owner(options, before)
+    settings.put("alerts", emails=[owner, *before.alerts.emails[1:]])
+    address = f"{url} (container)" if deployment.is_container() else url
+    if address != state.address:
+        _put_address(settings, url)
+        state.address = address
+    _put_time_zone(settings, is_new=not text)
+    settings.put_assignments(options.assignments)
+    server_defaults.put_common(settings, is_new=not text)
+    # The admin may have written a config.toml before the first start.
+    if not (state.disks or state.cluster_id or state.is_recovering):
+        settings.put_missing("site", sells=False)
+        settings.put_missing("mail", print_codes=False)
+        if not settings.load([]).site.sells:
+            server_defaults.put_family(settings)
+    settings.load()
+    return settings
+
+
+def save(settings: SettingsFile) -> None:
+    if machine.read(settings.path) != settings.text:
+        private_files.write(settings.path, settings.text.encode())
+
+
+def _put_address(settings: SettingsFile, url: str) -> None:
+    """Make the web app reachable at `url`. Plain HTTP is served directly, and HTTPS by the admin's proxy."""
+    before = settings.load([])
+    parts = urlsplit(url)
+    is_direct = parts.scheme == "http"
+    is_container = deployment.is_container()
+
+    def change(section: str, **values: object) -> None:
+        # Editing the file is slow, so leave out the values that already apply.
+        current = json.decode(json.encode(getattr(before, section)))
+        settings.put(section, **{key: value for key, value in values.items() if value != current[key]})
+
+    change("web", public_url=url, host="0.0.0.0" if is_container or is_home_url(url) else "")
+    change("web", other_urls=[other for other in before.web.other_urls if _host(other) != parts.hostname])
+    # A container's port is mapped to the one in the URL.
+    if is_container or is_direct:
+        change("web", port=config.Web().port if is_container else parts.port or 80)
+    change("gateway", behind_proxy=not is_direct and not is_container, processes=1)
+    if is_container and not is_home_url(url):
+        settings.put_missing("gateway", trusted_proxies=PRIVATE_NETWORKS)
+    # Remote nodes join on the gateway's own ports, because the proxy may not forward gRPC.
+    if before.cluster.gateway_host in {"", _host(before.web.public_url)}:
+        change("cluster", gateway_host=parts.hostname)
+
+
+def _host(url: str) -> str:
+    return urlsplit(url).hostname or ""
+
+
+def _put_time_zone(settings: SettingsFile, *, is_new: bool) -> None:
+    time_zone = os.environ.get("TZ", "").removeprefix(":")
+    if time_zone and locales.is_known_zone(time_zone):
+        settings.put("site", time_zone=time_zone)
+    elif is_new:
+        region.use_system_time_zone(settings)

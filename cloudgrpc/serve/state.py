@@ -1,0 +1,84 @@
+"""Store what `serve` remembers between starts, in <data folder>/serve.json.
+
+The running server also watches this file, which is how `--recover` and `--replace-disk` reach it.
+"""
+
+from __future__ import annotations
+
+import fcntl
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from cloudgrpc.deployment import STATE_FILE
+from cloudgrpc.errors import LocalFile
+from cloudgrpc.system import files
+from cloudgrpc.trust import private_files
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+# Locked for as long as the server is running.
+RUNNING_LOCK = "serve.lock"
+STORE_PREFIX = "node_storage_"
+
+
+class KnownDisk(msgspec.Struct):
+    """A disk that has a node. `folder` is the data folder if the server was started without disks."""
+
+    node_id: str
+    folder: str
+    capacity_gb: str
+    # True until the node has created its folder. Only then may the node start on an empty disk.
+    is_new: bool = False
+    # The ID in the node's identity.json, or "" if this server hasn't seen it yet.
+    instance_id: str = ""
+
+    @property
+    def store(self) -> Path:
+        return Path(self.folder, f"{STORE_PREFIX}{self.node_id}")
+
+
+class ServerState(msgspec.Struct):
+    disks: list[KnownDisk] = []
+    # The disks that were last specified, whether or not they have a node.
+    folders: list[str] = []
+    cluster_id: str = ""
+    # The URL and deployment that the network settings were written for. Otherwise the admin's changes to them are kept.
+    address: str = ""
+    is_owner_pending: bool = False
+    is_recovering: bool = False
+    # Why the server can't store and read files, or "" if its last test passed.
+    problem: str = ""
+
+
+def read_state(data_folder: Path) -> ServerState:
+    """Raises: LocalFile."""
+    content = private_files.read(data_folder / STATE_FILE, is_secret=False)
+    try:
+        return ServerState() if content is None else msgspec.json.decode(content, type=ServerState)
+    except ValueError as error:
+        raise LocalFile(path=data_folder / STATE_FILE, reason=error) from error
+
+
+@contextmanager
+def edit_state(data_folder: Path) -> Iterator[ServerState]:
+    """Yield the state under a lock, and save it if the block changes it. Raises: LocalFile, OSError."""
+    with files.locked(data_folder / f"{STATE_FILE}.lock"):
+        state = read_state(data_folder)
+        before = msgspec.json.encode(state)
+        yield state
+        if (after := msgspec.json.encode(state)) != before:
+            private_files.write(data_folder / STATE_FILE, msgspec.json.format(after) + b"\n")
+
+
+def is_locked(path: Path) -> bool:
+    """Return whether a running process has locked this file."""
+    try:
+        with path.open("rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except OSError as error:
+        return isinstance(error, BlockingIOError)
+    return False

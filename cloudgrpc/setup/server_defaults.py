@@ -1,0 +1,25 @@
+"""The settings that `setup` and `serve` give a server, unless the admin has chosen other values."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.accounts.site import INVITATION
+
+if TYPE_CHECKING:
+    from cloudgrpc.setup.settings_file import SettingsFile
+
+
+def put_common(settings: SettingsFile, *, is_new: bool) -> None:
+    settings.put_missing("cluster", listen=f"0.0.0.0:{settings.load([]).gateway.port + 1}")
+    # Only new servers get this limit. On an existing server, link traffic is only counted until the admin sets one.
+    if is_new:
+        settings.put_missing("links", daily_mb=102_400)
+
+
+def put_family(settings: SettingsFile) -> None:
+    """Make a new server invitation-only, and let its accounts share all of the space."""
+    settings.put_missing("site", join=INVITATION)
+    settings.put_missing("drive", shared_space=True)
+    if settings.load([]).drive.shared_space:
+        settings.put_missing("drive", new_account_mb=0)

@@ -1,0 +1,111 @@
+"""Test how a running `cloudgrpc serve` copes with killed processes, missing disks and a missing remote node."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.actions.export import schedule
+from cloudgrpc.errors import Exit
+from support.servers.served import OWNER, PATIENCE_S, RUNNING, served_server
+from support.waiting import wait_until
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from support.servers.served import ServedServer
+
+pytestmark = [pytest.mark.slow, pytest.mark.on_disk, pytest.mark.timeout(1200)]
+
+LINK = r"http://\S+/signin#\S+(?=\n)"
+
+
+@pytest.fixture
+def server(tmp_path: Path) -> Iterator[ServedServer]:
+    """A server with two disks. The second is in memory, because it has to be a separate device."""
+    with (
+        tempfile.TemporaryDirectory(dir="/dev/shm") as memory,
+        served_server(tmp_path, [tmp_path / "a", Path(memory, "b")]) as server,
+    ):
+        yield server
+
+
+def wait_until_healthy(server: ServedServer) -> None:
+    wait_until(lambda: not server.run("serve", "--check", exit_code=None).returncode, "health", PATIENCE_S)
+
+
+def test_server_survives_killed_processes_and_a_replaced_disk(server: ServedServer, tmp_path: Path) -> None:
+    server.start("--export-to", str(tmp_path / "export"))
+    key = server.sign_in(server.wait_for(LINK))
+    assert server.request_file("PUT", "notes.txt", key, b"notes").ok
+
+    next(child for child in server.children() if "gateway" in child.cmdline()).kill()
+    server.wait_for("Restarting gateway")
+    wait_until_healthy(server)
+
+    server.children()
+    server.process.kill()
+    wait_until(lambda: not server.survivors(), "the children to exit", PATIENCE_S)
+    server.run("serve", "--check", exit_code=Exit.FAILED)
+
+    # The disk isn't mounted, and the server was off when the export was due.
+    missing_disk = server.disks[1]
+    shutil.rmtree(missing_disk)
+    missing_disk.mkdir()
+    (server.data / schedule.RECORD_FILE).write_text(json.dumps({"folder": str(tmp_path / "export"), "since_at": 0}))
+    server.start()
+    assert "--replace-disk" in server.output
+    assert "signin#" not in server.output
+    assert server.request_file("GET", "notes.txt", key).content == b"notes"
+    exported = tmp_path / "export" / OWNER / "notes.txt"
+    wait_until(exported.exists, "the export", PATIENCE_S, lambda: server.output)
+    assert exported.read_bytes() == b"notes"
+    assert list(missing_disk.iterdir()) == []
+
+    server.run("serve", "--replace-disk", str(missing_disk), exit_code=Exit.USAGE)
+    server.run("serve", "--replace-disk", str(missing_disk), "--yes")
+    wait_until(lambda: any(missing_disk.glob("node_storage_*/??/*")), "repair", PATIENCE_S, lambda: server.output)
+
+    (tmp_path / "old").mkdir()
+    (tmp_path / "old/letter.txt").write_text("letter")
+    server.run("admin", "import", str(tmp_path / "old"), "--to", OWNER, "--yes")
+    assert server.request_file("GET", "old/letter.txt", key).content == b"letter"
+    server.stop()
+
+
+def test_recovery_waits_for_an_answer_about_missing_nodes(server: ServedServer, tmp_path: Path) -> None:
+    server.start()
+    key = server.sign_in(server.wait_for(LINK))
+    code = json.loads(server.run("secrets", "code", "--json").stdout)["code"]
+    server.run("secrets", "confirm", typed=code)
+
+    (tmp_path / "join").write_text(server.run("certs", "invite", "remote").stdout)
+    words = ["node", "remote", "0", "1", "--join", "join", "--data-dir", "remote", "--exit-with-parent"]
+    command = [sys.executable, "-m", "cloudgrpc", *words]
+    with subprocess.Popen(command, cwd=tmp_path, env=server.environment, stdin=subprocess.PIPE):
+        sealed_kit = tmp_path / "remote/node_storage_remote/recovery.sealed"
+        wait_until(sealed_kit.exists, "the remote node to join", PATIENCE_S, lambda: server.output)
+        wait_until(lambda: server.admin("--status")["backup_made_at"], "the first backup", PATIENCE_S)
+        assert server.request_file("PUT", "notes.txt", key, b"notes").ok
+        server.stop()
+
+    shutil.rmtree(server.data)
+    shutil.rmtree(server.disks[1])
+    server.disks[1].mkdir()
+    server.start(until="--recover")
+    server.run("serve", "--recover", "--lost", "remote", typed=code, exit_code=Exit.NOT_NOW)
+    assert server.process.poll() is None
+    server.run("serve", "--check", exit_code=Exit.FAILED)
+
+    # The keys are back, so the code isn't needed again.
+    server.run("serve", "--recover", "--lost", "remote,local1,local2")
+    server.wait_for(RUNNING)
+    assert list(server.disks[1].iterdir()) == []
+    server.stop()

@@ -1,0 +1,51 @@
+"""Start `cloudgrpc serve`, store a file, lose the data folder, and recover the file with the code from the console."""
+
+import shutil
+
+import pytest
+import requests
+
+from cloudgrpc.errors import Exit, RecoveryCodeExists, RecoveryCodeWrong
+from support.servers.served import PATIENCE_S, RUNNING, served_server
+from support.waiting import wait_until
+
+pytestmark = pytest.mark.story
+
+
+def test_served_files_survive_loss_of_data_folder(tmp_path):
+    with served_server(tmp_path, [tmp_path / "disk"]) as server:
+        server.start()
+        key = server.sign_in(server.wait_for(r"http://\S+/signin#\S+(?=\n)"))
+
+        program_url = f"http://127.0.0.1:{server.program_port}"
+        for path in ("/", "/admin", "/dav/"):
+            assert requests.get(program_url + path, timeout=PATIENCE_S).status_code == 404
+
+        discarded_code = server.call_console("CreateRecoveryCode").json()["code"]
+        code = server.call_console("CreateRecoveryCode").json()["code"]
+        assert RecoveryCodeWrong.code in server.call_console("ConfirmRecoveryCode", code=discarded_code).text
+        assert server.call_console("ConfirmRecoveryCode", code=code.lower()).ok
+        assert RecoveryCodeExists.code in server.call_console("CreateRecoveryCode").text
+
+        def is_recoverable() -> bool:
+            status = server.call_console("GetSystemStatus").json()
+            kinds = [warning["kind"] for warning in status.get("concerns", ())]
+            return "backupMadeAt" in status and "key_unsaved" not in kinds
+
+        wait_until(is_recoverable, "the sealed kit and the first backup", PATIENCE_S)
+        # This file only reaches the disk's change log if the gateway stops before the node.
+        assert server.request_file("PUT", "last.txt", key, b"last words").ok
+        server.stop()
+
+        shutil.rmtree(server.data)
+        server.start(until="--recover")
+        server.run("serve", "--check", exit_code=Exit.FAILED)
+        assert not (server.data / "secrets").exists()
+
+        server.run("serve", "--recover", typed=code)
+        server.wait_for(RUNNING)
+        assert server.request_file("GET", "last.txt", key).content == b"last words"
+        server.stop()
+        assert code not in server.whole_log
+        assert "signin#" not in server.output
+        assert "Traceback" not in server.whole_log

@@ -1,0 +1,212 @@
+"""Test how `cloudgrpc serve` chooses its settings, recognises its disks and words its advice, without starting it."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc import cli, deployment, errors
+from cloudgrpc.core.accounts.locales import Locale
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
+from cloudgrpc.serve import disks, lost_data, nightly_export, settings
+from cloudgrpc.serve.options import ServeOptions, check_persistent, parse_url
+from cloudgrpc.serve.state import KnownDisk, ServerState
+from cloudgrpc.setup.disks import ROOT
+from cloudgrpc.system import container_user
+from cloudgrpc.terminal import recovery_sheet
+from cloudgrpc.trust.sealing_keys import SealingKeys
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from cloudgrpc.config import Config
+
+pytestmark = pytest.mark.quick
+
+
+@pytest.fixture(autouse=True)
+def restored_environment() -> Iterator[None]:
+    """Undo the variable that selects a served data folder."""
+    saved = dict(os.environ)
+    yield
+    os.environ.clear()
+    os.environ.update(saved)
+
+
+@pytest.fixture
+def container() -> None:
+    os.environ[deployment.CONTAINER_VARIABLE] = "1"
+
+
+def configure(folder: Path, state: ServerState, url: str = "", *assignments: str) -> Config:
+    settings_file = settings.build(ServeOptions(folder, url, "anna@example.org", [], "", [*assignments]), state)
+    settings.save(settings_file)
+    return settings_file.load()
+
+
+def make_store(disk: Path, node_id: str, cluster_id: str = "ours") -> KnownDisk:
+    known = KnownDisk(node_id, str(disk), "1.0", instance_id=f"{cluster_id}-{node_id}")
+    known.store.mkdir(parents=True)
+    identity = {"node_id": node_id, "instance_id": known.instance_id, "cluster_id": cluster_id}
+    (known.store / "identity.json").write_text(json.dumps(identity))
+    return known
+
+
+@pytest.mark.parametrize(
+    ("typed", "url"),
+    [
+        ("https://Drive.example.org:443/", "https://drive.example.org"),
+        ("http://192.168.1.20:8080", "http://192.168.1.20:8080"),
+        ("http://nas.local", "http://nas.local"),
+        ("http://localhost:8080", "http://localhost:8080"),
+    ],
+)
+def test_url_is_normalised(typed: str, url: str) -> None:
+    assert parse_url(typed) == url
+
+
+@pytest.mark.parametrize("typed", ["nas.local", "http://drive.example.org", "https://a.org/drive", "https://a.org:0"])
+def test_invalid_or_unsafe_url_is_rejected(typed: str) -> None:
+    with pytest.raises(errors.UsageWrong):
+        parse_url(typed)
+
+
+def test_first_start_without_url_creates_nothing(tmp_path: Path) -> None:
+    previous_umask = os.umask(0o022)
+    try:
+        assert cli.run(["serve", "--data-dir", str(tmp_path / "data")]) == errors.Exit.USAGE
+    finally:
+        os.umask(previous_umask)
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_new_server_is_private_and_prints_no_codes(tmp_path: Path) -> None:
+    os.environ["TZ"] = "Africa/Nairobi"
+    config = configure(tmp_path, ServerState(), "https://drive.example.org")
+    assert (config.site.join, config.site.sells, config.mail.print_codes) == ("invitation", False, False)
+    assert (config.drive.shared_space, config.site.time_zone) == (True, "Africa/Nairobi")
+    assert (config.web_host, config.gateway.behind_proxy) == ("127.0.0.1", True)
+
+
+def test_home_url_is_served_directly_and_trusts_no_proxy(tmp_path: Path) -> None:
+    state = ServerState()
+    configure(tmp_path, state, "https://drive.example.org")
+    config = configure(tmp_path, state, "http://192.168.1.20:8000")
+    assert (config.web_host, config.web.port, config.gateway.behind_proxy) == ("0.0.0.0", 8000, False)
+    assert config.cluster.gateway_host == "192.168.1.20"
+
+
+@pytest.mark.usefixtures("container")
+def test_container_listens_on_its_fixed_port(tmp_path: Path) -> None:
+    config = configure(tmp_path, ServerState(), "http://192.168.1.20:9000")
+    assert (config.web_host, config.web.port) == ("0.0.0.0", 8080)
+
+
+def test_restart_keeps_changed_settings(tmp_path: Path) -> None:
+    state = ServerState()
+    configure(tmp_path, state, "https://drive.example.org", "web.host=10.0.0.5", "site.join=closed")
+    config = configure(tmp_path, state, "https://drive.example.org")
+    assert (config.web.host, config.site.join) == ("10.0.0.5", "closed")
+
+
+def test_two_folders_on_one_disk_get_one_node(tmp_path: Path) -> None:
+    state = ServerState(folders=[str(tmp_path / name) for name in "ab"])
+    for name in "ab":
+        (tmp_path / name).mkdir()
+    disks.add_new(state, tmp_path)
+    assert [disk.folder for disk in state.disks] == [str(tmp_path / "a")]
+
+
+def test_data_folder_is_only_used_if_no_disk_was_given(tmp_path: Path) -> None:
+    with pytest.raises(errors.ServeFailed):
+        disks.add_new(ServerState(folders=[str(tmp_path / "typo")]), tmp_path)
+    state = ServerState()
+    disks.add_new(state, tmp_path)
+    assert [disk.folder for disk in state.disks] == [str(tmp_path)]
+
+
+@pytest.mark.parametrize("other_cluster", ["", "theirs"])
+def test_remembered_disk_is_not_replaced_without_asking(tmp_path: Path, other_cluster: str) -> None:
+    disk = make_store(tmp_path / "a", "local1")
+    state = ServerState([disk], [disk.folder], cluster_id="ours")
+    shutil.rmtree(disk.store)
+    if other_cluster:
+        make_store(tmp_path / "a", "local1", other_cluster)
+    assert not disks.add_new(state, tmp_path)
+    assert not disk.is_new
+    assert not disks.is_present(disk, state)
+
+
+def test_swapped_disks_are_followed(tmp_path: Path) -> None:
+    first, second = make_store(tmp_path / "a", "local1"), make_store(tmp_path / "b", "local2")
+    state = ServerState([first, second], [first.folder, second.folder], cluster_id="ours")
+    for old, new in ("ax", "ba", "xb"):
+        (tmp_path / old).rename(tmp_path / new)
+    disks.update(state, tmp_path)
+    assert (first.folder, second.folder) == (str(tmp_path / "b"), str(tmp_path / "a"))
+
+
+def test_disk_that_returns_after_a_recovery_keeps_its_node(tmp_path: Path) -> None:
+    state = ServerState(folders=[make_store(tmp_path / "b", "local2").folder], cluster_id="ours")
+    disks.add_new(state, tmp_path)
+    assert [(disk.node_id, disk.is_new) for disk in state.disks] == [("local2", False)]
+
+
+@pytest.mark.parametrize("kept", ["", "secrets/master.key", "metadata.sqlite3"])
+def test_server_waits_if_disks_have_files_but_keys_or_database_are_missing(tmp_path: Path, kept: str) -> None:
+    (tmp_path / "secrets").mkdir()
+    (tmp_path / kept).touch()
+    state = ServerState(folders=[str(tmp_path / "a")])
+    assert not lost_data.describe_loss(state, tmp_path)
+    make_store(tmp_path / "a", "local1")
+    assert lost_data.describe_loss(state, tmp_path)
+
+
+@pytest.mark.parametrize(("hour", "day"), [(2, 9), (3, 10)])
+def test_export_is_due_from_half_past_two(hour: int, day: int) -> None:
+    now = datetime(2027, 1, 10, hour, tzinfo=UTC)
+    assert nightly_export.last_start_before(now) == datetime(2027, 1, day, 2, 30, tzinfo=UTC)
+
+
+@pytest.mark.usefixtures("container")
+def test_container_rejects_folder_that_is_not_a_mount() -> None:
+    with pytest.raises(errors.ServeFailed):
+        check_persistent(ROOT / "not-a-mount")
+
+
+def test_container_user_comes_from_puid_and_pgid(tmp_path: Path) -> None:
+    os.environ.update(PUID="1026", PGID="100")
+    assert container_user.choose_owner(tmp_path) == (1026, 100)
+    os.environ["PUID"] = "anna"
+    with pytest.raises(errors.SettingsWrong):
+        container_user.choose_owner(tmp_path)
+
+
+@pytest.mark.usefixtures("container")
+@pytest.mark.parametrize("language", ["en", "fr"])
+def test_advice_in_container_never_mentions_sudo_or_systemd(language: str) -> None:
+    locale = Locale(language)
+    texts = [recovery_sheet.text("AAAAA", "https://drive.example.org")]
+    for kind in AdminWarning.entries().values():
+        texts += [locale.fill(kind(), hint) for hint in (kind.hint, kind.extra_hint)]
+    texts += [locale.advice(kind()) for kind in (errors.ServerSecretsNeeded, errors.ExportNeedsSecrets)]
+    assert [text for text in texts if re.search("sudo|systemctl|journalctl", text)] == []
+
+
+def test_first_code_cannot_replace_or_confirm_a_later_one(tmp_path: Path) -> None:
+    keys = SealingKeys(tmp_path / "secrets")
+    first = keys.create_code(only_first=True)
+    keys.confirm(first, only_first=True)
+    confirmed = keys.confirmed_key()
+    second = keys.create_code()
+    with pytest.raises(errors.RecoveryCodeExists):
+        keys.confirm(second, only_first=True)
+    keys.confirm(first, only_first=True)
+    assert keys.confirmed_key() == confirmed
