@@ -4,7 +4,7 @@ The kit is a tar archive that contains:
 
     README                        an explanation for anyone who finds the file
     manifest.json                 digests of the other files, to verify that the backup is complete
-    secrets/*.key                 as in the data folder
+    secrets/*.key                 from the data folder, or from the files that the settings name
     secrets/recovery.json         if there is a recovery code (see sealing_keys.py)
     certs/ca.crt, certs/ca.key    if there is a CA
     config.toml, .env             the settings files, if they exist; only `setup --recover` applies them
@@ -34,7 +34,7 @@ from cloudgrpc.text.reasons import system_reason
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.sealing_keys import CONFIRMED_FILE, SealingKeys
 from cloudgrpc.trust.secret_files import kept
-from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, is_generated, secrets_folder
+from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, is_generated, secret_path, secrets_folder
 from cloudgrpc.trust.watched_file import WatchedFile
 
 if TYPE_CHECKING:
@@ -129,10 +129,14 @@ def build_kit(config: Config, config_file: Path | None = None, key: SealingKey |
 
 
 def _read_secret_files(config: Config) -> dict[str, bytes]:
-    """Return the contents of the existing secret files, keyed by their names in a backup."""
+    """Return the contents of the existing secret files, keyed by their names in a backup.
+
+    This includes files that the settings refer to. A secret that's set directly is left out, because the admin may have
+    chosen to keep it off the disk.
+    """
     files = {}
-    for name in SECRET_FILES:
-        content = private_files.read(config.data_folder / name)
+    for key, name in zip(SECRET_NAMES, SECRET_FILES, strict=True):
+        content = private_files.read(secret_path(config, key) or config.data_folder / name)
         if content is not None:
             files[name] = content
     return files

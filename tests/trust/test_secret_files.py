@@ -209,6 +209,19 @@ def test_backup_never_overwrites_existing_file(config: Config, tmp_path: Path) -
     assert read_last_backup(config) == secrets_backup.NO_BACKUP
 
 
+def test_backup_includes_configured_key_file_but_not_directly_set_secret(tmp_path: Path) -> None:
+    private_files.write(tmp_path / "mounted.key", new_master_key().encode())
+    config = Config(
+        data=Data(folder=str(tmp_path / "data")),
+        encryption=Encryption(master_key_file=str(tmp_path / "mounted.key")),
+        cluster=Cluster(secret="configured by a person"),
+    )
+    back_up(config, tmp_path / "saved.tar")
+    other = Config(data=Data(folder=str(tmp_path / "other")))
+    assert restore(other, tmp_path / "saved.tar") == ["secrets/master.key"]
+    assert read_key_files(other) == {"master.key": (tmp_path / "mounted.key").read_bytes()}
+
+
 def test_backup_fails_without_secrets(tmp_path: Path) -> None:
     with pytest.raises(LocalFile, match="doesn't contain any secrets"):
         back_up(Config(data=Data(folder=str(tmp_path / "data"))), tmp_path / "saved.tar")

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.terminal import recovery_kit, render
 from cloudgrpc.trust import secrets_backup
-from cloudgrpc.trust.secrets import DIGEST, MASTER, SECRET_NAMES, describe_secret_source, is_generated
+from cloudgrpc.trust.secrets import DIGEST, MASTER, SECRET_NAMES, describe_secret_source, secret_path
 
 if TYPE_CHECKING:
     import argparse
@@ -24,7 +24,7 @@ STORAGE_ADVICE = "Move the file off this machine and keep it somewhere private. 
 def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
     """Save this data folder's secrets to a single file, and list any keys that aren't included.
 
-    A master or digest key is left out if it comes from the settings rather than being generated here.
+    A master or digest key is left out if it's set directly in the settings instead of in a file.
     """
     file = args.file
     invocation: Invocation = role_args.invocation
@@ -41,7 +41,7 @@ def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         with invocation.as_service():
             secrets_backup.record_backup(config, file, kit.fingerprints)
     for key in SECRET_NAMES:
-        if not is_generated(config, key) and key in {MASTER, DIGEST}:
+        if secret_path(config, key) is None and key in {MASTER, DIGEST}:
             _print_line(
                 f"The {SECRET_NAMES[key]} key ({describe_secret_source(config, key)}) isn't included. Back it up "
                 "separately."

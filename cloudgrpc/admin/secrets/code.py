@@ -11,7 +11,7 @@ from cloudgrpc.terminal import recovery_kit, recovery_sheet, render, terminal
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import secrets_backup
 from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secrets import DIGEST, MASTER, is_generated, secrets_folder
+from cloudgrpc.trust.secrets import DIGEST, MASTER, secret_path, secrets_folder
 
 if TYPE_CHECKING:
     import argparse
@@ -106,7 +106,7 @@ def _remind_to_confirm() -> None:
 
 def _warn_about_configured_keys(config: Config) -> None:
     for key in (MASTER, DIGEST):
-        if not is_generated(config, key):
+        if secret_path(config, key) is None:
             name = "[{}] {}".format(*key)
             _print_stderr(tr("You set {name} yourself, so keep a separate copy of that key.", name=name))
 
