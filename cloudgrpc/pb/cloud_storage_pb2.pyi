@@ -10295,6 +10295,7 @@ class HeartbeatRequest(_message.Message):
     STORAGE_CAPACITY_FIELD_NUMBER: _builtins.int
     PROGRAM_FIELD_NUMBER: _builtins.int
     KIT_FIELD_NUMBER: _builtins.int
+    IS_STOPPING_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     storage_used: _builtins.int
     chunk_count: _builtins.int
@@ -10313,6 +10314,8 @@ class HeartbeatRequest(_message.Message):
     """the host that the node uses to reach the gateway; empty before 0.4.0"""
     storage_capacity: _builtins.int
     """tracks the space on the node's disk; 0 means the capacity it registered with"""
+    is_stopping: _builtins.bool
+    """the node is about to stop, so the gateway sends its pending changes before it responds"""
     @_builtins.property
     def problem(self) -> Global___Coded:
         """read_only_reason in coded form; not sent by nodes before 0.4.0"""
@@ -10345,10 +10348,11 @@ class HeartbeatRequest(_message.Message):
         storage_capacity: _builtins.int = ...,
         program: Global___NodeProgram | None = ...,
         kit: Global___HeldKit | None = ...,
+        is_stopping: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["kit", b"kit", "problem", b"problem", "program", b"program"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities_digest", b"authorities_digest", "chunk_count", b"chunk_count", "clock_id", b"clock_id", "clock_us", b"clock_us", "gateway_host", b"gateway_host", "instance_id", b"instance_id", "kit", b"kit", "node_id", b"node_id", "problem", b"problem", "program", b"program", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "refused", b"refused", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities_digest", b"authorities_digest", "chunk_count", b"chunk_count", "clock_id", b"clock_id", "clock_us", b"clock_us", "gateway_host", b"gateway_host", "instance_id", b"instance_id", "is_stopping", b"is_stopping", "kit", b"kit", "node_id", b"node_id", "problem", b"problem", "program", b"program", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "refused", b"refused", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

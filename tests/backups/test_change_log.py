@@ -297,3 +297,12 @@ def test_recovery_uses_earlier_backup_and_log_if_later_piece_is_damaged(make_bac
     last_piece = max(stored_pieces(cluster, BACKUP_PREFIX).values())
     last_piece.write_bytes(last_piece.read_bytes()[:-5] + b"wrong")
     assert recover_and_list(cluster) == ["after", "before"]
+
+
+def test_stopping_node_waits_for_changes_that_gateway_has_not_sent(make_backed_up_cluster):
+    cluster, alice = make_backed_up_cluster(nodes=1)
+    alice.upload("last", b"just before the shutdown")
+    assert cluster.stop("node1") == 0
+    lose_database(cluster)
+    cluster.start_node("node1")
+    assert recover_and_list(cluster) == ["last"]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from contextlib import suppress
+from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
@@ -19,7 +19,7 @@ from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.database import change_log, change_marks, journal, node_backups, restore_mode
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import AsyncIterator, Callable
 
     from cloudgrpc.actions.database.backup_store import BackupStore
     from cloudgrpc.actions.database.timelines import Timelines
@@ -79,6 +79,8 @@ class LogShipper:
         self._hurried_rounds: set[asyncio.Task[None]] = set()
         # The number of marks left after the last deduplication.
         self._distinct_marks = 0
+        # Held from the start of the gateway's shutdown until it has sent its last segment.
+        self._shutdown = asyncio.Lock()
 
     async def run_once(self) -> None:
         """Write a segment if anything has changed. Failures are recorded, and retried on the next run."""
@@ -109,6 +111,18 @@ class LogShipper:
         self._hurried_rounds.add(task)
         task.add_done_callback(self._hurried_rounds.discard)
         await asyncio.wait([task], timeout=timeout_s)
+
+    @asynccontextmanager
+    async def shutting_down(self) -> AsyncIterator[None]:
+        """Make stopping nodes wait until the end of the block, in which the gateway sends its last segment."""
+        async with self._shutdown:
+            yield
+
+    async def flush_before_node_stops(self) -> None:
+        """Ship changes while a stopping node can still store them. The node limits how long it waits."""
+        await self.flush()
+        async with self._shutdown:
+            pass
 
     async def close(self) -> None:
         for task in self._hurried_rounds:

@@ -203,6 +203,7 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
         upgrades=components.cluster.upgrades,
         kits=components.kits,
         cluster_choice=components.database.cluster_choice,
+        log_shipper=components.database.log_shipper,
     )  # type: ignore[abstract]
     services.add_NodeServiceServicer_to_server(service, server)
 

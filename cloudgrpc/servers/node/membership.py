@@ -56,6 +56,9 @@ CALL_TIMEOUT_S = 5.0
 # Includes the time the gateway spends trying to connect back to the node.
 REGISTER_TIMEOUT_S = 10.0
 
+# How long a stopping node waits for the gateway's last changes. Docker kills a container after 10 s.
+LAST_SEGMENT_TIMEOUT_S = 6.0
+
 # Stops the node from flooding a gateway that doesn't specify an interval.
 MIN_HEARTBEAT_S = 0.05
 
@@ -163,6 +166,19 @@ class ClusterMembership:
         finally:
             for task in tasks:
                 task.cancel()
+
+    async def wait_for_last_segment(self) -> None:
+        """Tell the gateway that this node is stopping, and wait briefly until it has sent its pending changes.
+
+        When Docker shuts down, it stops the gateway and the nodes at the same time.
+        """
+        if not self._has_joined:
+            return
+        with contextlib.suppress(CloudError, TimeoutError):
+            async with asyncio.timeout(LAST_SEGMENT_TIMEOUT_S), self._open_channel(self.gateway) as channel:
+                request = await self._build_heartbeat_request()
+                request.is_stopping = True
+                await self._call(channel, "Heartbeat", request, LAST_SEGMENT_TIMEOUT_S)
 
     @contextlib.asynccontextmanager
     async def _open_channel(self, gateways: str) -> AsyncIterator[GatewayChannels]:

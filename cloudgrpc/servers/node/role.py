@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import time
 from functools import partial
@@ -172,8 +173,10 @@ async def serve(
                 upgrader=upgrader,
             )
             try:
+                # This event is never set, so that tunnels stay open while the node waits for the last segment.
                 await run_until_stopped(
-                    stop,
+                    asyncio.Event(),
+                    _wait_until_free_to_stop(stop, membership, exit_with_parent=exit_with_parent),
                     membership.run(),
                     dialer.run(),
                     health.run(),
@@ -181,7 +184,6 @@ async def serve(
                     *([_keep_renewed(config, credentials, membership, secret)] if credentials else []),
                     direct.run(),
                     *([upgrader.run()] if upgrader else []),
-                    *([stop_on_parent_exit(stop)] if exit_with_parent else []),
                 )
             finally:
                 await health.stop()
@@ -190,6 +192,13 @@ async def serve(
                 await server.stop(SHUTDOWN_GRACE_S)
         finally:
             store.close()
+
+
+async def _wait_until_free_to_stop(
+    stop: asyncio.Event, membership: ClusterMembership, *, exit_with_parent: bool
+) -> None:
+    await (stop_on_parent_exit(stop) if exit_with_parent else stop.wait())
+    await membership.wait_for_last_segment()
 
 
 async def _rejoin(config: Config, credentials: Credentials) -> None:

@@ -102,6 +102,7 @@ async def tunnel_to(port: int, node_id: str = "node1", route: Callable[[int], in
         upgrades=unused,
         kits=unused,
         cluster_choice=unused,
+        log_shipper=unused,
     )  # type: ignore[abstract]
     add_NodeServiceServicer_to_server(service, server)
     gateway = rpc.address(HOST, route(server.add_insecure_port(f"{HOST}:0")))

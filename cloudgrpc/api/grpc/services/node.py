@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.clock_monitor import ClockMonitor
     from cloudgrpc.actions.database.cluster_choice import ClusterChoice
+    from cloudgrpc.actions.database.log_shipping import LogShipper
     from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.events.audit import RequestAudit
     from cloudgrpc.actions.nodes.gateway_list import GatewayList
@@ -52,7 +53,9 @@ class NodeService(NodeServiceServicer):
         upgrades: NodeUpgrades,
         kits: RecoveryKitDelivery,
         cluster_choice: ClusterChoice,
+        log_shipper: LogShipper,
     ) -> None:
+        self._log_shipper = log_shipper
         self._cluster_choice = cluster_choice
         self._kits = kits
         self._names = names
@@ -123,6 +126,9 @@ class NodeService(NodeServiceServicer):
             request.node_id,
             [RejectedRequest(call.error_code, call.message, call.method, call.peer) for call in request.refused],
         )
+        if request.is_stopping:
+            await self._log_shipper.flush_before_node_stops()
+            return pb.HeartbeatResponse(success=True)
         order = await self._upgrades.handle_report(request.node_id, _parse_upgrade_report(request.program))
         node = (await self._nodes.view()).get(request.node_id)
         kit = (
