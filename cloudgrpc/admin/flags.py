@@ -64,6 +64,7 @@ _USAGES = (
         "migrate-database --to URL",
         "copy SQLite to PostgreSQL and verify every\nrow; stop the gateway first",
     ),
+    ("rollback", "rollback-database", "go back to this version after an upgrade;\nstop the gateway first"),
     ("reset", "reset-database", "erase a development database"),
     ("keys", "key add NAME --role view|operate", "create another admin key"),
     ("keys", "key list, key revoke NAME", "list or revoke admin keys"),
@@ -80,7 +81,7 @@ _USAGES = (
 DATABASE_SUBCOMMANDS = {
     usage.split()[0]: f"cloudgrpc.servers.database.{module}"
     for module, usage, _ in _USAGES
-    if module in {"migrate", "reset"}
+    if module in {"migrate", "rollback", "reset"}
 }
 SUBCOMMANDS = {
     name: f"cloudgrpc.admin.commands.{module}"
@@ -287,6 +288,14 @@ For a Unix socket: postgresql://USER@/NAME?host=/run/postgresql"""
   cloudgrpc admin migrate-database --data-dir /srv/drive --yes"""
         parser.add_argument("--to", metavar="URL", help="postgresql://USER@HOST:PORT/NAME (default: from [database])")
         parser.add_argument("--restart", action="store_true", help="discard an interrupted copy and start again")
+    elif subcommand == "rollback-database":
+        parser.description = """Restore the backup that a newer version made before it migrated the database,
+so that this version can run again. Stop the gateway first. Files and accounts
+added since the upgrade are lost. If you installed with setup, use
+cloudgrpc upgrade --back instead."""
+        parser.epilog = """examples:
+  cloudgrpc admin rollback-database
+  cloudgrpc admin rollback-database --data-dir /srv/drive --yes"""
     else:
         parser.description = """Delete everything in the configured database: accounts, files, payments and
 nodes. This is intended for development and can't be undone. First stop all

@@ -15,13 +15,12 @@ from cloudgrpc.errors import CloudError, DatabaseUnavailable, SchemaNewer, Sqlit
 from cloudgrpc.meta import connection, db, schema_steps
 from cloudgrpc.meta.database import inspection
 from cloudgrpc.terminal.language import tr, translate_advice, trn
-from cloudgrpc.trust.secrets import MASTER, NO_KEYS, master_keys, secret_path
+from cloudgrpc.trust.secrets import existing_master_keys
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.core.encryption.rotation import MasterKeys
     from cloudgrpc.meta.database.inspection import PostgresInspection
 
 CHECK = "database"
@@ -163,12 +162,6 @@ def _check_account_keys(config: Config, steps: list[str]) -> Iterator[DoctorFind
     stored = inspection.read_account_keys(config.database, config.data_folder / db.SQLITE_FILE)
     if count := KeyCheck(Keyring(master.keys, master.current), stored).damaged_count:
         yield report_damaged_keys(CHECK, count)
-
-
-def existing_master_keys(config: Config) -> MasterKeys:
-    """Load the master keys like `master_keys`, but don't create the key file if it's missing."""
-    key_file = secret_path(config, MASTER)
-    return NO_KEYS if key_file and not key_file.exists() else master_keys(config)
 
 
 def report_damaged_keys(check: str, count: int) -> DoctorFinding:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import backup_file
 from cloudgrpc.config import Database
 from cloudgrpc.core.units import format_day
-from cloudgrpc.doctor.checks_database import existing_master_keys, report_damaged_keys
+from cloudgrpc.doctor.checks_database import report_damaged_keys
 from cloudgrpc.doctor.findings import DoctorFinding, failed, ok, wrong
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta import db, schema
@@ -20,6 +20,7 @@ from cloudgrpc.terminal.language import tr, trn
 from cloudgrpc.text.reasons import system_reason
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.certificate_authority import DAY_S
+from cloudgrpc.trust.secrets import existing_master_keys
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -138,7 +138,10 @@ class RowNotCopied(NotNow):
 class SchemaNewer(NotNow):
     code = "schema_newer"
     words = "This database is from a newer version of CloudGrpc (unknown schema migrations: {steps})."
-    hint = "Start the newer version of CloudGrpc."
+    hint = (
+        "Start the newer version again. Or, to go back to this version and lose the changes made since the upgrade, "
+        "stop the server and run: cloudgrpc admin rollback-database"
+    )
     shown_in = Shown.TERMINAL
     steps: str
 
@@ -155,6 +158,15 @@ class SqliteUnsupported(NotNow):
     )
     shown_in = Shown.TERMINAL
     folder: Place
+
+
+class UpgradeBackupFailed(NotNow):
+    code = "upgrade_backup_failed"
+    words = "Can't back up the database to {path} before migrating it: {reason}."
+    hint = "The database wasn't changed. Fix the problem and try again, or start the previous version."
+    shown_in = Shown.TERMINAL
+    path: Place
+    reason: Cause
 
 
 class SqliteTooOld(NotNow):

@@ -17,7 +17,7 @@ from cloudgrpc.meta.photos import media
 from cloudgrpc.meta.sharing import share_names, share_tombstones
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Callable, Collection
 
     import peewee
 
@@ -35,10 +35,11 @@ POSTGRES_TRIGGERS = """SELECT tgname, relname FROM pg_trigger JOIN pg_class ON p
     WHERE NOT tgisinternal AND pg_table_is_visible(tgrelid)"""
 
 
-def migrate(last: str | None = None) -> list[str]:
+def migrate(last: str | None = None, *, back_up: Callable[[], None] | None = None) -> list[str]:
     """Apply pending migrations in order, up to `last` if given, and return their names.
 
-    Gateways that start at the same time wait for each other.
+    Gateways that start at the same time wait for each other. `back_up` is called before the first change, and only if
+    there's a migration to apply.
 
     Raises: SchemaNewer if the database has migrations that this version doesn't know about. CopyUnfinished if the copy
     from SQLite to this database is incomplete. In both cases, the database is left unchanged.
@@ -53,6 +54,8 @@ def migrate(last: str | None = None) -> list[str]:
     if unknown:
         raise SchemaNewer(steps=", ".join(unknown))
     if any(not step.applied for step in runner.status()):
+        if back_up:
+            back_up()
         # The triggers refer to columns that a migration may drop. The gateway recreates them afterwards.
         drop_change_triggers()
     applied: list[str] = runner.up(last)

@@ -12,7 +12,7 @@ from cloudgrpc.core.database.node_backups import retention_s
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.database import snapshots
 from cloudgrpc.meta.payments import downgrade_check
-from cloudgrpc.setup import nightly_export, recovery, settings_file
+from cloudgrpc.setup import nightly_export, settings_file
 from cloudgrpc.setup.release_switch import BACKUPS, ReleaseSwitch, get_version, open_database
 from cloudgrpc.setup.releases import NAME
 from cloudgrpc.terminal import render
@@ -33,8 +33,7 @@ REVOCATIONS_MIGRATION = "0020_selling"
 def describe_switch(switch: ReleaseSwitch) -> list[str]:
     """Return the lines that tell the admin what a switch will do.
 
-    `recovery.status()` is empty if the gateway isn't responding. `earlier` equals `target` if the previous program no
-    longer exists on this machine.
+    `earlier` equals `target` if the previous program no longer exists on this machine.
     """
     target = get_version(switch.target)
     earlier = get_version(switch.earlier)
@@ -51,13 +50,6 @@ def describe_switch(switch: ReleaseSwitch) -> list[str]:
 
     if switch.earlier == switch.target:
         lines.append(tr("be irreversible, because the previous release was removed by pip or uninstall"))
-    elif switch.has_gateway and not switch.is_back and not recovery.status():
-        lines.append(
-            tr(
-                "be irreversible if the database migration succeeds, because the gateway is down and can't make the "
-                "backup that `--back` needs"
-            )
-        )
     return lines
 
 

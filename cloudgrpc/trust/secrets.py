@@ -118,6 +118,12 @@ def master_keys(config: Config) -> MasterKeys:
     return watched_master_keys(config).value
 
 
+def existing_master_keys(config: Config) -> MasterKeys:
+    """Load the master keys like `master_keys`, but don't create the key file if it's missing."""
+    key_file = secret_path(config, MASTER)
+    return NO_KEYS if key_file and not key_file.exists() else master_keys(config)
+
+
 def watched_master_keys(config: Config, clock: Callable[[], float] = time.monotonic) -> WatchedFile[MasterKeys]:
     """Return the master keys like `master_keys` does, but reload them when the file changes."""
     path = secret_path(config, MASTER)

@@ -221,7 +221,8 @@ def test_reinstall_keeps_files_and_node_only_setup_installs_no_gateway(world):
     server.sh("! curl -s 127.0.0.1:9090/healthz; test ! -e /opt/cloudgrpc/releases")
     server.sh(f"sudo cloudgrpc setup node --yes; cloudgrpc upgrade {server.release('next')} --yes")
     assert "gateway" not in server.sh("find /etc/systemd/system"), "a former server may serve as a box"
-    assert "irreversible if the database migration succeeds" in server.sh("sudo /opt/venv/cloudgrpc setup --yes")
+    server.sh("sudo /opt/venv/cloudgrpc setup --yes")
+    assert server.sh(f"ls {HOME}/before-upgrade").split() == ["0018_bad_days.backup"]
     check_state(drive, NEW_STATE)
 
 

@@ -150,7 +150,7 @@ def write(file: BinaryIO, program: str, *, with_keys: bool = False, is_last: boo
     tables = TABLES_WITH_KEYS if with_keys else INCLUDED_TABLES
     if is_last:
         tables = tables + MOVE_ONLY_TABLES
-    sections = [BackupSection(get_table_name(table), get_fields(table), _select_all(table)) for table in tables]
+    sections = [BackupSection(get_table_name(table), get_fields(table), select_all(table)) for table in tables]
     return write_rows(file, program, sections, schema.list_applied_migrations())
 
 
@@ -165,7 +165,7 @@ def write_rows(file: BinaryIO, program: str, sections: list[BackupSection], step
         cloudgrpc_backup=FORMAT,
         program=program,
         schema=[step for step in steps if step not in EXCLUDED_MIGRATIONS],
-        cluster_id=Cluster.get().cluster_id,
+        cluster_id=Cluster.select(Cluster.cluster_id).scalar(),
         made_at=now(),
         engine="postgres" if is_postgres() else "sqlite",
     )
@@ -201,7 +201,7 @@ def _read_section(section: BackupSection) -> Iterator[list[Any]]:
         yield [_convert_booleans(row, booleans) for row in batch] if booleans and not is_postgres() else batch
 
 
-def _select_all(table: type[Table]) -> Any:
+def select_all(table: type[Table]) -> Any:
     """Return a query for all rows of a table, in an order that a restore can insert them in."""
     if table is not Entry:
         return table.select()

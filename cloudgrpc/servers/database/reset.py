@@ -36,7 +36,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
     path = config.data_folder / db.SQLITE_FILE
     if not config.database.host:
         check_database(path, "there's no database to empty")
-    with _exclusive_access(config, description), database_reset.opened(config.database, config.data_folder):
+    with exclusive_access(config, description), database_reset.opened(config.database, config.data_folder):
         contents = database_reset.count_contents()
         if reason := _detect_production_use(contents):
             if not args.force:
@@ -52,7 +52,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
 
 
 @contextlib.contextmanager
-def _exclusive_access(config: Config, description: str) -> Iterator[None]:
+def exclusive_access(config: Config, description: str) -> Iterator[None]:
     """Lock the data folder to stop gateways from opening its SQLite database.
 
     PostgreSQL doesn't need a lock, because `database_reset.check_unused` detects gateways by their database

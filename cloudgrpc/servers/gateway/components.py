@@ -530,7 +530,7 @@ class DatabaseComponents:
         keys = self_backup.sealing_keys(config)
         self.cluster_choice = ClusterChoice(database, nodes, keys)
         store = BackupStore(nodes, keys, built.cluster.is_local, config.data_folder)
-        way_back_at = upgrade_backups.earliest_rollback_time
+        way_back_at = partial(upgrade_backups.earliest_rollback_time, config)
         is_on_trial = (config.data_folder / UPGRADE_TEST_MARKER).exists()
         self.timelines = Timelines(database, store, nodes, built.restore_mode, config.upkeep, keys=keys)
         self.log_shipper = LogShipper(

@@ -116,7 +116,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
     """Run the gateway until a signal stops it.
 
     Raises: PlaintextRefused, PortInUse, FolderInUse, SchemaNewer, CopyUnfinished, SettingsWrong, DatabaseUnavailable,
-    MasterKeyMissing, MasterKeyElsewhere.
+    MasterKeyMissing, MasterKeyElsewhere, UpgradeBackupFailed.
     """
     trust = GatewayCertificates.open(config)
     _check_settings(config, trust)
@@ -186,13 +186,14 @@ async def _stop_serving(
     components: GatewayComponents, http: HttpServers, server: grpc.aio.Server, cluster_server: grpc.aio.Server | None
 ) -> None:
     """Stop serving clients, send their final changes to the nodes, and only then close the nodes' tunnels."""
-    await components.monitoring.health.stop()
-    # Close the feed first, because stopping the servers would cut off the event streams.
-    await components.monitoring.feed.close()
-    await http.stop()
-    if cluster_server:
-        await server.stop(SHUTDOWN_GRACE_S)
-    await components.database.log_shipper.flush(FINAL_FLUSH_TIMEOUT_S)
+    async with components.database.log_shipper.shutting_down():
+        await components.monitoring.health.stop()
+        # Close the feed first, because stopping the servers would cut off the event streams.
+        await components.monitoring.feed.close()
+        await http.stop()
+        if cluster_server:
+            await server.stop(SHUTDOWN_GRACE_S)
+        await components.database.log_shipper.flush(FINAL_FLUSH_TIMEOUT_S)
     components.cluster.tunnels.stop()
     await (cluster_server or server).stop(SHUTDOWN_GRACE_S)
     # Without certificates, clients and nodes share one server, which was still accepting changes until now.
@@ -241,7 +242,7 @@ async def _prepare_database(
     logged = ""
     while not stop.is_set():
         try:
-            await database.run(schema.migrate)
+            await database.run(upgrade_backups.back_up_and_migrate, config)
 
             # Check this before creating the cluster, or a second start would treat it as an existing server.
             if await database.run(schema.is_new):
@@ -350,7 +351,8 @@ def _build_campay(config: Config) -> CampayClient | None:
     # Importing Campay's HTTP client takes 0.1 s, so only gateways that sell storage import it.
     from cloudgrpc.integrations.campay.client import CampayClient
 
-    return CampayClient(config.campay, needs_plain_ids=partial(upgrade_backups.can_return_to, LAST_PLAIN_ID_MIGRATION))
+    needs_plain_ids = partial(upgrade_backups.can_return_to, config, LAST_PLAIN_ID_MIGRATION)
+    return CampayClient(config.campay, needs_plain_ids=needs_plain_ids)
 
 
 async def _print_startup_message(

@@ -169,7 +169,7 @@ def _database_tasks(built: GatewayComponents) -> dict[str, MaintenanceTask]:
         "backups": MaintenanceTask(built.database.node_backups.run_once),
         "backup copies": MaintenanceTask(built.database.log_keeper.run_once),
         "database damage": periodic(built.database.damage_watch.run_once),
-        "upgrade backups": MaintenanceTask(partial(upgrade_backups.delete_expired, database, config.upkeep)),
+        "upgrade backups": MaintenanceTask(partial(upgrade_backups.delete_expired, database, config)),
         "old events": MaintenanceTask(built.monitoring.feed.clean_up, is_pausable=False),
         "event trimming": MaintenanceTask(RecordTrimmer(database).round),
         "key rewrapping": MaintenanceTask(KeyRewrapper(database).round),

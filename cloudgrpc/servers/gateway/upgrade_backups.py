@@ -1,40 +1,113 @@
-"""Track the backups left by `cloudgrpc upgrade`, and delete them after the retention period in the terms.
+"""Back up the database before a migration, and delete those backups after the retention period in the terms.
 
-These backups let `upgrade --back` undo a migration. They also contain accounts that have since been erased, so they
-can't be kept until the next upgrade.
+These backups let `upgrade --back` and `admin rollback-database` undo a migration. They also contain accounts that have
+since been erased, so they can't be kept until the next upgrade.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
+import tempfile
+import time
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc import __version__
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.database.node_backups import retention_s
-from cloudgrpc.errors import LocalFile
-from cloudgrpc.meta import schema_steps
+from cloudgrpc.errors import LocalFile, UpgradeBackupFailed
+from cloudgrpc.meta import schema, schema_steps
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS
+from cloudgrpc.meta.database import database_reset, recent_backups, upgrade_backup
+from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS, UPGRADE_TEST_MARKER
+from cloudgrpc.system import files
+from cloudgrpc.system.flushing import flush_folder
+from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
-    from cloudgrpc.config import Upkeep
+    from cloudgrpc.config import Config
     from cloudgrpc.meta.db import Database
 
 log = logging.getLogger(__name__)
 
 # The maximum time it takes to write a backup file. A backup reflects the database as it was when writing began.
 MAX_WRITE_TIME_S = 3600
+PIECE_BYTES = 1 << 20
+
+# The file in the data folder that lists this version's tables, so that an older version knows which ones to drop. A
+# PostgreSQL database may also contain other programs' tables.
+TABLE_NAMES_FILE = "database-tables.txt"
 
 
-def earliest_rollback_time() -> int | None:
-    """Return a timestamp just before the oldest backup that `upgrade --back` could restore, if there is one.
+def get_folder(config: Config) -> Path:
+    """Return the folder that `upgrade` has created in the working directory, or else one in the data folder."""
+    folder = Path(UPGRADE_BACKUPS)
+    return folder if folder.is_dir() else config.data_folder / UPGRADE_BACKUPS
+
+
+def get_path(config: Config, schema_step: str) -> Path:
+    return get_folder(config) / f"{schema_step}.backup"
+
+
+def back_up_and_migrate(config: Config) -> None:
+    """Apply any pending migrations, after backing up the database. Call this in a transaction.
+
+    Raises: UpgradeBackupFailed, in which case the database is unchanged; and anything that `schema.migrate` raises.
+    """
+    backup_times: list[int] = []
+
+    def back_up() -> None:
+        if not upgrade_backup.has_cluster():
+            return
+        path = get_path(config, schema.list_applied_migrations()[-1])
+        try:
+            files.write_private(config.data_folder / TABLE_NAMES_FILE, ["\n".join(database_reset.OWN_TABLES).encode()])
+            if not _is_written_by_upgrade(config, path):
+                backup_times.append(_write_backup(path))
+        except OSError as error:
+            raise UpgradeBackupFailed(path=path, reason=system_reason(error)) from error
+
+    schema.migrate(back_up=back_up)
+    # This makes full nodes keep the backup's chunks. It needs the current schema.
+    for made_at in backup_times:
+        recent_backups.finish(recent_backups.begin(), made_at)
+
+
+def _is_written_by_upgrade(config: Config, path: Path) -> bool:
+    """Return whether the `upgrade` in progress has just had the previous release's gateway write this backup."""
+    is_upgrading = (config.data_folder / UPGRADE_TEST_MARKER).exists()
+    return is_upgrading and path.exists() and time.time() - path.stat().st_mtime < MAX_WRITE_TIME_S
+
+
+def _write_backup(path: Path) -> int:
+    """Write the backup to disk, and return its timestamp. Raises: OSError."""
+    log.info("backing up the database to %s before migrating it", path)
+    path.parent.mkdir(mode=0o700, exist_ok=True)
+    with tempfile.TemporaryFile(dir=path.parent) as file:
+        result = upgrade_backup.write(file, __version__)
+        file.seek(0)
+        files.write_private(path, iter(partial(file.read, PIECE_BYTES), b""))
+    flush_folder(path.parent)
+    flush_folder(path.parent.parent)
+    return result.made_at
+
+
+def read_table_names(config: Config) -> list[str]:
+    """Return the tables of the version that last migrated the database. Raises: LocalFile."""
+    content = private_files.read(config.data_folder / TABLE_NAMES_FILE, is_secret=False) or b""
+    return content.decode().split()
+
+
+def earliest_rollback_time(config: Config) -> int | None:
+    """Return a timestamp just before the oldest backup that a rollback could restore, if there is one.
 
     Each file is named after its last migration. A rollback never restores a backup that has the current schema.
     """
     try:
-        backups = _list_backups(Path(UPGRADE_BACKUPS))
+        backups = _list_backups(get_folder(config))
     except OSError:
         # This must not stop the change log. If the failure persists, `delete_expired` will report it.
         return None
@@ -44,17 +117,14 @@ def earliest_rollback_time() -> int | None:
     return int((min(mtimes_s) - MAX_WRITE_TIME_S) * SECOND_US)
 
 
-def can_return_to(migration: str) -> bool:
+def can_return_to(config: Config, migration: str) -> bool:
     """Return whether a backup is kept for going back to a release that ends with this migration or an earlier one."""
-    return any(path.stem <= migration for path in Path(UPGRADE_BACKUPS).glob("*.backup"))
+    return any(path.stem <= migration for path in get_folder(config).glob("*.backup"))
 
 
-async def delete_expired(database: Database, settings: Upkeep) -> None:
-    """Delete expired backups from the gateway's working directory.
-
-    Raises: LocalFile.
-    """
-    folder = Path(UPGRADE_BACKUPS)
+async def delete_expired(database: Database, config: Config) -> None:
+    """Delete expired backups. Raises: LocalFile."""
+    folder = await asyncio.to_thread(get_folder, config)
     try:
         backups = await asyncio.to_thread(_list_backups, folder)
         if not backups:
@@ -62,9 +132,9 @@ async def delete_expired(database: Database, settings: Upkeep) -> None:
         # While the clock is unconfirmed, the confirmed time is 0, so nothing expires.
         now_s = await database.read(confirmed_now) / SECOND_US
         for path, mtime_s in backups.items():
-            if now_s - mtime_s > retention_s(settings.backup_s, settings.grace_s):
+            if now_s - mtime_s > retention_s(config.upkeep.backup_s, config.upkeep.grace_s):
                 await asyncio.to_thread(path.unlink, missing_ok=True)
-                log.info("deleted expired backup %s; `upgrade --back` can no longer restore it", path)
+                log.info("deleted expired backup %s; the upgrade can no longer be rolled back", path)
     except OSError as error:
         raise LocalFile(path=folder, reason=error.strerror or error) from error
 
