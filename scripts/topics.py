@@ -29,7 +29,7 @@ EXTRA_TOPICS = {
     "config.toml": ["config"],
     "database": ["backups"],
     "decoder": ["photos"],
-    "deploy": ["servers"],
+    "deploy": ["servers", "docker"],
     "deployment.py": ["serve"],
     "docs": ["repository"],
     "doctor": ["cli"],
@@ -61,6 +61,7 @@ RELEASE_PARTS = {
     OTHER_TOPICS_PART: [],
     "clients": ["page", "windows"],
     "setup": ["setup"],
+    "docker": ["docker"],
     "executable": ["executable"],
     "benchmarks": ["benchmarks"],
 }

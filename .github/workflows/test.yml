@@ -6,6 +6,11 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      part:
+        description: The part of the release tests to run instead of the usual tests
+        type: string
+        default: ""
 
 permissions:
   contents: read
@@ -20,10 +25,14 @@ jobs:
       # The tests use namespaces to simulate machines, and they mount drives. They also kill processes, so init has to
       # reap the orphans.
       options: --privileged --init --shm-size 2g
+      # The tests' Docker engine stores its images here, which doesn't work on the container's own file system.
+      volumes: [/var/tmp]
     steps:
       - uses: actions/checkout@v7
         with:
           # The upgrade tests run earlier releases from the Git history.
           fetch-depth: 0
           persist-credentials: false
-      - run: .ci/run
+      - run: .ci/run ${PART:+--release "$PART"}
+        env:
+          PART: ${{ inputs.part }}

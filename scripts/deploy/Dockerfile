@@ -1,13 +1,18 @@
 # Build from the repository root: docker build -f scripts/deploy/Dockerfile -t cloudgrpc:0.6.0 .
-FROM python:3.11-slim-bookworm AS build
+# The source is copied last, so that changing it doesn't reinstall any packages.
+FROM python:3.11-slim-bookworm AS packages
+COPY scripts/locks/run.txt /source/scripts/locks/
+# pip has its own environment, which keeps it out of the image.
+RUN python3 -m venv /opt/pip \
+    && python3 -m venv --without-pip /opt/cloudgrpc \
+    && /opt/pip/bin/pip --python /opt/cloudgrpc/bin/python install --no-cache-dir --no-deps --require-hashes \
+        -r /source/scripts/locks/run.txt
+
+FROM packages AS program
 WORKDIR /source
-COPY scripts/locks/run.txt scripts/locks/
-RUN python3 -m venv /opt/cloudgrpc \
-    && /opt/cloudgrpc/bin/pip install --no-cache-dir --no-deps --require-hashes -r scripts/locks/run.txt
 COPY pyproject.toml README.md LICENSE config.toml ./
 COPY cloudgrpc cloudgrpc
-RUN /opt/cloudgrpc/bin/pip install --no-cache-dir --no-deps . \
-    && /opt/cloudgrpc/bin/pip uninstall --yes pip setuptools
+RUN /opt/pip/bin/pip --python /opt/cloudgrpc/bin/python install --no-cache-dir --no-deps --root /program .
 
 FROM python:3.11-slim-bookworm
 # ffmpeg is needed for video previews.
@@ -17,17 +22,15 @@ RUN apt-get update \
 RUN groupadd --gid 10001 cloudgrpc \
     && useradd --no-log-init --uid 10001 --gid 10001 --home-dir /data cloudgrpc \
     && install -d -o 10001 -g 10001 -m 700 /data
-COPY --from=build /opt/cloudgrpc /opt/cloudgrpc
-COPY scripts/deploy/entrypoint.sh /opt/
-ENV PATH=/opt/cloudgrpc/bin:$PATH PYTHONUNBUFFERED=1 CLOUDGRPC_HTTP_PORT=9090
-# A restore sorts large tables in temporary files, and /tmp is in memory.
-ENV SQLITE_TMPDIR=/data
-USER 10001:10001
-# CloudGrpc only writes here and to /tmp.
+COPY --from=packages /opt/cloudgrpc /opt/cloudgrpc
+LABEL org.opencontainers.image.title="CloudGrpc" org.opencontainers.image.licenses="MIT AND GPL-2.0-or-later"
+# A restore sorts large tables in temporary files, and /tmp may be in memory.
+ENV PATH=/opt/cloudgrpc/bin:$PATH PYTHONUNBUFFERED=1 SQLITE_TMPDIR=/data CLOUDGRPC_CONTAINER=1 CLOUDGRPC_HTTP_PORT=9090
+# There's no USER, because CloudGrpc switches to PUID and PGID itself. There's no VOLUME either, because an anonymous
+# volume would hide a forgotten mount until the container is replaced.
 WORKDIR /data
-VOLUME /data
 EXPOSE 8080 9090 50051
-# On a node, the health check requires --http-port 9090.
-HEALTHCHECK --interval=15s --timeout=10s --start-period=60s \
-    CMD ["python3", "-c", "from urllib.request import urlopen; urlopen('http://127.0.0.1:9090/healthz', timeout=5)"]
+HEALTHCHECK --interval=30s --timeout=25s --start-period=120s CMD ["sh", "/opt/healthcheck.sh"]
 ENTRYPOINT ["sh", "/opt/entrypoint.sh"]
+COPY scripts/deploy/entrypoint.sh scripts/deploy/healthcheck.sh scripts/deploy/LICENCE.txt /opt/
+COPY --from=program /program/opt/cloudgrpc /opt/cloudgrpc

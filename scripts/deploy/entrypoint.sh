@@ -1,11 +1,24 @@
 #!/bin/sh
-# Run a CloudGrpc command in the image. With no arguments, run a gateway that other machines can reach.
+# Run a CloudGrpc command in the image. With no arguments, run a complete server, or only a gateway if this deployment
+# was made for that: up to 0.6.0, that's what the image did by default.
 set -eu
-if [ $# = 0 ]; then
-    # A reachable gateway needs TLS, so create certificates unless the admin has provided their own settings.
-    if [ -z "${CLOUDGRPC_CONFIG:-}${CLOUDGRPC_CLUSTER_ALLOW_PLAINTEXT:-}" ] && [ ! -e config.toml ] && [ ! -e .env ]; then
-        cloudgrpc certs init ${DRIVE_NAME:+--name "$DRIVE_NAME"} --yes
-    fi
-    set -- gateway --host 0.0.0.0
+
+has_own_settings() {
+    [ -n "${CLOUDGRPC_CONFIG:-}${CLOUDGRPC_CLUSTER_ALLOW_PLAINTEXT:-}" ] || [ -e config.toml ] || [ -e .env ]
+}
+
+if [ $# != 0 ]; then
+    exec cloudgrpc "$@"
+elif [ -e serve.json ]; then
+    exec cloudgrpc serve
+elif [ ! -e cloudgrpc-data ] && [ -n "${CLOUDGRPC_URL:-}" ]; then
+    exec cloudgrpc serve
+elif has_own_settings; then
+    exec cloudgrpc gateway --host 0.0.0.0
+elif [ -e cloudgrpc-data ] || [ -n "${DRIVE_NAME:-}" ]; then
+    # A gateway that other machines can reach needs TLS.
+    cloudgrpc certs init ${DRIVE_NAME:+--name "$DRIVE_NAME"} --yes
+    exec cloudgrpc gateway --host 0.0.0.0
+else
+    exec cloudgrpc serve
 fi
-exec cloudgrpc "$@"

@@ -8,4 +8,5 @@ for name in admin.key cluster.key database.password digest.key master.key; do
     openssl rand -base64 32 > secrets/.new
     mv secrets/.new "secrets/$name"
 done
-echo "Keep a copy of $PWD/secrets elsewhere. Without master.key no file can be read."
+echo "No file can be read without $PWD/secrets/master.key. Once the server is running, get a recovery code:"
+echo "  docker compose exec gateway cloudgrpc secrets code"

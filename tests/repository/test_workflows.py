@@ -1,4 +1,4 @@
-"""Check that the GitHub workflows are valid, have read-only permissions, and only run the project's own scripts."""
+"""Check that the GitHub workflows are valid, and only publish tested releases with the least permissions."""
 
 from __future__ import annotations
 
@@ -25,13 +25,34 @@ def test_actionlint_accepts_the_workflows() -> None:
     assert result.returncode == 0, result.stdout + result.stderr
 
 
-def test_workflows_only_run_commands_that_developers_can_run() -> None:
+def read_jobs(name: str) -> dict[str, str]:
+    """Return the text of each job in a workflow."""
+    jobs = (ROOT / ".github" / "workflows" / name).read_text(encoding="utf-8").partition("\njobs:\n")[2]
+    return dict(re.findall(r"(?m)^  ([\w-]+):\n((?:    .*\n|\n)*)", jobs))
+
+
+def test_workflows_only_use_actions_from_github() -> None:
     text = "".join(path.read_text(encoding="utf-8") for path in WORKFLOWS)
-    assert set(re.findall(r"\brun: (.*)", text)) == {".ci/run", "python3 scripts/build.py --release"}
-    assert set(re.findall(r"\buses: ([^.].*)@", text)) == {"actions/checkout", "actions/upload-artifact"}
+    assert set(re.findall(r"\buses: ([^.]\w*)/", text)) == {"actions"}
 
 
 @pytest.mark.parametrize("path", WORKFLOWS, ids=lambda path: path.name)
-def test_workflow_has_read_only_permissions(path: Path) -> None:
+def test_workflow_is_read_only_by_default(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
-    assert re.findall(r"permissions:.*\n(?: .*\n)*", text) == ["permissions:\n  contents: read\n"]
+    assert re.findall(r"(?m)^permissions:.*\n(?: .*\n)*", text) == ["permissions:\n  contents: read\n"]
+
+
+def test_only_publishing_jobs_can_write_and_they_have_no_checkout() -> None:
+    jobs = {name: job for path in WORKFLOWS for name, job in read_jobs(path.name).items() if "permissions:" in job}
+    permissions = {name: re.findall(r"(\S+): (?:write|read)", job) for name, job in jobs.items()}
+    assert permissions == {"publish-image": ["packages"], "publish-release": ["contents"]}
+    assert not any("checkout" in job for job in jobs.values())
+
+
+def test_release_is_published_only_after_every_release_part_has_passed() -> None:
+    jobs = read_jobs("release.yml")
+    (parts,) = re.findall(r"all_parts=\((.*)\)", (ROOT / ".ci" / "run").read_text(encoding="utf-8"))
+    assert f"part: [{', '.join(parts.split())}]" in jobs["release-test"]
+    assert "needs: test\n" in jobs["release-test"]
+    assert "needs: [release-test, build, build-image]" in jobs["publish-image"]
+    assert "needs: publish-image" in jobs["publish-release"]

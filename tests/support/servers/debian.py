@@ -32,10 +32,13 @@ DEBIAN_13 = DebianRelease("trixie", "3.13")
 
 CACHE = Path("/var/tmp/cloudgrpc-debian")
 LOCK = Path(__file__).resolve().parents[3] / "scripts/locks/build.txt"
-BUILD = """
+# The start of a build script. It sets $mirror to the Debian mirror that this machine uses, if there is one.
+FIND_MIRROR = """
 umask 022
 mirror=$(apt-get indextargets --no-release-info --format '$(RELEASE) $(REPO_URI)' 'Component: main' |
     awk '$1 ~ /^(bookworm|trixie|oldstable|stable)$/ && !found++ { print $2 }')
+"""
+INSTALL = """\
 debootstrap --variant=minbase \
     --include=systemd-sysv,dbus,apt-utils,python3,curl,wget,ca-certificates,iproute2,procps,sudo,e2fsprogs \
     "$RELEASE" . "${mirror:-http://deb.debian.org/debian}"
@@ -59,6 +62,7 @@ echo server > etc/hostname
 rm etc/systemd/system/timers.target.wants/*
 : > etc/machine-id
 """
+BUILD = FIND_MIRROR + INSTALL
 
 
 def system(release: DebianRelease) -> Path:

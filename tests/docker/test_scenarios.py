@@ -1,0 +1,212 @@
+"""Follow the manual's Docker instructions on a real engine. The scenarios share a file because they can't overlap."""
+
+from __future__ import annotations
+
+import re
+import resource
+import shutil
+import subprocess
+
+import pytest
+
+from cloudgrpc.meta import schema_steps
+from support.clients.browser_tab import BrowserTab, launch_browser
+from support.executable import RELEASE_0_6_0
+from support.faults.namespaces import HOME_ADDRESS
+from support.next_version import add_next_migration, copy_source
+from support.program import ROOT
+from support.servers import docker_cache
+from support.servers.compose_project import EMAIL, ComposeProject
+from support.servers.docker_engine import run_engine
+from support.servers.family import SIGN_IN_LINK, take_photo, upload_via_web_app
+from support.servers.smtp import SelfSignedCertificate
+
+pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(3000)]
+
+HOME_URL = f"http://{HOME_ADDRESS}:8080"
+USER_ID = 1234
+DOMAIN = "drive.example.org"
+IMAGE = re.search(r"image: (cloudgrpc:\S+)", (ROOT / "scripts/deploy/compose.yaml").read_text())[1]
+NOFILE_IN_0_6_0 = 65536
+
+
+@pytest.fixture
+def engine():
+    with run_engine() as engine:
+        docker_cache.download_wheels(ROOT)
+        yield engine
+
+
+def test_home_server_survives_restart_rollback_and_losing_a_disk_and_its_data(engine, tmp_path):
+    clone = copy_source(tmp_path / "clone")
+    project = configure_home_server(engine, clone, tmp_path)
+    project.sh("docker compose up -d --wait")
+    photo = take_photo(tmp_path / "photo.jpg")
+    project.key = engine.phone.call(lambda: upload_in_browser(re.search(SIGN_IN_LINK, project.logs())[0], photo))
+    code = project.create_recovery_code()
+    check_container_conventions(project, code)
+
+    project.upload("before-restart")
+    engine.reboot()
+    project.wait(lambda: project.succeeds("serve --check"))
+    project.check_files()
+
+    upgrade_and_go_back(project, clone)
+    replace_second_disk(project)
+
+    # The server's own disk fails during a shutdown that follows immediately after these uploads.
+    project.upload(*(f"last-{number}" for number in range(5)))
+    engine.shut_down()
+    shutil.rmtree(project.folder / "data")
+    engine.boot()
+    project.wait(lambda: "serve --recover" in project.logs())
+    assert not project.succeeds("serve --check")
+    assert not list(project.folder.glob("data/secrets/*.key"))
+    project.cloudgrpc("serve --recover --yes", code)
+    project.wait(lambda: project.succeeds("serve --check"))
+    project.upload("after-recovery")
+    project.check_files()
+    project.request(photo.name, f"-o {tmp_path}/downloaded")
+    assert (tmp_path / "downloaded").read_bytes() == photo.read_bytes()
+    assert not re.search(r"sudo|systemctl|journalctl|Traceback", project.logs())
+
+
+def configure_home_server(engine, clone, tmp_path):
+    """Connect two disks, and fill in the Compose file."""
+    for name in "ab":
+        engine.add_disk(tmp_path / "mnt" / name)
+    engine.reboot()
+    folder = clone / "scripts/deploy/home"
+    compose = (folder / "compose.yaml").read_text().replace("/mnt/", f"{tmp_path}/mnt/")
+    compose = compose.replace("CLOUDGRPC_URL:", f"CLOUDGRPC_URL: {HOME_URL}")
+    compose = compose.replace("CLOUDGRPC_OWNER:", f"CLOUDGRPC_OWNER: {EMAIL}")
+    compose = compose.replace("TZ:", f"PUID: {USER_ID}\n      PGID: {USER_ID}\n      TZ: Africa/Douala")
+    (folder / "compose.yaml").write_text(compose)
+    return ComposeProject(engine, folder, "cloudgrpc", HOME_URL)
+
+
+def upload_in_browser(link, photo):
+    with launch_browser("--no-proxy-server") as browser:
+        return upload_via_web_app(BrowserTab(browser, None, "phone", base_url=HOME_URL), link, photo)
+
+
+def check_container_conventions(project, code):
+    data = project.folder / "data"
+    assert {(path.lstat().st_uid, path.lstat().st_gid) for path in data.rglob("*")} == {(USER_ID, USER_ID)}
+    assert "Africa/Douala" in (data / "config.toml").read_text()
+    assert code not in project.logs()
+    variables = f"-e CLOUDGRPC_URL={HOME_URL} -e CLOUDGRPC_OWNER={EMAIL}"
+    without_mount = project.engine.run(f"docker run --rm {variables} cloudgrpc-home-cloudgrpc")
+    assert without_mount.returncode != 0
+    assert "/data" in without_mount.stderr
+
+
+def upgrade_and_go_back(project, clone):
+    with add_next_migration(clone):
+        project.sh("docker compose up -d --build --wait")
+    assert (project.folder / f"data/before-upgrade/{schema_steps.list_names()[-1]}.backup").exists()
+    project.check_files()
+    project.request("after-upgrade", "-X MKCOL")
+
+    project.sh("docker compose up -d --build")
+    project.wait(lambda: "admin rollback-database" in project.logs())
+    project.sh("docker compose stop")
+    project.sh("docker compose run --rm -T cloudgrpc admin rollback-database --yes")
+    project.sh("docker compose up -d")
+    project.wait(lambda: project.admin_json("reconcile").get("nodes_waiting") == [])
+    project.cloudgrpc("admin reconcile --open --yes")
+    project.wait(lambda: project.succeeds("serve --check"))
+    assert "after-upgrade" not in project.request("", "-X PROPFIND -H 'Depth: 1'")
+    project.upload("after-rollback")
+    project.check_files()
+
+
+def replace_second_disk(project):
+    engine = project.engine
+    mount_point = engine.disks.pop()
+    engine.reboot()
+    project.wait(lambda: "--replace-disk /disks/b" in project.logs())
+    project.check_files()
+    assert not list(mount_point.iterdir()), "an unmounted disk's empty folder must not be used"
+
+    engine.shut_down()
+    engine.add_disk(mount_point)
+    engine.boot()
+    project.wait(lambda: project.admin_json("--status"))
+    project.cloudgrpc("serve --replace-disk /disks/b --yes")
+    project.wait(lambda: project.admin_json("--status").get("state") == "healthy")
+    project.wait(lambda: project.sh("docker compose exec -T cloudgrpc find /disks/b -name recovery.sealed"))
+
+
+def test_seller_upgrades_from_0_6_0_files_and_recovers_last_uploads_with_code(engine, tmp_path):
+    released = tmp_path / "released"
+    released.mkdir()
+    sources = subprocess.check_output(["git", "archive", RELEASE_0_6_0], cwd=ROOT)
+    subprocess.run(["tar", "-xC", released], input=sources, check=True)
+    engine.build(released, "cloudgrpc:0.6.0")
+    project = configure_seller(engine, released / "scripts/deploy")
+    project.sh("docker compose up -d --wait")
+    project.cloudgrpc(f"admin user add {EMAIL} Anna --no-mail --yes")
+    project.key = project.cloudgrpc(f"admin access-key add {EMAIL} phone").strip()
+    project.upload("on-0.6.0")
+
+    # The unchanged files of 0.6.0 get a gateway from the new image.
+    engine.build(ROOT, "cloudgrpc:0.6.0")
+    project.sh("docker compose up -d --wait")
+    assert project.sh("docker compose exec -T gateway ls cloudgrpc-data/before-upgrade") == "0021_lasting.backup\n"
+    project.upload("on-new-image")
+    project.check_files()
+
+    # Switch to the current files.
+    shutil.copytree(copy_source(tmp_path / "clone") / "scripts/deploy", project.folder, dirs_exist_ok=True)
+    (project.folder / "compose.override.yaml").unlink(missing_ok=True)
+    engine.build(ROOT, IMAGE)
+    project.sh("docker compose up -d --wait")
+    code = project.create_recovery_code()
+    find_kit = "docker compose exec -T node1 find /data -name recovery.sealed"
+    project.wait(lambda: project.sh(find_kit))
+
+    # The engine stops all containers at once. Without their secrets, none of them can catch up after the boot.
+    project.upload(*(f"last-{number}" for number in range(20)))
+    engine.shut_down()
+    shutil.rmtree(project.folder / "secrets")
+    engine.boot()
+    project.sh("docker compose down && docker volume rm cloudgrpc_gateway cloudgrpc_postgres")
+    recover_seller(project, code)
+    project.upload("after-recovery")
+    project.check_files()
+
+
+def configure_seller(engine, folder):
+    (folder / "tls").mkdir()
+    certificate = SelfSignedCertificate.make(folder, f"DNS:{DOMAIN}")
+    shutil.copy(certificate.file, folder / "tls/fullchain.pem")
+    shutil.copy(certificate.key, folder / "tls/privkey.pem")
+    if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < NOFILE_IN_0_6_0:
+        # On such a machine, these files never worked with any image.
+        services = ("proxy", "gateway", "node1", "node2", "node3")
+        overrides = "".join(f"  {service}:\n    ulimits: !reset null\n" for service in services)
+        (folder / "compose.override.yaml").write_text(f"services:\n{overrides}")
+    options = f"--cacert {certificate.file} --resolve {DOMAIN}:443:{HOME_ADDRESS}"
+    project = ComposeProject(engine, folder, "gateway", f"https://{DOMAIN}", options)
+    make_secrets(project)
+    return project
+
+
+def make_secrets(project):
+    project.sh("./make-secrets.sh")
+    project.sh("chown -R 10001 secrets/* tls && chgrp 10001 secrets && chmod 750 secrets")
+
+
+def recover_seller(project, code):
+    project.sh("install -d -o 10001 -g 10001 recovered")
+    mounts = '-v cloudgrpc_node1:/node:ro -v "$PWD/recovered:/data"'
+    project.sh(f"docker run --rm -i {mounts} {IMAGE} secrets restore /node", code)
+    project.sh("mkdir -p secrets && cp recovered/cloudgrpc-data/secrets/*.key secrets")
+    assert DOMAIN in (project.folder / "recovered/cloudgrpc-data/restored-settings/config.toml").read_text()
+    make_secrets(project)
+    project.sh("docker compose up -d --wait")
+    project.wait(lambda: [node["status"] for node in project.admin_json("--nodes")] == ["online"] * 3)
+    project.cloudgrpc("admin backups --restore newest --yes")
+    project.wait(lambda: project.admin_json("reconcile").get("nodes_waiting") == [])
+    project.cloudgrpc("admin reconcile --open --yes")
