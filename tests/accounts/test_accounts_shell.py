@@ -316,9 +316,11 @@ def test_rejected_export_leaves_no_file(person: ShellUser, alice: GrpcUser) -> N
 
 def test_account_is_closed_with_code_and_can_be_reopened(person: ShellUser, alice: GrpcUser) -> None:
     phone = person.cluster.login(alice.email)
+    alice.share(alice.mkdir("Team"), "colleague@example.org")
     terminal = person.terminal("account", "close")
     terminal.expect_exact(f"close the account for {alice.email}")
     terminal.expect_exact("account reopen")
+    terminal.expect_exact("1 person will immediately lose access")
     terminal.expect_exact(CODE_PROMPT)
     terminal.sendline(person.codes(alice.email)[-1])
     terminal.expect(r"Your account is closed. Your files will be deleted on (\d{4}-\d\d-\d\d)")

@@ -30,6 +30,7 @@ from cloudgrpc.meta.files import (
     folder_lists,
     losses,
     purging,
+    recent_files,
     rewinding,
     trash,
     trash_and_versions,
@@ -42,6 +43,7 @@ from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.files.file_search import SearchFilter
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.files.trash import RestoreTarget
+from cloudgrpc.meta.links import sharing_previews
 from cloudgrpc.meta.models import DATABASE, new_id
 from cloudgrpc.meta.monitoring import overview
 from cloudgrpc.meta.nodes import certificates, node_admin, nodes
@@ -350,6 +352,22 @@ def test_sharing_search_and_history_queries_avoid_full_scans_and_sorts(database:
         partial(sharing.unshare_with, alice, file_id, "a@b.c"),
         partial(sharing.delete_expired, 10),
         sorts=False,
+    )
+
+
+def test_recent_shared_files_and_sharing_preview_avoid_full_scans(database: Meta, statements: SqlRecorder) -> None:
+    alice, bob = database.enroll(), database.enroll()
+    folder_id = database.run(changes.make_folder, alice, "", "Team", LIMITS).folder_id
+    file_id = database.put(alice, "a", 10, parent_id=folder_id)
+    database.run(sharing.share, alice, folder_id, bob.email, Terms("read", None))
+    database.run(sharing.respond, bob, alice.email, "accept")
+    assert_no_full_scans(
+        database,
+        statements,
+        partial(recent_files.list_page, bob, None, 10),
+        partial(recent_files.list_page, bob, (1 << 60, "f"), 10),
+        partial(sharing_previews.read, alice, [file_id], ""),
+        partial(sharing_previews.read, alice, [file_id, folder_id], ""),
     )
 
 

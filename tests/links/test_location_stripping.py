@@ -19,6 +19,7 @@ from cloudgrpc.core.photos import location_stripping
 from cloudgrpc.core.photos.location_checks import LocationNotRemovable
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import CHUNK, content
+from support.clients.shell_user import ShellUser
 from support.installed_programs import installed
 from support.media_files import DOUALA, encode_image, jpeg, scene, video
 
@@ -193,7 +194,7 @@ def test_fragmented_video_is_stripped(tmp_path):
     assert (has_position, probe_video(strip_location(film), tmp_path)) == (True, (False, frames))
 
 
-def test_sender_is_told_exactly_the_files_that_link_withholds(user):
+def test_sender_is_told_exactly_the_files_that_link_withholds(user, tmp_path):
     folder = user.mkdir("Scans")
     inner = user.mkdir("Old", folder)
     files = {"scan.tif": tiff(), "gps.tif": geotagged("TIFF"), "a.jpg": PHOTO, "a.xmp": XMP, "notes.txt": b"x"}
@@ -206,6 +207,9 @@ def test_sender_is_told_exactly_the_files_that_link_withholds(user):
     assert (preview.withheld_count, preview.has_photos, preview.is_partly_checked) == (2, True, False)
     album_id = user.album("Scans", inner).album_id
     assert list(user.preview_sharing(album_id=album_id, with_withheld=True).withheld_names) == withheld
+    shell = ShellUser(user.cluster, tmp_path)
+    shell.use_session(user)
+    assert "gps.tif, a.xmp" in shell.run_in_process("link", "/Scans", "--hide-position")
 
 
 @settings(max_examples=300)

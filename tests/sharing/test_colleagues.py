@@ -69,6 +69,7 @@ def test_recent_merges_own_files_with_accepted_shares_only(anna, ben, team):
     assert "Secret" not in str(found)
     assert (found[0].file.parent_folder_id, found[0].permission) == ("", "read")
     assert found[3].path == f"shared:{anna.email}/Team/2"
+    assert (found[3].share_entry_id, found[3].share_entry_name) == (team, "Team")
     anna.unshare(single)
     anna.delete(team)
     assert recent_names(ben) == ["4", "1"]

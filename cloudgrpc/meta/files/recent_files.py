@@ -78,7 +78,12 @@ def _load_shared(person: Principal, shared_rows: list[tuple[int, str, str]]) -> 
             with suppress(Missing):
                 entry = tree.resolve_entry(person, file_id)
                 file = replace(cast("File", files.locate(entry, person).entry), digest="", claimed_digest="")
-                hits.append(SearchHit(file, entry.seen_path, entry.permission))
+                share_id, share_name = entry.path_entries[entry.hidden]
+                hits.append(
+                    SearchHit(
+                        file, entry.seen_path, entry.permission, share_entry_id=share_id, share_entry_name=share_name
+                    )
+                )
     descriptions.add_author_names([hit.entry for hit in hits], person)
     return hits
 
