@@ -15,6 +15,8 @@ from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 
 from PIL import ExifTags, Image
 
+from cloudgrpc.decoder import camcorder_dates
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
@@ -251,23 +253,9 @@ def _dates_in_video_header(data: bytes) -> Iterator[str]:
             return
 
     if head[8:12] == b"AVI ":
-        # Cameras write the IDIT chunk either in EXIF date format or like "Fri May 31 14:00:00 2024".
-        idit = re.search(rb"IDIT....([ -~]+)", head, re.DOTALL)
-        if idit:
-            text = idit[1].decode().strip()
-            yield text
-            # This raises ValueError for the EXIF format. `read_dates` ignores the error and keeps the text yielded
-            # above.
-            yield datetime.strptime(text, "%a %b %d %H:%M:%S %Y").isoformat()  # noqa: DTZ007 - the camera's clock
-            return
-
-    # AVCHD stores the date in the H.264 stream as binary-coded decimal. H.264 inserts an escape byte (3) after two zero
-    # bytes.
-    unescaped = head.replace(b"\0\0\3", b"\0\0")
-    mdpm = re.search(rb"MDPM.\x18.(..)(.)\x19(.)(.)(.)(.)", unescaped, re.DOTALL)
-    if mdpm:
-        year, month, day, hour, minute, second = (digits.hex() for digits in mdpm.groups())
-        yield f"{year}-{month}-{day}T{hour}:{minute}:{second}"
+        yield from camcorder_dates.read_avi(head)
+    else:
+        yield from camcorder_dates.read_transport_stream(head)
 
 
 def _format_utc(since_year: int, seconds: int) -> str:

@@ -69,7 +69,7 @@ DATED_FILES = {
     "abroad.mov": lambda: live_video("2019-02-14T10:30:00-0500"),
     "bare.mkv": lambda: b"\x1aE\xdf\xa3\x80\x44\x61\x88" + struct.pack(">q", (VALENTINE_S - 978_307_200) * 10**9),
     "bare.avi": lambda: b"RIFF\0\1\0\0AVI IDIT\x1a\0\0\0Thu Feb 14 10:30:00 2019\n\0",
-    "bare.MTS": lambda: b"\0\0\0\0GMDPM\x09\x18\x02\x20\x19\x02\x19\x14\x10\x30\x00\x70",
+    "bare.MTS": lambda: b"\0\0\0\0G\x10\x11\x10MDPM\x09\x18\x02\x20\x19\x02\x19\x14\x10\x30\x00\x70",
     "torn.HIF": lambda: heic("2019:02:14 10:30:00").replace(b"hvcC", b"none"),
     "a.jxl": lambda: mp4_box(b"JXL ", b"\r\n\x87\n") + mp4_box(b"Exif", bytes(4), CAMERA[6:]),
     "xmp.jpg": lambda: encode_image(SMALL, "JPEG", xmp=xmp('photoshop:DateCreated="2019-02-14T10:30+01:00">')),
