@@ -39,6 +39,7 @@ BUNDLES = {
     "qr.js": "src/lib/qr.ts",
     "drop.js": "src/features/transfers/visitor_uploads.ts",
     "video.js": "src/features/links/video_player.ts",
+    "pdf.js": "src/features/links/pdf_viewer.ts",
     "worker.js": "src/features/transfers/contents/worker.ts",
     "sw.js": "src/app/service_worker.ts",
 }

@@ -16,11 +16,13 @@ from google.protobuf.descriptor import FieldDescriptor
 from cloudgrpc.catalogue import Entry
 from cloudgrpc.core.event_kinds import AccountEvent, ClusterEvent
 from cloudgrpc.core.field_errors import FieldError
+from cloudgrpc.core.files.clutter import CLUTTER_PATTERN
 from cloudgrpc.core.files.folder_history import MESSAGES
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
 from cloudgrpc.core.nodes.problems import NodeProblem
 from cloudgrpc.core.payments.reasons import PaymentFailureReason, PaymentReviewReason
 from cloudgrpc.core.photos import media
+from cloudgrpc.core.photos.media import MOTION_PHOTO_EXTENSIONS
 from cloudgrpc.network.rpc_rules import method_name, rules
 from cloudgrpc.pb import cloud_storage_pb2
 
@@ -72,6 +74,8 @@ def render_module() -> str:
         + f"\nexport const READS: Method[] = {[name for name, rpc in methods.items() if _is_read_only(rpc)]};\n"
         + f"\nexport const ADMIN_READS: string[] = {[rpc.name for rpc in admin if _is_read_only(rpc)]};\n"
         + f"\nexport const MEDIA = {json.dumps({kind: _list_media_formats(kind) for kind in ('picture', 'video')})};\n"
+        + f"\nexport const MOTION_PHOTO_EXTENSIONS = {json.dumps(MOTION_PHOTO_EXTENSIONS)};\n"
+        + f"\nexport const CLUTTER = /{CLUTTER_PATTERN}/i;\n"
         + "".join(_render_catalogue(name, base) for name, base in CATALOGUES.items())
         + f"\nexport type FolderChange = {' | '.join(map(json.dumps, MESSAGES))};\n"
     )

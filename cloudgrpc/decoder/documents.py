@@ -1,4 +1,4 @@
-"""Extract the text from a PDF or workbook, such as a mobile money statement."""
+"""Read a PDF's layout, or the text of a PDF or workbook such as a mobile money statement."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, BinaryIO
 import pypdfium2  # type: ignore[import-untyped]
 import python_calamine
 
-from cloudgrpc.decoder.messages import PDF_SIGNATURE, ExtractedText
+from cloudgrpc.decoder.messages import PDF_SIGNATURE, ExtractedText, PdfLayout
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -26,6 +26,12 @@ ENCRYPTED_XLSX = "EncryptedPackage".encode("utf-16-le")
 # An encrypted .xls has a FilePass record after its first record and an optional WriteProtect record.
 ENCRYPTED_XLS = re.compile(rb"\x09\x08\x10\x00.{16}(\x86\x00\x00\x00)?\x2f\x00", re.DOTALL)
 MAX_MANIFEST_BYTES = 1 << 16
+
+
+def read_layout(file: BinaryIO) -> PdfLayout:
+    document = pypdfium2.PdfDocument(file)
+    width, height = document.get_page_size(0)
+    return PdfLayout(len(document), round(width), round(height))
 
 
 def extract(file: BinaryIO, request: Extraction) -> ExtractedText:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import os
 import sys
 import sysconfig
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING, BinaryIO
 
 import msgspec
 
-from cloudgrpc.decoder import confinement, documents, programs, rendering, sources, tags, transcoding
+from cloudgrpc.decoder import confinement, documents, motion_photos, programs, rendering, sources, tags, transcoding
 from cloudgrpc.decoder.messages import (
     CPU_LIMIT_S,
     DISK_VARIABLE,
@@ -54,7 +55,7 @@ def serve(connection: socket.socket, scratch: str) -> None:
             return
         _receive_parts(stream, request, file)
         if isinstance(request, Conversion):
-            _send_file(connection, transcoding.to_jpeg(sources.read(file, installed)))
+            _send_file(connection, _convert(file, request, installed))
         elif isinstance(request, Extraction):
             connection.sendall(msgspec.json.encode(documents.extract(file, request)))
         else:
@@ -103,6 +104,25 @@ def _send_file(connection: socket.socket, file: BinaryIO) -> None:
         connection.sendall(piece)
 
 
+def _convert(file: BinaryIO, request: Conversion, installed: dict[str, list[str]]) -> BinaryIO:
+    """Convert a photo or PDF that has been received into `file`. Raises: any error if it can't be converted."""
+    if request.to == "layout":
+        return io.BytesIO(msgspec.json.encode(documents.read_layout(file)))
+    if request.to == "page":
+        page = sources.render_page(file, request.page)
+        return io.BytesIO(rendering.encode_jpeg(page.image.convert("RGB"), request.max_bytes - 1))
+    if request.to == "jpeg":
+        return transcoding.to_jpeg(sources.read(file, installed))
+    video = motion_photos.read_video(file)
+    if request.to == "original_motion":
+        return io.BytesIO(video)
+    # The photo is no longer needed, so its file becomes ffmpeg's input.
+    file.seek(0)
+    file.truncate()
+    video_request = msgspec.structs.replace(request, size_bytes=len(video))
+    return transcoding.transcode_video(io.BytesIO(video), file, video_request, *installed["video"])
+
+
 def _render_previews(file: BinaryIO, request: Request, installed: dict[str, list[str]]) -> DecodeResult:
     """Decode the file and return its thumbnail, preview and metadata, or the reason decoding failed.
 
@@ -126,6 +146,7 @@ def _render_previews(file: BinaryIO, request: Request, installed: dict[str, list
 def _add_metadata(file: BinaryIO, request: Request, result: DecodeResult) -> DecodeResult:
     moov = tags.read_moov(file)
     result.taken = tuple(tags.read_dates(file, request.parts, list(result.taken)))
-    result.duration_ms = result.duration_ms or tags.duration_ms(moov)
+    embedded_moov = tags.read_moov(io.BytesIO(motion_photos.read_video(file)))
+    result.duration_ms = result.duration_ms or tags.duration_ms(embedded_moov or moov)
     result.is_motion = tags.is_live_photo_video(moov)
     return result

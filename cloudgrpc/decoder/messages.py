@@ -35,6 +35,10 @@ MAX_CONVERSION_S = 7200.0
 Pixels = Annotated[int, Meta(ge=0, le=1 << 20)]
 ShortText = Annotated[str, Meta(max_length=200, pattern=r"\A[ -~]*\Z")]
 
+# "motion" is a small copy of a Motion Photo's video, and "original_motion" is that video as it is, with any location.
+# "page" is a page of a PDF as a JPEG, and "layout" is its `PdfLayout` as JSON.
+ConversionTarget = Literal["jpeg", "video", "motion", "original_motion", "page", "layout"]
+
 
 class Request(Struct, tag=True):
     """A request for a file's previews. Only the ranges in `parts` are sent; the gaps are treated as zeros."""
@@ -56,9 +60,11 @@ class Conversion(Struct, tag=True):
     """A request to convert a whole file to another format."""
 
     size_bytes: int
-    to: Literal["jpeg", "video"]
+    to: ConversionTarget
     max_bytes: int
     cpu_s: int = CPU_LIMIT_S
+    # The PDF page to render, counted from 1.
+    page: int = 0
 
     @property
     def parts(self) -> list[tuple[int, int]]:
@@ -87,6 +93,14 @@ class ExtractedText(Struct):
     problem: Literal["", "locked", "encrypted_workbook", "too_long", "unreadable"] = ""
 
 
+class PdfLayout(Struct, rename="camel"):
+    """A PDF's number of pages, and the size of its first page in points."""
+
+    page_count: Annotated[int, Meta(ge=1, le=1 << 30)]
+    width: Pixels
+    height: Pixels
+
+
 class DecodeResult(Struct):
     """A child's response. A malicious file may have compromised the child, so the gateway enforces these types."""
 
@@ -94,6 +108,7 @@ class DecodeResult(Struct):
     preview: bytes = b""
     width: Pixels = 0
     height: Pixels = 0
+    # The duration of a video, or of the video inside a Motion Photo.
     duration_ms: Annotated[int, Meta(ge=0, le=1 << 40)] = 0
     # The dates from `tags.read_dates`, reported even if no previews could be made.
     taken: Annotated[tuple[ShortText, ...], Meta(max_length=16)] = ()

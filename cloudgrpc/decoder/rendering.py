@@ -67,7 +67,7 @@ def render(source: DecodedPicture, thumbnail_bytes: int, preview_bytes: int) -> 
     square = preview.resize(
         (size, size), Image.Resampling.BICUBIC, (left, top, left + side, top + side), reducing_gap=2
     )
-    return _encode_jpeg(square, thumbnail_bytes), _encode_jpeg(preview, preview_bytes)
+    return encode_jpeg(square, thumbnail_bytes), encode_jpeg(preview, preview_bytes)
 
 
 def _to_scalable_mode(image: Image.Image) -> Image.Image:
@@ -96,7 +96,7 @@ def _to_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
     return image if image.mode == "RGB" else image.convert("RGB")
 
 
-def _encode_jpeg(image: Image.Image, max_bytes: int) -> bytes:
+def encode_jpeg(image: Image.Image, max_bytes: int) -> bytes:
     """Encode an image as JPEG at the best quality that fits in `max_bytes`, shrinking the image if none fits.
 
     `QUALITIES` gives each quality's expected size relative to the first. A quality is skipped if the previous attempt

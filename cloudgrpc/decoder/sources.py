@@ -125,7 +125,7 @@ def read(file: BinaryIO, installed: dict[str, list[str]]) -> DecodedPicture:
     head = file.read(512)
     file.seek(0)
     if b"%PDF-" in head[:64]:
-        return _render_first_page(file)
+        return render_page(file, 1)
     # AVIF files, and Canon's raw format ("crx").
     if re.match(rb"....ftyp(avi[fs]|m[is]f1.{0,48}avif|crx )", head, re.DOTALL):
         return _read_image_or_embedded(file)
@@ -220,8 +220,12 @@ def heic(file: BinaryIO, *, is_wary: bool = False) -> DecodedPicture:
     raise EOFError
 
 
-def _render_first_page(file: BinaryIO) -> DecodedPicture:
-    page = pypdfium2.PdfDocument(file)[0]
+def render_page(file: BinaryIO, number: int) -> DecodedPicture:
+    """Render a page of a PDF at preview size. Pages are counted from 1."""
+    document = pypdfium2.PdfDocument(file)
+    # Without this, the fields of a completed form would be blank.
+    document.init_forms()
+    page = document[number - 1]
     width, height = page.get_size()
     scale = min(math.sqrt(PREVIEW_PIXELS / (width * height)), 4096 / max(width, height))
     image = page.render(scale=scale).to_pil()

@@ -139,7 +139,7 @@ def test_visitor_uploads_cannot_run_scripts_and_link_token_is_not_leaked(owner, 
         responses.append(send(url, name, script))
         page, view = requests.get(f"{url}/{name}"), requests.get(f"{url}/{name}?view=1")
         assert element in page.text
-        assert not re.search('<script(?! type="module" src="[^"]*/video\\.js)|<u |\u202b', page.text)
+        assert not re.search('<script(?! type="module" src="[^"]*/(video|pdf)\\.js)|<u |\u202b', page.text)
         assert view.content == script
         assert view.headers["Content-Security-Policy"].startswith(
             "default-src 'none';" if extension == "pdf" else "sandbox;"

@@ -157,5 +157,30 @@ def live_video(taken: str = "2024-03-15T18:30:12+0100", film: bytes = b"") -> by
     return film[: at - 4] + mp4_box(b"moov", film[at + 4 :], tags)
 
 
+def motion_photo(film: bytes, maker: str = "pixel") -> bytes:
+    """Return a photo that contains the MP4 `film`, laid out as by "pixel", "samsung" or "samsung heic"."""
+    if maker == "pixel":
+        xmp = (
+            f'<rdf:RDF GCamera:MotionPhoto="1"><Item Item:Semantic="MotionPhoto" Item:Length="{len(film)}"/></rdf:RDF>'
+        )
+        # The second JPEG stands for the HDR gain map.
+        return encode_image(scene(), "JPEG", xmp=xmp.encode()) + jpeg(None, size=(64, 48)) + film
+    is_heic = maker == "samsung heic"
+    field = b"\0\0\x30\x0a\x10\0\0\0MotionPhoto_Data" + (b"mpv2" + bytes(8) if is_heic else film)
+    directory = b"SEFH" + struct.pack("<IIHHII", 107, 1, 0, 0x0A30, len(field), len(field))
+    trailer = field + directory + struct.pack("<I", len(directory)) + b"SEFT"
+    return heic() + mp4_box(b"mpvd", film, mp4_box(b"sefd", trailer)) if is_heic else jpeg() + trailer
+
+
+def coloured_pdf(page_count: int) -> bytes:
+    """Return a PDF whose A4 pages are filled with their `page_colour`."""
+    first, *others = (Image.new("RGB", (119, 168), page_colour(number + 1)) for number in range(page_count))
+    return encode_image(first, "PDF", save_all=True, append_images=others, resolution=14.4)
+
+
+def page_colour(number: int) -> tuple[int, int, int]:
+    return number * 40 % 240, 160, 200
+
+
 def _ffmpeg(*words: object) -> None:
     subprocess.run(["ffmpeg", "-v", "error", "-nostdin", "-y", *map(str, words)], check=True, capture_output=True)

@@ -1,6 +1,9 @@
-"""Serve photos and videos in formats that any phone can display.
+"""Serve photos, videos and PDFs in formats that any phone can display.
 
     /jpegs/{file_id}?version=N            a HEIC photo, converted to JPEG on demand
+    /motions/{file_id}?version=N          the video inside a Motion Photo
+    /pages/{file_id}?version=N            a PDF's number of pages and their size, as JSON
+    /pages/{file_id}?version=N&page=P     one of those pages, as JPEG
     /videos/{file_id}?version=N           a small copy of a video, transcoded in the background
     /videos/{file_id}?version=N&state=1   the state of that copy as JSON; add &play=1 to request the copy
 
@@ -10,8 +13,12 @@ Public links use the same handlers. Each handler takes the opened original, so t
 from __future__ import annotations
 
 import asyncio
+from functools import partial
+from http import HTTPStatus
+from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
+import msgspec
 from starlette.responses import JSONResponse, Response
 
 from cloudgrpc.actions.transfers.downloads import SLOW_PIECE_BYTES
@@ -20,16 +27,17 @@ from cloudgrpc.api.http.content_headers import content_headers
 from cloudgrpc.api.http.downloads import FileDownloadRoute
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.clock import SECOND_US
+from cloudgrpc.core.photos import video_copies
 from cloudgrpc.core.photos.media import MIME_TYPE
 from cloudgrpc.core.transfers.preconditions import Validators
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
+    from collections.abc import Awaitable, Callable, Mapping
 
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.photos.jpegs import JpegConverter
+    from cloudgrpc.actions.photos.conversions import ConvertedFile, FileConverter
     from cloudgrpc.actions.photos.video_copies import VideoCopies
     from cloudgrpc.actions.transfers.downloads import Downloads, OpenDownload
     from cloudgrpc.api.http.http_calls import HttpRequestRunner
@@ -39,18 +47,23 @@ ETAG_DIGITS = 32
 
 
 class ConversionRoutes:
-    """Handles requests for converted files. Converted files never contain location data."""
+    """Handles requests for converted files. They have no location data, except as `motion` allows."""
 
     def __init__(
-        self, calls: HttpRequestRunner, downloads: Downloads, videos: VideoCopies, jpegs: JpegConverter
+        self, calls: HttpRequestRunner, downloads: Downloads, videos: VideoCopies, converter: FileConverter
     ) -> None:
         self._calls = calls
         self._downloads = downloads
         self.videos = videos
-        self.jpegs = jpegs
+        self.converter = converter
 
     def routes(self) -> list[Route]:
-        return [self._route("/videos/{file_id}", self.video), self._route("/jpegs/{file_id}", self.jpeg)]
+        return [
+            self._route("/videos/{file_id}", self.video),
+            self._route("/jpegs/{file_id}", self.jpeg),
+            self._route("/motions/{file_id}", partial(self.motion, hide_location=False)),
+            self._route("/pages/{file_id}", self._cacheable_page),
+        ]
 
     async def video(self, request: Request, original: OpenDownload) -> Response:
         """Return a video's small copy, or its state. Raises: Missing."""
@@ -63,14 +76,40 @@ class ConversionRoutes:
         return await FileDownloadRoute(self._calls, self._downloads).answer(request, copy, (etag,), modified_s)
 
     async def jpeg(self, request: Request, original: OpenDownload) -> Response:
-        """Return a HEIC photo as a JPEG, or the requested range of it. Raises: the same as
-        `JpegConverter.get_or_convert`.
-        """
-        jpeg = await self.jpegs.get_or_convert(original.file)
-        stem = original.file.name.rpartition(".")[0]
-        headers = {**content_headers(f"{stem}.jpg", MIME_TYPE, download=True), **conditional.CACHE_REVALIDATE}
-        etag = f'"{jpeg.digest.hexdigest()[:ETAG_DIGITS]}"'
-        selected = conditional.select(request, Validators((etag,)), jpeg.spool.size_bytes, headers)
+        """Return a HEIC photo as a JPEG. Raises: see `FileConverter`."""
+        jpeg = await self.converter.get_jpeg(original.file)
+        headers = content_headers(f"{_stem(original)}.jpg", MIME_TYPE, download=True)
+        return self._respond(request, original, jpeg, headers)
+
+    async def motion(self, request: Request, original: OpenDownload, *, hide_location: bool) -> Response:
+        """Return a Motion Photo's video. Raises: see `FileConverter`."""
+        video = await self.converter.get_motion(original.file, hide_location=hide_location)
+        headers = content_headers(f"{_stem(original)}.mp4", video_copies.MIME_TYPE)
+        return self._respond(request, original, video, headers)
+
+    async def page(self, request: Request, original: OpenDownload) -> Response:
+        """Return the requested page of a PDF, or its layout if no page is given. Raises: see `FileConverter`."""
+        number = parameters.get_number(request, "page")
+        if number is None:
+            layout = await self.converter.get_layout(original.file)
+            return JSONResponse(msgspec.to_builtins(layout), headers=conditional.CACHE_REVALIDATE)
+        page = await self.converter.get_page(original.file, number)
+        return self._respond(request, original, page, content_headers(f"{_stem(original)} {number}.jpg", MIME_TYPE))
+
+    async def _cacheable_page(self, request: Request, original: OpenDownload) -> Response:
+        """Respond like `page`, but let the browser keep the pages of a specific version, as it does with previews."""
+        response = await self.page(request, original)
+        if parameters.get_number(request, "version") and response.status_code == HTTPStatus.OK:
+            response.headers.update(conditional.CACHE_IMMUTABLE)
+        return response
+
+    def _respond(
+        self, request: Request, original: OpenDownload, converted: ConvertedFile, headers: Mapping[str, str]
+    ) -> Response:
+        """Return a converted file, or the requested range of it."""
+        current = Validators((f'"{converted.digest.hexdigest()[:ETAG_DIGITS]}"',))
+        all_headers = {**headers, **conditional.CACHE_REVALIDATE}
+        selected = conditional.select(request, current, converted.spool.size_bytes, all_headers)
         if isinstance(selected, Response):
             return selected
 
@@ -78,7 +117,7 @@ class ConversionRoutes:
             end = selected.part.stop
             for offset in range(selected.part.start, end, SLOW_PIECE_BYTES):
                 length = min(SLOW_PIECE_BYTES, end - offset)
-                piece = await asyncio.to_thread(jpeg.spool.read_at, offset, length)
+                piece = await asyncio.to_thread(converted.spool.read_at, offset, length)
                 # These bytes count against the same traffic limit as the original, such as a public link's limit.
                 self._downloads.gate.count(original.payer, length, has_more=offset + length < end)
                 await self._downloads.send_piece(write, piece, write.delivered_bytes)
@@ -97,3 +136,7 @@ class ConversionRoutes:
             return await answer(request, original)
 
         return self._calls.route(path, endpoint, "FileService/DownloadFile")
+
+
+def _stem(original: OpenDownload) -> str:
+    return PurePosixPath(original.file.name).stem

@@ -136,7 +136,7 @@ async def _handle_missed_share(_request: Request) -> Response:
 
     This can happen after signing out, for example.
     """
-    return RedirectResponse("/backup?missed", 303)
+    return RedirectResponse("/save?missed", 303)
 
 
 async def _clear_cache(_request: Request) -> Response:

@@ -29,6 +29,12 @@ MIN_BUDGET_BYTES = 4_096
 # The number of chunks to read from the start and from the end of a file. A video's index can be at either end.
 CHUNKS_READ = {"picture": (15, 1), "pdf": (12, 4), "video": (2, 3)}
 
+# The largest photo or PDF that is converted on demand. The decoder keeps the whole file in memory.
+MAX_CONVERTED_BYTES = 64 << 20
+
+# A file with one of these extensions is a Motion Photo if it has a duration. The web app has the same list.
+MOTION_PHOTO_EXTENSIONS = ("jpg", "jpeg", "heic", "heif")
+
 _GROUPS = {"image": "picture", "video": "video"}
 _DRAWINGS = ("svg", "ico", "psd")
 # File kinds by extension and by MIME type. The web app has the same tables.

@@ -44,7 +44,7 @@ class Media(Table):
     dated_by = TextField(default="")
     # True for a Live Photo's video.
     is_motion = BooleanField(default=False)
-    # The displayed size in pixels, and a video's duration. Each is 0 if unknown.
+    # The displayed size in pixels, and the duration of a video or Motion Photo. Each is 0 if unknown.
     width = IntegerField(default=0)
     height = IntegerField(default=0)
     duration_ms = BigIntegerField(default=0)

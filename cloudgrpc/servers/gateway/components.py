@@ -81,8 +81,8 @@ from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
 from cloudgrpc.actions.payments.payments import CustomerPayments
 from cloudgrpc.actions.payments.restored_payments import RestoredPayments
 from cloudgrpc.actions.payments.shop import Shop
+from cloudgrpc.actions.photos.conversions import FileConverter
 from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
-from cloudgrpc.actions.photos.jpegs import JpegConverter
 from cloudgrpc.actions.photos.on_this_day import OnThisDayPhotos
 from cloudgrpc.actions.photos.preview_generation import PreviewGenerator
 from cloudgrpc.actions.photos.previews import PreviewProvider
@@ -487,7 +487,7 @@ class PhotoComponents:
             settings=config.previews,
         )
         self.previews = PreviewProvider(base.database, downloads, self.scheduler)
-        self.jpegs = JpegConverter(downloads, self.scheduler, built.transfers.parts.spool_folder)
+        self.converter = FileConverter(downloads, self.scheduler, built.transfers.parts.spool_folder)
         self.videos = VideoCopies(
             built.transfers.parts,
             generator,

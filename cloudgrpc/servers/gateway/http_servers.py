@@ -186,7 +186,7 @@ def _build_web_listener(
     abuse_email = config.links.abuse_email or config.mail.sender or config.mail.user
     files = downloads.FileDownloadRoute(calls, components.transfers.downloads)
     conversions = ConversionRoutes(
-        calls, components.transfers.downloads, components.photos.videos, components.photos.jpegs
+        calls, components.transfers.downloads, components.photos.videos, components.photos.converter
     )
     contents = LinkContents(
         calls,

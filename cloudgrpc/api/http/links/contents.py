@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.links.visits import LinkVisit, LinkVisits
     from cloudgrpc.actions.photos.previews import PreviewProvider
     from cloudgrpc.actions.transfers.archiving import ArchiveSource
-    from cloudgrpc.actions.transfers.downloads import Downloads
+    from cloudgrpc.actions.transfers.downloads import Downloads, OpenDownload
     from cloudgrpc.api.http.conversions import ConversionRoutes
     from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.core.photos.media import Size
@@ -102,7 +102,16 @@ class LinkContents:
         if not (isinstance(file, File) and has_tile(visit, file)):
             raise Missing(what="The converted copy")
         handler = self.conversions.video if file.media and file.media.kind == "video" else self.conversions.jpeg
-        return await handler(request, await self._whole.open(visit.link.guest, file.file_id, file.version))
+        return await handler(request, await self._open_for_viewing(visit))
+
+    async def motion(self, request: Request, visit: LinkVisit) -> Response:
+        """Return a Motion Photo's video. Raises: Missing."""
+        original = await self._open_for_viewing(visit)
+        return await self.conversions.motion(request, original, hide_location=visit.link.terms.hide_position)
+
+    async def pdf_page(self, request: Request, visit: LinkVisit) -> Response:
+        """Return a page of a PDF, or its layout. Raises: Missing."""
+        return await self.conversions.page(request, await self._open_for_viewing(visit))
 
     async def can_serve(self, visit: LinkVisit, file: File) -> bool:
         """Return whether the link can serve this file. It can't if location data must be removed but can't be."""
@@ -123,18 +132,29 @@ class LinkContents:
         await downloads.send(await downloads.open(visit.link.guest, file.file_id, file.version, length=length), add)
         return bytes(content)
 
+    async def _open_for_viewing(self, visit: LinkVisit) -> OpenDownload:
+        """Open the original of a file that will be converted. Raises: Missing."""
+        file = visit.entry
+        if not (isinstance(file, File) and allows_previews(visit)):
+            raise Missing(what="The converted copy")
+        return await self._whole.open(visit.link.guest, file.file_id, file.version)
+
     def _get_downloads(self, visit: LinkVisit) -> Downloads:
         return self._clean if visit.link.terms.hide_position else self._whole
 
 
-def has_tile(visit: LinkVisit, entry: File | Folder) -> bool:
-    """Return whether visitors may see thumbnails and previews of an entry.
+def allows_previews(visit: LinkVisit) -> bool:
+    """Return whether visitors may see previews and converted copies.
 
     Links with a download limit show none, because viewing them wouldn't count as a download.
     """
-    terms = visit.link.terms
+    return visit.link.terms.may_read and not visit.link.terms.max_downloads
+
+
+def has_tile(visit: LinkVisit, entry: File | Folder) -> bool:
+    """Return whether visitors may see thumbnails and previews of an entry."""
     media = entry.media if isinstance(entry, File) else None
-    return bool(media and media.has_tile and terms.may_read and not terms.max_downloads)
+    return bool(media and media.has_tile and allows_previews(visit))
 
 
 def get_etags(visit: LinkVisit, file: File) -> tuple[str, ...]:

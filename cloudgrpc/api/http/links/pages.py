@@ -10,6 +10,7 @@ from urllib.parse import quote
 from starlette.responses import HTMLResponse, JSONResponse
 
 from cloudgrpc import languages
+from cloudgrpc.api.http import parameters
 from cloudgrpc.api.http.compression import CompressedResponse
 from cloudgrpc.api.http.content_headers import INLINE_TYPES, TEXT_TYPE_PREFIXES
 from cloudgrpc.api.http.http_calls import error_response
@@ -17,6 +18,7 @@ from cloudgrpc.api.http.links.contents import has_tile
 from cloudgrpc.api.http.links.error_messages import describe_error
 from cloudgrpc.api.http.static_files import STATIC, StaticFiles
 from cloudgrpc.api.http.visitor_language import get_locale
+from cloudgrpc.core.files.clutter import is_clutter
 from cloudgrpc.core.files.link_urls import PATH
 from cloudgrpc.core.files.mime_types import canonical_type
 from cloudgrpc.errors import ContentTakenDown, LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
@@ -80,6 +82,7 @@ class LinkPages:
         context["origin"] = "" if link.terms.password_hash or link.terms.max_downloads else self._origin
         if isinstance(entry, Folder):
             return self._render(request, "folder", **await self._folder_context(request, visit, entry), **context)
+        context["wants_motion"] = parameters.is_set(request, "play")
         return self._render(request, "file", **await self._file_context(visit, entry), **context)
 
     async def _folder_context(self, request: Request, visit: LinkVisit, folder: Folder) -> dict[str, Any]:
@@ -95,7 +98,7 @@ class LinkPages:
             page, more = await self._files.list(
                 visit.link.guest, folder.folder_id, PAGE_SIZE, after, with_trash=False, is_natural=True
             )
-            entries: list[File | Folder] = [*page.folders, *page.files]
+            entries: list[File | Folder] = [*page.folders, *(file for file in page.files if not is_clutter(file.name))]
             items = [LinkItem(entry.name, entry) for entry in entries]
         groups: dict[str, list[LinkItem]] = {"folders": [], "tiles": [], "files": []}
         for item in await self._visits.filter_allowed(visit, items):
@@ -126,7 +129,10 @@ class LinkPages:
         conversions = self._contents.conversions
         return {
             "copy": await conversions.videos.state(file, is_played=True) if is_tile else "none",
-            "has_jpeg": is_tile and conversions.jpegs.can_convert(file),
+            "has_jpeg": is_tile and conversions.converter.has_jpeg(file),
+            "has_motion": is_tile
+            and conversions.converter.has_motion(file, hide_location=visit.link.terms.hide_position),
+            "has_pages": conversions.converter.has_pages(file),
             "view": view if is_given else "",
             "is_given": is_given,
             "is_tile": is_tile,

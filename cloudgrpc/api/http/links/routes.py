@@ -10,6 +10,10 @@ GET ?thumbnail=1: a small square image of the file; ?preview=1 for a full-screen
 
 GET ?copy=1: a video's small copy, or a HEIC photo as JPEG; see `conversions`.
 
+GET ?motion=1: a Motion Photo's video; ?play=1 is the page that plays it.
+
+GET ?pages=1: a PDF's layout; add &page=N for one page as JPEG.
+
 GET, POST ?report=1: the form that lets anyone report the link.
 
 POST: the password, or a form with files.
@@ -130,6 +134,8 @@ class LinkRoutes:
             "download": self._serve_content,
             "view": self._serve_content,
             "copy": self._serve_copy,
+            "motion": self._serve_motion,
+            "pages": self._serve_pdf_page,
         }
         for name, endpoint in (senders | {size: partial(self._serve_image, size) for size in POSITIONS}).items():
             if parameters.is_set(request, name):
@@ -182,6 +188,12 @@ class LinkRoutes:
 
     async def _serve_copy(self, request: Request) -> Response:
         return await self._contents.converted_copy(request, await self._open_visit(request))
+
+    async def _serve_motion(self, request: Request) -> Response:
+        return await self._contents.motion(request, await self._open_visit(request))
+
+    async def _serve_pdf_page(self, request: Request) -> Response:
+        return await self._contents.pdf_page(request, await self._open_visit(request))
 
     async def _unlock(self, request: Request) -> Response:
         link = await self._find_link(request)

@@ -37,6 +37,6 @@ export function isPhoto({ name, type }: Pick<File, "name" | "type">): boolean {
   return known.includes(type) || known.includes(lowercaseExtension(name));
 }
 
-function lowercaseExtension(name: string): string {
+export function lowercaseExtension(name: string): string {
   return name.toLowerCase().split(".").slice(1).pop() ?? "";
 }

@@ -1,7 +1,8 @@
 /** The web app's model of files and folders, and their URLs. */
-import { fileKind, type Kind } from "../../lib/kinds.ts";
+import { fileKind, type Kind, lowercaseExtension } from "../../lib/kinds.ts";
 import { cachedUrlIfOffline } from "../../lib/offline.ts";
 import { pathTo } from "../../lib/router.ts";
+import { CLUTTER, MOTION_PHOTO_EXTENSIONS } from "../../lib/rpc_types.ts";
 import type { FileEntry, FolderEntry, FoundEntry, MediaInfo, SharedFileEntry } from "../../lib/rpc_types.ts";
 
 export type Permission = "own" | "write" | "read";
@@ -115,6 +116,16 @@ export function toNestedEntry({ file, folder, path, motions }: FoundEntry, top: 
 export function withLiveVideos(entries: Entry[]): Entry[] {
   const all = entries.flatMap((entry) => [entry, ...entry.motions ?? []]);
   return [...new Map(all.map((entry) => [entry.id, entry])).values()];
+}
+
+/** Leave out files such as .DS_Store and Word's lock files, unless the user is searching for them. */
+export function withoutClutter(entries: Entry[], search = ""): Entry[] {
+  return CLUTTER.test(search) ? entries : entries.filter(({ isFolder, name }) => isFolder || !CLUTTER.test(name));
+}
+
+/** Check whether an entry is a photo with a video inside it. */
+export function isMotionPhoto({ name, kind, media }: Entry): boolean {
+  return kind === "picture" && !!media?.durationS && MOTION_PHOTO_EXTENSIONS.includes(lowercaseExtension(name));
 }
 
 export function splitPath(path = ""): string[] {

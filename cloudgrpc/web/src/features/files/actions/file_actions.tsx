@@ -133,9 +133,10 @@ export function openOtherActions(
   place: Element | Point,
   entries: Entry[],
   isOffered: (action: FileAction) => boolean,
+  extra: MenuItem[] = [],
 ): void {
   const groups = getActions(entries).map((group) => group.filter((action) => !isOffered(action)));
-  openTitledMenu(place, entries, groups);
+  openTitledMenu(place, entries, [extra, ...groups]);
 }
 
 /** Open a menu titled with the entry's name, or with the number of entries if there are several. */

@@ -12,7 +12,7 @@ import { Link } from "../../../ui/link.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
 import { rename } from "../actions/changes.ts";
 import { selectStem } from "../dialogs/name.tsx";
-import { contentUrl, type Entry, entryUrl, isChangeable } from "../entries.ts";
+import { contentUrl, type Entry, entryUrl, isChangeable, isMotionPhoto } from "../entries.ts";
 import { useWasInView } from "../thumbnails/in_view.ts";
 import { useThumbnail } from "../thumbnails/thumbnail.ts";
 import { HAS_MOUSE } from "./layout.ts";
@@ -159,7 +159,7 @@ export function FileThumbnail({ entry }: { entry: Entry }): JSX.Element {
       {url && url !== failed && <img src={url} alt="" draggable={false} onError={() => setFailed(url)} />}
       {entry.isFavourite && <Star />}
       {/* Translators: A badge on a Live Photo, which is a photo with a short video. */}
-      {entry.motions && <span class="length">{t("Live")}</span>}
+      {(entry.motions || isMotionPhoto(entry)) && <span class="length">{t("Live")}</span>}
       {entry.kind === "video" && (
         <span class="length">
           {!!entry.media?.durationS && countdown(Math.max(1, Math.round(entry.media.durationS)))}

@@ -5,7 +5,7 @@ import { t } from "../../../lib/language.ts";
 import { address, navigate, parse, pathTo } from "../../../lib/router.ts";
 import type { AlbumInfo, SharedFileEntry } from "../../../lib/rpc_types.ts";
 import { isSignedIn, refreshStorage } from "../../../lib/session.ts";
-import { type Entry, type Parent, splitPath } from "../entries.ts";
+import { type Entry, type Parent, splitPath, withoutClutter } from "../entries.ts";
 import { order } from "./layout.ts";
 import { parsePhotoFilter, timelineUrl } from "./photo_filter.ts";
 import { folderFromUrl, type Part, readList, type SharedRoot } from "./queries.ts";
@@ -229,7 +229,8 @@ function openListing(path: string): void {
 
 export function updateListing(fresh: Partial<Listing> & Pick<Listing, "entries">): void {
   const { path, entries: known } = listing.value;
-  const entries = isSortedByDate(path) ? fresh.entries : sortIncrementally(known, fresh.entries, createComparator());
+  const listed = withoutClutter(fresh.entries, parse(path).query.get("q") ?? "");
+  const entries = isSortedByDate(path) ? listed : sortIncrementally(known, listed, createComparator());
   const gone = new Set(shownIds.value);
   for (const { id } of entries) gone.delete(id);
   batch(() => {

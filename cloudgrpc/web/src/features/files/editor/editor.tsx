@@ -133,6 +133,7 @@ function Editor({ opened, list }: { opened: Draft; list: string }): JSX.Element 
         defaultValue={opened.text}
         onInput={({ currentTarget }) => change({ text: currentTarget.value })}
       />
+      <pre dir="auto">{draft.text}</pre>
     </main>
   );
 }

@@ -84,7 +84,7 @@ function Pages({ entry, reader, pages }: Props & { pages: Page[] }): JSX.Element
       )}
       <article key={at} tabIndex={0} dir="auto" aria-label={entry.name}>
         {trees.length ? content : <p>{t("No text to show.")}</p>}
-        <p class="quiet small">
+        <p class="quiet small screen-only">
           {reader === "sheets"
             ? t("This preview shows up to {rows} rows and {columns} columns, without charts or images.", {
               rows: MAX_ROWS,

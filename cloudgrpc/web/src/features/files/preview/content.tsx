@@ -12,6 +12,7 @@ import { getStoredDraft } from "../editor/drafts.ts";
 import { contentUrl, editorUrl, type Entry } from "../entries.ts";
 import { OfficePreview } from "../office/office.tsx";
 import { FormattedText, readMarkdown } from "./formatted_text.tsx";
+import { Pdf } from "./pdf.tsx";
 import { Picture } from "./picture.tsx";
 import { FilePlaceholder, NoPreview } from "./placeholders.tsx";
 import { decode, MAX_TEXT_BYTES } from "./text.ts";
@@ -54,15 +55,7 @@ export function Content({ entry, onPlayed }: { entry: Entry; onPlayed?: () => vo
   }
   if (view === "word" || view === "sheets" || view === "slides") return <OfficePreview entry={entry} reader={view} />;
   if (view !== "pdf") return <Text entry={entry} isMarkdown={view === "markdown"} />;
-  // Phones either can't show a PDF inline, or show only its first page.
-  if (navigator.pdfViewerEnabled && matchMedia("(pointer: fine)").matches) {
-    return <iframe src={src} title={entry.name} />;
-  }
-  return (
-    <FilePlaceholder entry={entry}>
-      <a class="button main" href={src} target="_blank">{t("Open PDF")}</a>
-    </FilePlaceholder>
-  );
+  return <Pdf entry={entry} />;
 }
 
 function fetchFirstBytes(entry: Entry, count: number): Promise<Uint8Array> {
@@ -85,7 +78,7 @@ function Text({ entry, isMarkdown }: { entry: Entry; isMarkdown: boolean }): JSX
           : (
             <article class="reading" tabIndex={0} dir="auto" aria-label={entry.name}>
               {draft && (
-                <p class="note">
+                <p class="note screen-only">
                   {t("You have unsaved changes on this device.")}
                   <Link href={editorUrl(entry.id, listing.value.path)}>{t("Continue editing")}</Link>
                 </p>

@@ -17,11 +17,21 @@ import { listing, refreshCount, shownEntries } from "../browse/listing.ts";
 import { selection } from "../browse/selection.ts";
 import { getMonthKey, getPhotoIndex } from "../browse/timeline.ts";
 import { loadVisibleRange } from "../browse/timeline_queries.ts";
-import { editorUrl, type Entry, entryUrl, fromFoundEntry, isChangeable, pictureUrl } from "../entries.ts";
+import {
+  editorUrl,
+  type Entry,
+  entryUrl,
+  fromFoundEntry,
+  isChangeable,
+  isMotionPhoto,
+  pictureUrl,
+} from "../entries.ts";
 import { Caption, editCaption, usePhotoDetails } from "./caption.tsx";
 import { Content } from "./content.tsx";
 import { Details, formatTakenAt } from "./details.tsx";
+import { getPrintActions, handlePrintKey } from "./printing.ts";
 import { useSwiping } from "./swiping.ts";
+import { MotionVideo } from "./video.tsx";
 import { isEditable, isSmall } from "./views.ts";
 
 const NEARBY_PHOTO_COUNT = 20; // number of photos to list on each side of the current photo
@@ -132,7 +142,7 @@ export function PreviewPage(): JSX.Element {
             <Tools
               entry={viewed}
               isNewest={viewed.version === entry?.version}
-              toggleLive={motion && (() => setLive(!isLive))}
+              toggleLive={motion || isMotionPhoto(viewed) ? () => setLive(!isLive) : undefined}
             />
             <IconButton icon="download" name={t("Download")} onClick={() => download([viewed])} />
             <IconButton
@@ -140,7 +150,12 @@ export function PreviewPage(): JSX.Element {
               name={t("More")}
               aria-haspopup="menu"
               onClick={(event) =>
-                openOtherActions(event.currentTarget, [viewed], ({ icon }) => BUTTON_ICONS.includes(icon))}
+                openOtherActions(
+                  event.currentTarget,
+                  [viewed],
+                  ({ icon }) => BUTTON_ICONS.includes(icon),
+                  getPrintActions(),
+                )}
             />
           </>
         )}
@@ -151,6 +166,8 @@ export function PreviewPage(): JSX.Element {
             {(file) =>
               isLive && motion
                 ? <Content key={motion.id} entry={motion} onPlayed={() => setLive(false)} />
+                : isLive && file
+                ? <MotionVideo entry={file} onPlayed={() => setLive(false)} />
                 : file && <Content key={file.version} entry={file} />}
           </Shown>
         </div>
@@ -186,7 +203,7 @@ export function PreviewPage(): JSX.Element {
 interface ToolsProps {
   entry: Entry;
   isNewest: boolean;
-  /** Only set for Live Photos. */
+  /** Only set for Live Photos and Motion Photos. */
   toggleLive: (() => void) | undefined;
 }
 
@@ -239,6 +256,7 @@ async function fetchEntry(id: string): Promise<Entry> {
 function useKeys(keys: Record<string, () => unknown>): void {
   useLayoutEffect(() => {
     const pressed = (event: KeyboardEvent) => {
+      handlePrintKey(event);
       const hasOwnKeys = (event.target as Element).closest("dialog, [role=menu], video, audio");
       // arrow keys scroll the sheet
       if (event.key.startsWith("Arrow") && (event.target as Element).closest(".sheets article")) return;

@@ -4,6 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { size } from "../../../lib/format.ts";
 import { msg, t, translate } from "../../../lib/language.ts";
 import { type CopyState, switchSource, watchCopy } from "../../../lib/video_copies.ts";
+import { toast } from "../../../ui/dialogs.tsx";
 import { contentUrl, type Entry, pictureUrl } from "../entries.ts";
 import { NoPreview } from "./placeholders.tsx";
 
@@ -63,5 +64,25 @@ export function Video({ entry, isReadable, onPlayed }: Props): JSX.Element | nul
         </button>
       )}
     </>
+  );
+}
+
+/** Play the video inside a Motion Photo once. The photo stays visible while the gateway prepares it. */
+export function MotionVideo({ entry, onPlayed }: { entry: Entry; onPlayed: () => void }): JSX.Element {
+  const fail = () => {
+    toast(t("Couldn't play this photo's video."));
+    onPlayed();
+  };
+  return (
+    <video
+      src={`/motions/${entry.id}?version=${entry.version}`}
+      poster={pictureUrl(entry, "preview")}
+      controls
+      playsInline
+      autoPlay
+      aria-label={entry.name}
+      onEnded={onPlayed}
+      onError={fail}
+    />
   );
 }

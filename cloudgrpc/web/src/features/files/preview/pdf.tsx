@@ -1,0 +1,48 @@
+/** Show a PDF in the browser's own viewer, or otherwise as images that the gateway renders. */
+import type { JSX } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { ApiError, readJson, send } from "../../../lib/api.ts";
+import { plural, t } from "../../../lib/language.ts";
+import { useLoaded } from "../../../lib/loading.ts";
+import { hasPdfViewer, type PdfLayout, showPages } from "../../../lib/pdf_pages.ts";
+import { Shown } from "../../../ui/loading_states.tsx";
+import { contentUrl, type Entry } from "../entries.ts";
+import { FilePlaceholder } from "./placeholders.tsx";
+
+export function Pdf({ entry }: { entry: Entry }): JSX.Element {
+  return hasPdfViewer() ? <iframe src={contentUrl(entry)} title={entry.name} /> : <RenderedPdf entry={entry} />;
+}
+
+function pagesUrl({ id, version }: Entry): string {
+  return `/pages/${id}?version=${version}`;
+}
+
+function RenderedPdf({ entry }: { entry: Entry }): JSX.Element {
+  const loaded = useLoaded(async () => readJson<PdfLayout>(await send(pagesUrl(entry), {})));
+  // The file may be password-protected, damaged or too large, but another app may still be able to open it.
+  if (loaded.error instanceof ApiError && !loaded.error.isOffline) {
+    return (
+      <FilePlaceholder entry={entry}>
+        <a class="button main" href={contentUrl(entry)} target="_blank">{t("Open PDF")}</a>
+      </FilePlaceholder>
+    );
+  }
+  return <Shown of={loaded}>{(layout) => <Pages entry={entry} layout={layout} />}</Shown>;
+}
+
+function Pages({ entry, layout }: { entry: Entry; layout: PdfLayout }): JSX.Element {
+  const container = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    const labels = { page: (n: number) => t("Page {n}", { n }), retry: t("Try again") };
+    showPages(container.current!, pagesUrl(entry), layout, labels);
+  }, []);
+  return (
+    <article class="reading paged" tabIndex={0} aria-label={entry.name}>
+      <header>
+        <span class="quiet small">{t(plural("{n} page", "{n} pages"), { n: layout.pageCount })}</span>
+        <a class="button plain" href={contentUrl(entry)} target="_blank">{t("Open PDF")}</a>
+      </header>
+      <div ref={container} class="pdf-pages" />
+    </article>
+  );
+}
