@@ -29,14 +29,6 @@ MOBILE_DATA = """Object.defineProperty(navigator, "connection", {
     value: Object.assign(new EventTarget(), {type: "cellular"}),
 })"""
 ON_WIFI = "navigator.connection.type = 'wifi'; navigator.connection.dispatchEvent(new Event('change'))"
-# Simulates what Android does with the manifest's share target.
-SHARE = """async () => {
-    const {share_target: target} = await (await fetch("/manifest.webmanifest")).json();
-    const form = Object.assign(document.createElement("form"), target);
-    form.append(Object.assign(document.createElement("input"), {type: "file", id: "shared", multiple: true}));
-    form.firstChild.name = target.params.files[0].name;
-    document.body.append(form);
-}"""
 COUNT_QUEUED_FILES = """() => new Promise((done) => {
     indexedDB.open("cloudgrpc-backup").onsuccess = ({target}) => {
         target.result.transaction("files").objectStore("files").count().onsuccess = (read) => done(read.target.result);
@@ -212,11 +204,11 @@ def test_offline_app_accepts_shared_photos_and_uploads_them_on_reconnect(phone, 
     phone.page.goto("/")
     phone.lists("letter.txt")
     wait_until_installed(phone)
-    phone.page.evaluate(SHARE)
+    phone.add_share_form()
     connection.drop()
     photo = write_photo(camera, "IMG-20240315-WA0001.jpg", jpeg())
-    phone.page.set_input_files("#shared", [photo, write_photo(camera, "bill.pdf", b"%PDF")])
-    phone.page.evaluate("document.querySelector('#shared').form.submit()")
+    other = write_photo(camera, "IMG-20240315-WA0002.jpg", jpeg(seed=1))
+    phone.share(photo, other)
     phone.press("Back up when online")
     phone.sees("{n} left to upload", n=2)
     phone.cluster.wait(
@@ -228,8 +220,7 @@ def test_offline_app_accepts_shared_photos_and_uploads_them_on_reconnect(phone, 
     phone.sees("Can't reach the server. What you see may be out of date.")
     connection.is_down = False
     phone.sees("{n} added.", n=2)
-    assert download_folder(user, "/Photos") == {photo.name: photo.read_bytes()}
-    assert user.names() == ["bill.pdf", "letter.txt"]
+    assert download_folder(user, "/Photos") == {file.name: file.read_bytes() for file in (photo, other)}
 
 
 def test_previously_viewed_photos_are_shown_offline(phone, user, connection):

@@ -57,6 +57,14 @@ HOLD_TOASTS = """{
         return 0;
     };
 }"""
+# Simulates what Android does with the manifest's share target.
+ADD_SHARE_FORM = """async () => {
+    const {share_target: target} = await (await fetch("/manifest.webmanifest")).json();
+    const form = Object.assign(document.createElement("form"), target);
+    form.append(Object.assign(document.createElement("input"), {type: "file", id: "shared", multiple: true}));
+    form.firstChild.name = target.params.files[0].name;
+    document.body.append(form);
+}"""
 TAG = re.compile(r"</?\w+>")
 
 
@@ -210,6 +218,17 @@ class BrowserTab:
         with self.page.expect_file_chooser() as chooser:
             self.press("Upload folder" if paths[0].is_dir() else "Photos and files", "menuitem")
         chooser.value.set_files(paths)
+
+    def add_share_form(self) -> None:
+        """Prepare for `share`. This needs a connection, whereas `share` doesn't."""
+        self.page.evaluate("navigator.serviceWorker.ready.then(() => true)")
+        self.page.evaluate(ADD_SHARE_FORM)
+
+    def share(self, *paths: Path) -> None:
+        """Send files to the web app as another app's share sheet would."""
+        self.page.set_input_files("#shared", paths)
+        with self.page.expect_navigation():
+            self.page.evaluate("document.querySelector('#shared').form.submit()")
 
     def download(self, begin: Callable[[], object]) -> tuple[str, Path]:
         """Call `begin` to start a download, and return the saved file's name and path."""

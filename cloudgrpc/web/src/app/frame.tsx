@@ -18,11 +18,12 @@ import { confirmedAt, searchUrl } from "../features/files/index.ts";
 import { PasskeyOffer } from "../features/passkeys/index.ts";
 import { BackupReminder } from "../features/backup/index.ts";
 import { announcement, NotificationsButton } from "../features/notifications/index.ts";
-import { InterruptedUploadsBanner, openAddMenu, Queue } from "../features/transfers/index.ts";
+import { InterruptedUploadsBanner, openAddMenu, Queue, waitingChanges } from "../features/transfers/index.ts";
 import { currentRoute, ROUTES } from "./routes.tsx";
 
 const AnnouncementsAndTerms = lazyView<typeof import("./later.ts")>("AskingPage");
 const ClosedAccount = lazyView<typeof import("./later.ts")>("ClosedPage");
+const WaitingFiles = lazyView<typeof import("./later.ts")>("WaitingFilesPage");
 const MassChanges = lazyView<typeof import("./later.ts")>("MassChangePage");
 
 export function Frame({ children }: { children: ComponentChildren }): JSX.Element {
@@ -203,6 +204,7 @@ function Banners(): JSX.Element {
       {!!storage.value?.massDeletions.length && <MassChanges />}
       {(announcement.value || account.value?.termsDue) && <AnnouncementsAndTerms />}
       <InterruptedUploadsBanner />
+      {waitingChanges.value > 0 && ["files", "shared", "photos"].includes(address.value.place) && <WaitingFiles />}
       <StorageBanner />
       <BackupReminder />
       {address.value.place === "files" && <PasskeyOffer />}

@@ -43,6 +43,8 @@ export const ROUTES: Record<string, Route> = {
   join: { title: msg("Invitation"), view: later("JoinPage") },
   search: { title: msg("Results"), view: later("ResultsPage") },
   backup: { title: msg("Back up photos"), view: later("BackupPage") },
+  scan: { title: msg("Scan a document"), view: later("ScanPage") },
+  save: { title: msg("Save to your drive"), view: later("SaveFilesPage") },
   preview: { title: msg("Details"), view: later("PreviewPage"), frame: "none" },
   edit: { title: msg("Edit"), view: later("EditorPage"), frame: "none" },
   buy: { title: msg("Buy storage"), view: later("BuyPage"), frame: "purchase" },

@@ -151,5 +151,5 @@ async function receiveSharedFiles(request: Request): Promise<Response> {
   const files = form?.getAll("files").filter((each) => each instanceof File) ?? [];
   const kept = files.map((file): KeptFile => ({ key: randomId(), file, path: file.name, isConfirmed: false }));
   const isKept = await inKeptFiles("readwrite", (store) => kept.map((each) => store.put(each)).pop());
-  return Response.redirect(isKept ? "/backup" : "/backup?missed", 303);
+  return Response.redirect(isKept ? "/save" : "/save?missed", 303);
 }

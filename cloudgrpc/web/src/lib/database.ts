@@ -8,7 +8,7 @@ export type InStore = <T>(
 
 /** Uploads that can resume when the same files are added again. */
 export const inUploads = defineStore("cloudgrpc", "uploads");
-/** Files waiting to be backed up. */
+/** Files waiting to be backed up or uploaded, and the pages of an unfinished scan. */
 export const inKeptFiles = defineStore("cloudgrpc-backup", "files");
 /** Backed-up folders, each with the files it contained at its last backup. */
 export const inBackupFolders = defineStore("cloudgrpc-backup-folder", "folder");
@@ -26,6 +26,16 @@ export interface KeptFile {
   path: string;
   /** False for a file shared from another app, until the user agrees to upload it. */
   isConfirmed: boolean;
+  /** The destination of an upload that isn't part of a backup, the account that added it, and the tab that sends it. */
+  target?: { folderId: string; path: string };
+  userId?: string | undefined;
+  tab?: string;
+  /** Only set for a page of an unfinished scan. `turns` counts clockwise quarter turns. */
+  scan?: { position: number; width: number; height: number; turns: number };
+}
+
+export async function listKeptFiles(): Promise<KeptFile[]> {
+  return await inKeptFiles<KeptFile[]>("readonly", (store) => store.getAll()) ?? [];
 }
 
 function defineStore(database: string, name: string): InStore {

@@ -18,6 +18,8 @@ export const BACKUP_FOLDER = "backup-folder";
 export const LAST_BACKUP = "last-backup";
 /** localStorage key: the step that's waiting for an emailed code. */
 export const CODE_STEP = "code-step";
+/** localStorage key: the folder that was open when the user chose "Scan". */
+export const SCAN_FOLDER = "scan-folder";
 const CACHE_OWNER = "cached-account";
 const RESPONSE_CACHE = "answers";
 const MAX_CACHED_RESPONSES = 300;
@@ -102,7 +104,9 @@ export async function clearOfflineData(): Promise<void> {
 }
 
 async function clearAccountData(): Promise<void> {
-  for (const key of [UNFINISHED_BACKUP, BACKUP_FOLDER, LAST_BACKUP, CODE_STEP]) localStorage.removeItem(key);
+  for (const key of [UNFINISHED_BACKUP, BACKUP_FOLDER, LAST_BACKUP, CODE_STEP, SCAN_FOLDER]) {
+    localStorage.removeItem(key);
+  }
   await Promise.all([
     clearCachedResponses(),
     ...[inUploads, inKeptFiles, inBackupFolders, inUnwantedPhotos, inDrafts, inThumbnailBatches].map((inStore) =>

@@ -1,5 +1,5 @@
-/** Signing out deletes the data stored on the device, so ask for confirmation if there are unsaved drafts. */
-import { inDrafts } from "../../lib/database.ts";
+/** Signing out deletes the data stored on the device, so ask for confirmation if anything is unsaved. */
+import { inDrafts, listKeptFiles } from "../../lib/database.ts";
 import { formatList } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";
 import { withoutMarks } from "../../lib/direction_marks.ts";
@@ -8,7 +8,13 @@ import { confirmAction } from "../../ui/dialogs.tsx";
 
 export async function confirmAndSignOut(): Promise<void> {
   const drafts = await inDrafts<{ name: string }[]>("readonly", (store) => store.getAll()) ?? [];
-  const names = formatList(drafts.map(({ name }) => withoutMarks(name)));
+  // The backup's own copies aren't listed, because their originals are still on the phone.
+  const kept = (await listKeptFiles()).filter(({ target, isConfirmed }) => target || !isConfirmed);
+  const unsaved = [
+    ...drafts.map(({ name }) => name),
+    ...new Set(kept.map(({ scan, path }) => scan ? t("Scanned document") : path)),
+  ];
+  const names = formatList(unsaved.map(withoutMarks));
   const text = t("If you sign out, you'll lose your unsaved changes to: {names}", { names });
   if (!names || await confirmAction({ title: t("Sign out without saving?"), text, button: t("Sign out") })) {
     await signOut();

@@ -99,9 +99,6 @@ function Start(): JSX.Element {
   return (
     <>
       <div class="outcome" role="status">
-        {address.value.query.has("missed") && !tally.value && (
-          <Note kind="warn" icon="warning">{t("The files you shared weren't received. Try sharing them again.")}</Note>
-        )}
         {tally.value && <Outcome tally={tally.value} />}
         <SkippedFiles photos={unexpected} send={selectSkipped} />
       </div>

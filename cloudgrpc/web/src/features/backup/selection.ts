@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import { isOnline } from "../../lib/api.ts";
 import { formatList } from "../../lib/format.ts";
+import { isPhoto } from "../../lib/kinds.ts";
 import { t } from "../../lib/language.ts";
 import { UNFINISHED_BACKUP } from "../../lib/offline.ts";
 import { navigate } from "../../lib/router.ts";
@@ -73,10 +74,10 @@ export async function selectRemembered({ mayAsk }: { mayAsk: boolean }): Promise
   if (reads.length) await select(sortNewestFirst(reads.flatMap(({ items }) => items)), reads);
 }
 
-/** Select the files shared by other apps or, if there are none, the new files in the remembered folders. */
+/** Select the photos shared by other apps or, if there are none, the new files in the remembered folders. */
 export async function selectPending(): Promise<void> {
   await loadRemembered();
-  const shared = (await loadStoredItems()).filter(({ isConfirmed }) => !isConfirmed);
+  const shared = (await loadStoredItems()).filter(({ isConfirmed, file }) => !isConfirmed && isPhoto(file));
   if (selection.value || scannedCount.value !== undefined) return;
   if (shared.length) await select(shared);
   else if (isOnline.value && !localStorage.getItem(UNFINISHED_BACKUP) && (!tally.value || notBackedUpCount.value)) {

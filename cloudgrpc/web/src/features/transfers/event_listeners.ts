@@ -5,6 +5,7 @@ import { askBeforeLeaving } from "../../lib/unload_warning.ts";
 import { account, refreshStorage, storage } from "../../lib/session.ts";
 import { changeCount, getUploads } from "./list.ts";
 import { processQueue } from "./queue.ts";
+import { syncKeptUploads } from "./resuming/kept_uploads.ts";
 import { findInterrupted } from "./resuming/unfinished_uploads.ts";
 import { registerTab } from "./resuming/saved_uploads.ts";
 import { isActive } from "./upload.ts";
@@ -35,6 +36,7 @@ export function watchUploads(): () => void {
     effect(() => {
       if (changeCount.value) keepAwake(isBusy());
     }),
+    changeCount.subscribe(syncKeptUploads),
     askBeforeLeaving(isBusy),
   ];
   return () => {

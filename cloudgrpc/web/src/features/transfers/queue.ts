@@ -41,7 +41,7 @@ const MAX_RENAME_TRIES = 10;
 const MAX_INSTANT_ENTRIES = 2000; // a longer list is too slow to update after every upload
 
 /** Upload files to a folder. `emptyFolders` lists the paths of empty folders. */
-export function addFiles(items: UploadItem[], target: Target, emptyFolders: string[] = []): void {
+export function addFiles(items: UploadItem[], target: Target, emptyFolders: string[] = []): Upload[] {
   if (getUploads().every(({ state }) => state === "done")) removeFromList(getUploads());
   const batch: Batch = { target, folders: new Folders(target.folderId, drive) };
   const uploads = items.map((item) => newUpload(item, batch));
@@ -50,6 +50,7 @@ export function addFiles(items: UploadItem[], target: Target, emptyFolders: stri
     announcement.value = t(plural("Uploading {n} file", "Uploading {n} files"), { n: uploads.length });
   }
   prepareAndStart(batch, uploads, emptyFolders);
+  return uploads;
 }
 
 /** Upload files under the user's root folder, following `rules` instead of prompting the user. */

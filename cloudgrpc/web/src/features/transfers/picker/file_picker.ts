@@ -1,13 +1,16 @@
 /** Let the user choose files on their device. */
 import { canChooseFolder } from "../../../lib/folder_choice.ts";
+import { isPhoto } from "../../../lib/kinds.ts";
 import { t } from "../../../lib/language.ts";
+import { randomId } from "../../../lib/random.ts";
 import { toast } from "../../../ui/dialogs.tsx";
-import { currentDestination } from "../../files/index.ts";
+import { currentDestination, HAS_MOUSE } from "../../files/index.ts";
 import { timestampedName } from "../names.ts";
 import { addFiles } from "../queue.ts";
+import { keepAndUpload } from "../resuming/kept_uploads.ts";
 import type { Target, UploadItem } from "../upload.ts";
 
-export type PickerKind = "files" | "photos" | "folder" | "camera";
+export type PickerKind = "files" | "photos" | "images" | "folder" | "camera";
 
 /** A hook that receives the files the user added, and calls `upload` unless it handles them itself. */
 type UploadInterceptor = (items: UploadItem[], upload: () => void) => void;
@@ -31,8 +34,14 @@ export function submitFiles(items: UploadItem[], target: Target, emptyFolders: s
 export async function chooseFiles(kind: PickerKind): Promise<void> {
   const place = currentDestination();
   if (place.refusal) return toast(place.refusal);
+  const openedAt = Date.now();
   const files = await openFilePicker(kind);
-  if (files.length) submitFiles(files.map(toUploadItem), place);
+  // A phone's file picker offers the camera too, and doesn't save that photo anywhere else.
+  const isNew = !HAS_MOUSE && kind === "files" && files.length === 1 && files[0].lastModified >= openedAt;
+  if (!files.length) return;
+  if (kind === "camera" || (isNew && isPhoto(files[0]))) {
+    await keepAndUpload([{ ...toUploadItem(files[0]), key: randomId() }], place);
+  } else submitFiles(files.map(toUploadItem), place);
 }
 
 /** Ask the user to choose a file again, because it has changed since it was added. */
@@ -56,10 +65,8 @@ export function openFilePicker(kind: PickerKind, isMultiple = true): Promise<Fil
   if (kind === "folder" && canChooseFolder()) input.webkitdirectory = true;
   // If `accept` is set, Android opens its photo picker, which strips the location from photos.
   if (kind === "photos" && !/Android/.test(navigator.userAgent)) input.accept = "image/*,video/*";
-  if (kind === "camera") {
-    input.accept = "image/*";
-    input.setAttribute("capture", "environment");
-  }
+  if (kind === "images" || kind === "camera") input.accept = "image/*";
+  if (kind === "camera") input.setAttribute("capture", "environment");
   document.body.append(input); // Safari loses inputs that aren't in the document
   return new Promise((resolve) => {
     const done = () => {

@@ -16,6 +16,7 @@ import { processQueue } from "../queue.ts";
 import { toRecord } from "../sending/sending.ts";
 import { type Batch, newUpload } from "../upload.ts";
 import { isWebFingerprint } from "./fingerprint.ts";
+import { resumeKeptUploads } from "./kept_uploads.ts";
 import { matchFiles } from "./matching.ts";
 import { deleteRecords, getOpenTabs, loadRecords, saveRecords, type UploadRecord } from "./saved_uploads.ts";
 
@@ -31,8 +32,12 @@ export const interrupted = signal<InterruptedUpload[]>([]);
 export async function findInterrupted(): Promise<void> {
   const userId = account.value?.userId;
   if (!userId) return;
+  const kept = await resumeKeptUploads(userId);
   const [all, tabs] = [await loadRecords(userId), await getOpenTabs()];
-  const own = all.filter(({ tab }) => !tabs.has(tab));
+  // Kept files don't need to be chosen again.
+  const isKept = ({ folderId, path }: UploadRecord) =>
+    kept.some((one) => one.target?.folderId === folderId && one.path === path);
+  const own = all.filter((record) => !tabs.has(record.tab) && !isKept(record));
   const open = own.filter(({ stored }) => !stored);
   // Records of finished uploads are only kept while there are also unfinished ones.
   if (!open.length) await deleteRecords(own.map(({ key }) => key));

@@ -1,0 +1,154 @@
+/** The "Scan" page: photograph the pages of a document, put them in order, and save them as one PDF. */
+import type { JSX } from "preact";
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { plural, t } from "../../lib/language.ts";
+import { useLoaded } from "../../lib/loading.ts";
+import { SCAN_FOLDER } from "../../lib/offline.ts";
+import { randomId } from "../../lib/random.ts";
+import { navigate } from "../../lib/router.ts";
+import { account } from "../../lib/session.ts";
+import { askBeforeLeaving } from "../../lib/unload_warning.ts";
+import { confirmAction, toast } from "../../ui/dialogs.tsx";
+import { Icon, IconButton } from "../../ui/parts.tsx";
+import { HAS_MOUSE } from "../files/index.ts";
+import { keepAndUpload, openFilePicker, timestampedName } from "../transfers/index.ts";
+import { createPdf } from "./pdf.ts";
+import { type Folder, SaveForm } from "./save_form.tsx";
+import {
+  addPages,
+  hasUnkeptChanges,
+  loadPages,
+  pages,
+  putPages,
+  removePages,
+  rotatePage,
+  type ScannedPage,
+  swapPages,
+} from "./scanned_pages.ts";
+
+export function ScanPage(): JSX.Element {
+  const userId = account.value?.userId; // wait for this: another account's pages must be cleared first
+  const isLoaded = useLoaded(async () => !!userId && await loadPages().then(() => true), userId).data;
+  useEffect(() => askBeforeLeaving(() => hasUnkeptChanges.value), []);
+  return (
+    <div class="column scan">
+      <section>
+        <h1 class="title">{t("Scan a document")}</h1>
+        {isLoaded && <Scan />}
+      </section>
+    </div>
+  );
+}
+
+function Scan(): JSX.Element {
+  const [addingCount, setAddingCount] = useState(0);
+  const folder = useMemo(getStartingFolder, []);
+  const name = useMemo(() => `${t("Scanned document")} ${timestampedName("image.pdf", new Date())}`, []);
+  const add = async (kind: "camera" | "images") => {
+    const photos = await openFilePicker(kind);
+    setAddingCount((count) => count + 1);
+    await addPages(photos);
+    setAddingCount((count) => count - 1);
+  };
+  const isEmpty = !pages.value.length;
+  return (
+    <>
+      {isEmpty && <p>{t("Add a photo of each page, and save them as one PDF.")}</p>}
+      {hasUnkeptChanges.value && (
+        <p class="note warn" role="alert">
+          {t("Couldn't keep these pages on this device. Save them before you leave.")}
+        </p>
+      )}
+      {!isEmpty && (
+        <ol class="scanned">
+          {pages.value.map((page, index) => <Page key={page.key} page={page} index={index} />)}
+        </ol>
+      )}
+      <div class="buttons">
+        {!HAS_MOUSE && (
+          <button type="button" class={`button ${isEmpty ? "main" : ""}`} onClick={() => add("camera")}>
+            <Icon name={isEmpty ? "phone" : "plus"} />
+            {t(isEmpty ? "Take a photo" : "Add page")}
+          </button>
+        )}
+        <button
+          type="button"
+          class={`button ${!HAS_MOUSE ? "plain" : isEmpty ? "main" : ""}`}
+          onClick={() => add("images")}
+        >
+          {t("Choose photos")}
+        </button>
+        <span class="quiet small" role="status">{addingCount > 0 && t("Adding…")}</span>
+      </div>
+      {!isEmpty && (
+        <SaveForm
+          name={name}
+          folder={folder}
+          button={t("Save PDF")}
+          isDisabled={addingCount > 0}
+          save={save}
+          discard={() => discard(folder)}
+        />
+      )}
+    </>
+  );
+}
+
+function Page({ page, index }: { page: ScannedPage; index: number }): JSX.Element {
+  const url = useMemo(() => URL.createObjectURL(page.file), [page.key]);
+  useEffect(() => () => URL.revokeObjectURL(url), [url]);
+  const [before, after, n] = [pages.value[index - 1], pages.value[index + 1], index + 1];
+  const remove = () => {
+    removePages([page]);
+    toast(t("Page {n} removed.", { n }), () => putPages([page]));
+  };
+  return (
+    <li>
+      <div class="sheet-photo">
+        <img src={url} alt={t("Page {n}", { n })} style={{ transform: `rotate(${page.scan.turns * 90}deg)` }} />
+        <span aria-hidden="true">{n}</span>
+        <IconButton icon="close" name={t("Remove page {n}", { n })} onClick={remove} />
+      </div>
+      <div class="page-tools">
+        <IconButton
+          icon="back"
+          class="turns"
+          name={t("Move page {n} earlier", { n })}
+          disabled={!before}
+          onClick={() => swapPages(page, before)}
+        />
+        <IconButton icon="retry" name={t("Rotate page {n}", { n })} onClick={() => rotatePage(page)} />
+        <IconButton
+          icon="next"
+          class="turns"
+          name={t("Move page {n} later", { n })}
+          disabled={!after}
+          onClick={() => swapPages(page, after)}
+        />
+      </div>
+    </li>
+  );
+}
+
+/** Return the folder that was open when the user chose "Scan". */
+function getStartingFolder(): Folder | undefined {
+  return JSON.parse(localStorage.getItem(SCAN_FOLDER) ?? "null") ?? undefined;
+}
+
+async function save(name: string, folder: Folder): Promise<void> {
+  const saved = pages.value;
+  const pdf = createPdf(saved.map(({ file, scan }) => ({ jpeg: file, ...scan })));
+  // Copy the bytes, because Safari can't read a stored page's file once it has been deleted.
+  const file = new File([await pdf.arrayBuffer()], name, { type: pdf.type });
+  const isKept = await keepAndUpload([{ key: randomId(), file, path: name }], folder);
+  // If only the pages could be kept, they stay, so that closing the tab during the upload loses nothing.
+  if (isKept || hasUnkeptChanges.value) await removePages(saved);
+  navigate(folder.path, { replace: true });
+}
+
+async function discard(folder: Folder | undefined): Promise<void> {
+  const text = t(plural("You'll lose {n} page.", "You'll lose {n} pages."), { n: pages.value.length });
+  if (!await confirmAction({ title: t("Discard this scan?"), text, button: t("Discard") })) return;
+  await removePages(pages.value);
+  navigate(folder?.path ?? "/", { replace: true });
+}

@@ -1,0 +1,219 @@
+"""Test Scan, the camera and the share sheet in a real browser. What they deliver must survive a closed tab."""
+
+from __future__ import annotations
+
+import pypdfium2
+import pytest
+from playwright.sync_api import expect
+
+from support.clients.file_transfers import new_user
+from support.media_files import CAMERA_GRAIN, CAMERA_SIZE, DOUALA, encode_image, is_upright, jpeg
+from support.servers.tcp_proxy import TcpProxy
+
+pytestmark = pytest.mark.slow
+
+KEPT_PATHS = """() => new Promise((done) => {
+    indexedDB.open("cloudgrpc-backup").onsuccess = ({target}) => {
+        const request = target.result.transaction("files").objectStore("files").getAll();
+        request.onsuccess = () => done(request.result.map(({path}) => path));
+    };
+})"""
+FILL_STORAGE = (
+    """() => { IDBObjectStore.prototype.put = () => { throw new DOMException("", "QuotaExceededError"); }; }"""
+)
+
+
+@pytest.fixture
+def connection(idle_cluster):
+    with TcpProxy(idle_cluster.settings["web_port"]) as proxy:
+        yield proxy
+
+
+@pytest.fixture
+def folder(user):
+    return user.mkdir("Bills")
+
+
+@pytest.fixture
+def phone(visit, user, folder, connection):
+    """A phone that shows the folder "Bills", and can start the web app offline."""
+    tab = visit(user, "/files/Bills", "phone", base_url=f"http://{connection.address}")
+    tab.page.locator(".empty").wait_for()
+    tab.add_share_form()
+    return tab
+
+
+@pytest.fixture
+def bill(tmp_path):
+    path = tmp_path / "DOC-20270105-WA0003.pdf"
+    path.write_bytes(b"%PDF-1.4 a bill")
+    return path
+
+
+def choose(tab, button, role, *photos):
+    with tab.page.expect_file_chooser() as chooser:
+        tab.press(button, role)
+    chooser.value.set_files([{"name": "page.jpg", "mimeType": "image/jpeg", "buffer": photo} for photo in photos])
+
+
+def photograph_offline(phone, connection, item="Take a photo"):
+    connection.drop()
+    phone.press("Add")
+    choose(phone, item, "menuitem", jpeg())
+    wait_for_kept(phone, "page.jpg")
+
+
+def wait_for_kept(tab, *paths):
+    tab.cluster.wait(lambda: tab.page.evaluate(KEPT_PATHS) == list(paths), what="the browser's copies")
+
+
+def close_tab(tab, connection=None):
+    """Close the tab without any warning and leave an empty one. Then restore the `connection`, if it's given."""
+    closed, tab.page = tab.page, tab.context.new_page()
+    closed.close()
+    if connection:
+        connection.is_down = False
+    tab.page.goto("/static/mark.svg")
+    tab.cluster.wait(lambda: not tab.page.evaluate("navigator.locks.query()")["held"], what="the closed tab's locks")
+
+
+def choose_folder(tab, name):
+    tab.press("Folder Files")
+    tab.touch(tab.page.get_by_role("dialog").get_by_role("button", name=name))
+    expect(tab.page.get_by_role("dialog").get_by_role("heading", level=3)).to_have_text(name)
+    tab.press("Save here")
+    expect(tab.page.locator("#save-folder")).to_have_text(name)
+
+
+@pytest.mark.parametrize("item", ["Take a photo", "Photos and files"])
+def test_photo_taken_offline_is_uploaded_on_next_visit(phone, user, folder, connection, item):
+    photograph_offline(phone, connection, item)
+    close_tab(phone, connection)
+    phone.page.goto("/")
+    phone.sees("1 file uploaded")
+    (file,) = user.ls(folder).files
+    assert (file.filename, file.version, user.download(file.file_id)) == ("page.jpg", 1, jpeg())
+    wait_for_kept(phone)
+    expect(phone.page.locator(".cut-off")).to_have_count(0)
+
+
+def test_photo_taken_offline_is_never_uploaded_to_another_account(phone, user, folder, connection):
+    other = new_user(user.cluster)
+    user.share(folder, other.email, "write")
+    photograph_offline(phone, connection)
+    close_tab(phone, connection)
+    phone.sign_in_as(other)
+    phone.page.goto("/")
+    wait_for_kept(phone)
+    assert (other.names(), user.names(folder)) == ([], [])
+
+
+def test_kept_photo_goes_to_root_if_its_folder_was_deleted(phone, user, folder, connection):
+    photograph_offline(phone, connection)
+    close_tab(phone, connection)
+    user.delete(folder)
+    phone.page.goto("/")
+    phone.lists("page.jpg")
+    wait_for_kept(phone)
+
+
+def test_user_is_told_when_photo_cannot_be_kept(phone, user, folder):
+    phone.page.evaluate(FILL_STORAGE)
+    phone.press("Add")
+    choose(phone, "Take a photo", "menuitem", jpeg())
+    phone.sees("Couldn't keep a copy on this device.")
+    phone.lists("page.jpg")
+
+
+def test_shared_pdf_waits_for_name_and_folder(phone, user, folder, bill, tmp_path):
+    phone.share(bill)
+    expect(phone.field("Name")).to_have_value(bill.name)
+    phone.assert_accessible()
+    phone.page.screenshot(path=tmp_path / "save.png")
+    close_tab(phone)
+    phone.page.goto("/")
+    phone.sees("1 file is waiting to be saved.")
+    phone.page.screenshot(path=tmp_path / "banner.png")
+    assert (user.names(), user.names(folder)) == ([], [])
+
+    phone.press("View", "link")
+    phone.field("Name").fill("Water 1/2027")
+    choose_folder(phone, "Bills")
+    phone.press("Save")
+    phone.lists("Water 1-2027.pdf")
+    assert user.download(user.ls(folder).files[0].file_id) == bill.read_bytes()
+    wait_for_kept(phone)
+
+
+def test_shared_files_confirmed_offline_are_uploaded_on_next_visit(phone, user, connection, bill, tmp_path):
+    photo = tmp_path / "meter.jpg"
+    photo.write_bytes(jpeg())
+    connection.drop()
+    phone.share(bill, photo)
+    phone.press("Save")
+    phone.page.wait_for_url(f"{phone.address}/")
+    close_tab(phone, connection)
+    phone.page.goto("/")
+    phone.lists("Bills", bill.name, "meter.jpg")
+
+
+def test_shared_file_survives_cancelled_name_conflict_and_can_be_discarded(phone, user, bill):
+    user.upload(bill.name, b"another bill")
+    phone.share(bill)
+    phone.press("Save")
+    phone.page.get_by_role("dialog").wait_for()
+    phone.keys("Escape")
+    phone.press("View", "link")
+    phone.press("Discard")
+    wait_for_kept(phone)
+    assert user.ls().files[0].version == 1
+
+
+def test_signing_out_warns_about_unsaved_shared_file(phone, bill):
+    phone.share(bill)
+    phone.page.goto("/account")
+    phone.page.get_by_role("button", name="Sign out: ").first.tap()
+    expect(phone.page.get_by_role("dialog")).to_contain_text(bill.name)
+
+
+@pytest.mark.parametrize(("screen", "language"), [("phone", "fr"), ("desktop", "en")])
+def test_scan_saves_rotated_and_reordered_pages_as_one_small_pdf(visit, user, folder, tmp_path, screen, language):
+    portrait = jpeg(size=CAMERA_SIZE[::-1], grain=CAMERA_GRAIN, orientation=6, position=DOUALA)
+    photos = [portrait, jpeg(size=(800, 400)), jpeg(size=(500, 500))]
+    tab = visit(user, "/files/Bills", screen, language)
+    tab.page.locator(".empty").wait_for()
+    tab.press("Add")
+    tab.press("Scan", "menuitem")
+    tab.sees("Add a photo of each page, and save them as one PDF.")
+    tab.page.screenshot(path=tmp_path / "empty.png")
+    if screen == "phone":
+        for count, photo in enumerate(photos):
+            choose(tab, "Add page" if count else "Take a photo", "button", photo)
+            expect(tab.page.locator(".scanned li")).to_have_count(count + 1)
+    else:
+        choose(tab, "Choose photos", "button", *photos)
+    expect(tab.page.locator(".scanned li")).to_have_count(3)
+    choose(tab, "Choose photos", "button", b"not a photo")
+    tab.sees("Couldn't read “{name}”.", name="page.jpg")
+    tab.expire_toast()
+    tab.press("Rotate page {n}", n=2)
+    tab.press("Move page {n} earlier", n=2)
+    tab.assert_accessible()
+    tab.page.screenshot(path=tmp_path / "pages.png")
+    tab.press("Remove page {n}", n=3)
+    wait_for_kept(tab, "page.jpg", "page.jpg")
+
+    close_tab(tab)
+    tab.page.goto("/")
+    tab.press("Continue", "link")
+    tab.field("Name").fill("Lease")
+    tab.press("Save PDF")
+    tab.lists("Lease.pdf")
+    wait_for_kept(tab)
+    content = user.download(user.ls(folder).files[0].file_id)
+    assert len(content) < 400_000 < len(portrait) / 5
+    assert b"TECNO" not in content
+    turned, upright = pypdfium2.PdfDocument(content)
+    assert (turned.get_rotation(), turned.get_size()) == (90, (421, 842))
+    assert upright.get_size() == (631.5, 842)
+    assert is_upright(encode_image(upright.render().to_pil(), "PNG"))
