@@ -2,6 +2,7 @@
 export { address } from "../lib/router.ts";
 export * from "../features/accounts/later.ts";
 export * from "../features/backup/later.ts";
+export * from "../features/capture/later.ts";
 export * from "../features/cleanup/later.ts";
 export * from "../features/files/later.ts";
 export * from "../features/help/later.ts";

@@ -3592,6 +3592,10 @@ export const MEDIA = {
     "3gp 3g2 mts m2ts mp4 m4v mpg mpeg ogv mov webm flv mkv wmv avi video/3gpp video/3gpp2 video/mp4 video/mpeg video/ogg video/quicktime video/webm video/x-flv video/x-matroska video/x-ms-wmv video/x-msvideo",
 };
 
+export const MOTION_PHOTO_EXTENSIONS = ["jpg", "jpeg", "heic", "heif"];
+
+export const CLUTTER = /^(\.DS_Store$|\._|~\$|\.~lock\.|Thumbs\.db$|desktop\.ini$)/i;
+
 export interface Concerns {
   "offline.disk": { node_id: string; no_systemd: boolean; folder: string };
   "offline.stopped": { node_id: string; no_systemd: boolean; folder: string };
