@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import os
 import subprocess
+import sys
 import urllib.request
 from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING
 
-from bench.peers import START_TIMEOUT_S
+from environment import ROOT
+
+sys.path.insert(0, str(ROOT / "tests"))
+
 from support.program import HOST, free_port
 from support.waiting import wait_until
 
@@ -17,6 +21,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 VOLUME_SERVERS = 3
+# The master only accepts volume servers after an election, which takes half a minute on a busy machine.
+START_TIMEOUT_S = 180
 TWO_COPIES = "001"
 
 
@@ -50,7 +56,9 @@ def serve_webdav(folder: Path) -> Iterator[int]:
         wait_until(lambda: _can_upload(port), "SeaweedFS", START_TIMEOUT_S)
         shell = ["weed", "shell", f"-master={master}", f"-filer={filer}"]
         flushing = "fs.configure -locationPrefix=/ -fsync -apply\n"
-        subprocess.run(shell, input=flushing, env=env, text=True, capture_output=True, check=True, timeout=60)
+        subprocess.run(
+            shell, input=flushing, env=env, text=True, capture_output=True, check=True, timeout=START_TIMEOUT_S
+        )
         yield port
 
 

@@ -230,8 +230,12 @@ def open_while_the_date_changes(visit, user, then=lambda: None):
         route.fulfill(response=response)
 
     tab = visit(user, "/", "phone", "fr", service_workers="block")
-    tab.page.route("**/ListPhotos", list_late, times=1)
-    tab.press("Photos", "link")
+    paused = []
+    tab.page.route("**/ListPhotos", lambda route: paused.append(route), times=1)  # noqa: PLW0108 - Playwright needs a function
+    with tab.page.expect_response("**/ListPhotoMonths"):
+        tab.press("Photos", "link")
+    tab.cluster.wait(lambda: tab.page.evaluate("true") and paused, what="the request for the photos")
+    list_late(paused[0])
     return tab
 
 
