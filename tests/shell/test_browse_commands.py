@@ -201,16 +201,23 @@ def test_cd_ls_and_find_work_in_shared_folders(bob: ShellUser) -> None:
     bob.shell("ls", "shared:carol@example.org", exit_code=Exit.NOT_FOUND)
 
 
-def test_find_words_matches_folder_names_and_includes_shares(alice: ShellUser, bob: ShellUser) -> None:
-    def find(user: ShellUser, *options: str) -> list[str]:
-        return [entry["path"] for entry in run_json(user, "find", "--json", *options)]
+def test_find_words_matches_folder_names_and_includes_shares(cluster: LocalCluster, tmp_path: Path) -> None:
+    owner, member = cluster.enroll("owner@example.org"), cluster.enroll("member@example.org")
+    for user in (owner, member):
+        user.upload("Lease.docx", b"", folder=user.mkdir("2026"))
+    owner.share(owner.resolve("/2026").folder.folder_id, member.email)
+    member.answer(owner.email)
+    shell = ShellUser(cluster, tmp_path)
+    shell.use_session(member)
 
-    assert find(alice, "--words", "BEACH", "2026") == ["/photos/2026/beach.jpg"]
-    assert find(bob, "--words", "beach photos") == [f"shared:{ALICE}/photos/2026/beach.jpg"]
-    assert find(alice, "--words", "beach", "--older", "2020-01-01") == []
-    assert find(alice, "/photos", "--type", "spreadsheet") == []
+    def find(*options: str) -> set[str]:
+        return {entry["path"] for entry in run_json(shell, "find", "--json", *options)}
+
+    assert find("--words", "LEASE", "2026") == {"/2026/Lease.docx", f"shared:{owner.email}/2026/Lease.docx"}
+    assert find("/2026", "--words", "lease") == find("--type", "document") == {"/2026/Lease.docx"}
+    assert find("--words", "lease", "--older", "2020-01-01") == set()
     # Without --words, scripts still get only the names that contain the text.
-    assert find(alice, "2026") == ["/photos/2026"]
+    assert find("2026") == {"/2026"}
 
 
 def test_json_output_is_one_complete_document(alice: ShellUser, drive: Drive) -> None:
