@@ -53,11 +53,11 @@ def build_pdf(rows: list[list[str]], password: str, *, is_landscape: bool = Fals
     drawing = "0 1 -1 0 595 0 cm\n" if is_landscape else ""
     page_box = b"/MediaBox[0 0 595 842]/Rotate 90" if is_landscape else b"/MediaBox[0 0 595 842]"
     top = 500 if is_landscape else 800
-    stretch = 1.4 if is_landscape else 1
+    scale = 1.4 if is_landscape else 1
     for number, row in enumerate(rows):
         for left, cell in zip(COLUMN_OFFSETS, row, strict=True):
             lines = "".join(f"({line}) Tj 0 -9 Td " for line in cell.splitlines())
-            drawing += f"BT /F 7 Tf {left * stretch:.0f} {top - 24 * number} Td {lines}ET\n"
+            drawing += f"BT /F 7 Tf {left * scale:.0f} {top - 24 * number} Td {lines}ET\n"
 
     owner = bytes(32)
     permissions = (-4).to_bytes(4, "little", signed=True)
