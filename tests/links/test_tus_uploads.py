@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import base64
+from datetime import UTC, datetime, timedelta
+from email.utils import parsedate_to_datetime
 from urllib.parse import urljoin
 
 import pytest
@@ -87,11 +89,21 @@ def test_last_piece_is_rejected_if_link_no_longer_accepts_file(owner, change):
     assert not owner.ls(folder).files
 
 
-def test_small_files_misaligned_pieces_and_invalid_names_are_rejected(owner):
+def test_tiny_files_and_invalid_names_are_rejected(owner):
     url = owner.link(owner.mkdir("box"), access="drop").url
     assert start_upload(url, size_bytes=1).status_code == 400
     assert start_upload(url, "../out").status_code == 400
-    assert patch(upload_url(start_upload(url)), 0, 1000).status_code == 400
+
+
+def test_piece_smaller_than_a_chunk_is_kept_without_extending_visitors_lease(owner):
+    folder = owner.mkdir("box")
+    url = owner.link(folder, access="drop").url
+    assert patch(upload_url(start_upload(url, size_bytes=100_000)), 0, 1000).ok
+    again = start_upload(url, size_bytes=100_000)
+    assert again.headers["Upload-Offset"] == "1000"
+    assert parsedate_to_datetime(again.headers["Upload-Expires"]) < datetime.now(UTC) + timedelta(hours=2)
+    assert patch(upload_url(again), 1000, 100_000).ok
+    assert [owner.download(file.file_id) for file in owner.ls(folder).files] == [FILM[:100_000]]
 
 
 def test_resumable_upload_is_added_to_linked_album(owner):

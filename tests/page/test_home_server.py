@@ -172,6 +172,6 @@ def test_guest_upload_is_sent_in_parts_and_resumes_after_lost_part(visit, user, 
     guest.field("Files").set_input_files(film)
     guest.press("Send")
     guest.sees("1 file sent.")
-    assert offsets == [0, 4 << 20, 4 << 20]
+    assert offsets[:3] == [0, 1 << 20, 1 << 20]
     (stored,) = user.ls(folder).files
     assert (stored.filename, user.download(stored.file_id)) == ("Jean - film.bin", film.read_bytes())

@@ -100,7 +100,7 @@ class OrderedUploads:
                 offset,
                 data,
                 quorum=quorum,
-                lease_us=self.sessions.lease_us,
+                lease_us=self.sessions.get_lease_us(person),
             )
 
 

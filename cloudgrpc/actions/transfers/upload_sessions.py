@@ -92,7 +92,7 @@ class UploadSessions:
                 upload_id,
                 request,
                 fingerprint,
-                self._get_lease_us(request.person),
+                self.get_lease_us(request.person),
                 self._limits,
                 quorum=quorum,
                 is_resumed=is_resumed,
@@ -266,7 +266,7 @@ class UploadSessions:
             person.account_id,
             session.size_bytes,
             range(first, first + count),
-            self._get_lease_us(person),
+            self.get_lease_us(person),
             is_kept=True,
             is_guest=isinstance(person, VisitorPrincipal),
             wrong_size=PartSizeWrong,
@@ -275,7 +275,7 @@ class UploadSessions:
             media_kind=detect_kind(session.name, ""),
         )
 
-    def _get_lease_us(self, person: Principal) -> int:
+    def get_lease_us(self, person: Principal) -> int:
         return min(self.lease_us, GUEST_LEASE_US) if isinstance(person, VisitorPrincipal) else self.lease_us
 
     async def quorum(self) -> int:

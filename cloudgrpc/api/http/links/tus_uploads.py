@@ -1,10 +1,9 @@
-"""Receive visitors' large files in pieces over tus, as in the web app, because some tunnels reject large requests.
+"""Receive visitors' files in pieces over tus, as in the web app, because proxies reject large or slow requests.
 
     POST ?from=SENDER                 start an upload, or find this browser's unfinished upload of the same file
     HEAD, PATCH, DELETE ?upload=ID    as in `tus`
 
-An account can only have a limited number of open uploads and tails (incomplete chunks). To stop visitors from using
-these up, they can only send large files this way, and only in whole chunks.
+Pieces can have any length. Visitors' open uploads and tails (incomplete chunks) don't count against the owner's limits.
 """
 
 from __future__ import annotations
@@ -17,7 +16,6 @@ from cloudgrpc.api.grpc.services.upload import parse_upload_id
 from cloudgrpc.api.http import tus
 from cloudgrpc.api.http.links.pages import link_url
 from cloudgrpc.core.files.mime_types import type_by_name
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import InvalidField, LinkFull, QuotaExceeded, TooManyItems, UploadEnded, UploadUnknown
 
 if TYPE_CHECKING:
@@ -26,7 +24,9 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.links.visits import LinkVisit, LinkVisits
     from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
-    from cloudgrpc.meta.links.visits import VisitorPrincipal
+
+# The smallest piece that the web app sends. A file that fits in one doesn't need to be resumable.
+MIN_PIECE_BYTES = 64 << 10
 
 
 class VisitorTusReceiver:
@@ -57,9 +57,9 @@ class VisitorTusReceiver:
     async def _begin(self, request: Request, visit: LinkVisit) -> Response:
         await self._visits.check_may_upload(visit)
         size_bytes = tus.parse_size_header(request, "Upload-Length")
-        if size_bytes <= CHUNK_BYTES:
+        if size_bytes <= MIN_PIECE_BYTES:
             raise InvalidField(
-                field="Upload-Length", reason=f"must be greater than {CHUNK_BYTES}; use PUT for smaller files"
+                field="Upload-Length", reason=f"must be greater than {MIN_PIECE_BYTES}; use PUT for smaller files"
             )
         metadata = tus.parse_metadata(request.headers.get("upload-metadata", ""))
         name = metadata.get("filename", "")
@@ -81,18 +81,7 @@ class VisitorTusReceiver:
             raise InvalidField(field="expected_version", reason="isn't available to visitors")
         _, step = self._steps[request.method]
         try:
-            if request.method == "PATCH":
-                await self._check_whole_chunks(request, guest, upload_id)
             return await step(request, guest, upload_id)
         except UploadEnded as error:
             # This error's status makes the browser restart the upload.
             raise UploadUnknown(upload_id=upload_id) from error
-
-    async def _check_whole_chunks(self, request: Request, guest: VisitorPrincipal, upload_id: str) -> None:
-        end = tus.parse_size_header(request, "Upload-Offset") + tus.parse_size_header(request, "Content-Length")
-        session = await self._uploads.sessions.find(guest, upload_id)
-        if end % CHUNK_BYTES and end != session.size_bytes:
-            raise InvalidField(
-                field="Content-Length",
-                reason=f"must be a multiple of {CHUNK_BYTES}, except for the last part of the file",
-            )

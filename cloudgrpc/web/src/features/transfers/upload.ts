@@ -81,7 +81,7 @@ export interface Upload {
   /** Whether the batch's rules have set the content and name. */
   isReady?: boolean;
   original?: OriginalFile;
-  /** The URL of a large upload, once it has started. */
+  /** The URL of an upload that is sent in pieces, once it has started. */
   url: string | undefined;
   state: UploadState;
   /** The bytes that the server has confirmed, and the bytes sent. */

@@ -5,7 +5,7 @@ import { installPolyfills } from "../../lib/old_browsers.ts";
 import { fileFingerprint } from "./resuming/fingerprint.ts";
 import { chooseRecovery } from "./sending/recovery.ts";
 import { createTransmit } from "./sending/transmit.ts";
-import { CHUNK_BYTES, type Progress, sendByTus, TUS_HEADERS } from "./sending/tus.ts";
+import { type Progress, sendFile, type Transmit, TUS_HEADERS } from "./sending/tus.ts";
 
 const form = document.querySelector("form")!;
 const [list, button] = [form.querySelector("ul")!, form.querySelector("button")!];
@@ -13,7 +13,7 @@ const [sender, chooser] = form.querySelectorAll("input");
 const dataset = form.dataset as Record<string, string>;
 const RETRY_DELAYS_S = [1, 3, 10, 20, 30, 60];
 const transmit = createTransmit(new AbortController().signal);
-/** The upload URLs of large files that have started but aren't stored yet. */
+/** The upload URLs of files that have started but aren't stored yet. */
 const unfinished = new Map<File, string>();
 let remainingBytes = Number(dataset.left);
 
@@ -69,7 +69,7 @@ async function send(file: File, state: HTMLElement): Promise<string> {
   for (;; tries++) {
     state.replaceChildren(bar);
     try {
-      await (file.size > CHUNK_BYTES ? sendInPieces(file, moved) : put(file, requestId, moved));
+      await sendOnce(file, requestId, moved);
       return "";
     } catch (error) {
       if (chooseRecovery(error, tries).how === "failed" || tries === RETRY_DELAYS_S.length) return errorMessage(error);
@@ -83,12 +83,12 @@ async function send(file: File, state: HTMLElement): Promise<string> {
   }
 }
 
-async function put(file: File, requestId: string, moved: Progress["moved"]): Promise<void> {
+async function put(file: File, requestId: string, moved: Progress["moved"], transmit: Transmit): Promise<void> {
   const query = new URLSearchParams({ name: file.name, from: sender.value, request_id: requestId });
   await transmit("PUT", `${form.action}?${query}`, { headers: {}, body: file, onSent: (bytes) => moved(0, bytes) });
 }
 
-async function sendInPieces(file: File, moved: Progress["moved"]): Promise<void> {
+async function sendOnce(file: File, requestId: string, moved: Progress["moved"]): Promise<void> {
   const upload = {
     content: file,
     name: file.name,
@@ -98,7 +98,8 @@ async function sendInPieces(file: File, moved: Progress["moved"]): Promise<void>
     endpoint: `${form.action}?${new URLSearchParams({ from: sender.value })}`,
     url: unfinished.get(file),
   };
-  await sendByTus(upload, transmit, { begun: (url) => unfinished.set(file, url), moved });
+  const progress: Progress = { begun: (url) => unfinished.set(file, url), moved };
+  await sendFile(upload, transmit, progress, (measured) => put(file, requestId, moved, measured));
   unfinished.delete(file);
 }
 

@@ -1,11 +1,11 @@
 /** Decide how many files are uploaded concurrently. */
-import { CHUNK_BYTES } from "./tus.ts";
+import { CHUNK_BYTES } from "./piece_size.ts";
 
 const MAX_CONCURRENT_REQUESTS = 4; // browsers allow six connections per server, and the app needs some too
 const MAX_IN_FLIGHT_S = 3;
 const FAST_BYTES_PER_S = 4 << 20;
 
-/** Check whether a file is sent in a single request. For larger files, the server keeps partial uploads. */
+/** Check whether a file is small enough to send in a single request on a good connection. */
 export function isSmall(size: number): boolean {
   return size <= CHUNK_BYTES;
 }

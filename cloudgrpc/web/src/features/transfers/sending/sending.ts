@@ -7,9 +7,8 @@ import { loadRecord, saveRecords, TAB_ID, type UploadRecord, withTabLock } from 
 import { FILE_COST } from "../summary.ts";
 import type { Upload } from "../upload.ts";
 import { getModifiedNs } from "./file_time.ts";
-import { isSmall } from "./scheduling.ts";
 import { createTransmit } from "./transmit.ts";
-import { sendByTus, type StoredFile, type Transmit } from "./tus.ts";
+import { sendFile, type StoredFile, type Transmit } from "./tus.ts";
 
 /**
  * Upload a file and return the stored result.
@@ -30,9 +29,7 @@ export async function sendUpload(upload: Upload, signal: AbortSignal): Promise<S
     const copied = upload.mayBeKnown && await copyExistingContent(upload, parentId, signal);
     if (copied) return copied;
     const transmit = rules?.meter(createTransmit(signal)) ?? createTransmit(signal);
-    return isSmall(upload.file.size)
-      ? await sendSmall(upload, parentId, transmit)
-      : await sendLarge(upload, parentId, transmit);
+    return await sendContent(upload, parentId, transmit);
   });
   pace.add(FILE_COST);
   return stored;
@@ -77,17 +74,17 @@ async function sendSmall(upload: Upload, parent: string, transmit: Transmit): Pr
   return await answer.json();
 }
 
-function sendLarge(upload: Upload, parentId: string, transmit: Transmit): Promise<StoredFile> {
+function sendContent(upload: Upload, parentId: string, transmit: Transmit): Promise<StoredFile> {
   const { file: content, name, fingerprint, expectedVersion, url } = upload;
   const modifiedNs = getModifiedNs(content);
   const file = { content, name, parentId, mime: content.type, modifiedNs, fingerprint, expectedVersion, url };
-  return sendByTus(file, transmit, {
+  return sendFile(file, transmit, {
     begun: (url) => {
       upload.url = url;
       saveRecords([toRecord(upload)]);
     },
     moved: (kept, sent) => updateProgress(upload, kept, sent),
-  });
+  }, (measured) => sendSmall(upload, parentId, measured));
 }
 
 function updateProgress(upload: Upload, kept: number, sent: number): void {

@@ -4,6 +4,8 @@ import type { Transmit } from "./tus.ts";
 
 const STALL_TIMEOUT_MS = 60_000; // a connection that stalls for this long is dead
 const RESPONSE_TIMEOUT_MS = 300_000; // after the last byte, the server may re-read a large file before confirming
+/** The statuses, besides 502 to 504, with which a proxy ends a request that's taking too long. */
+const REQUEST_CUT_OFF = /^http_(408|499)$/;
 
 /** Return a request function that's aborted by `signal`. If the session has ended, it prompts for sign-in. */
 export function createTransmit(signal: AbortSignal): Transmit {
@@ -13,7 +15,8 @@ export function createTransmit(signal: AbortSignal): Transmit {
         if (!body) return await send(url, { method, headers, signal });
         const answer = await sendWithProgress(method, url, headers, body, signal, onSent);
         if (answer.ok) return answer;
-        throw await readError(answer);
+        const error = await readError(answer);
+        throw REQUEST_CUT_OFF.test(error.code) ? connectionError() : error;
       } catch (error) {
         // A HEAD response has no body with an error code, so check the status too.
         if (!(error instanceof ApiError && /^(session_ended|http_401)$/.test(error.code))) throw error;

@@ -1,7 +1,9 @@
 /**
- * Upload a large file in pieces using tus 1.0 (https://tus.io/protocols/resumable-upload), so that data the server has
+ * Upload a file in pieces using tus 1.0 (https://tus.io/protocols/resumable-upload), so that data the server has
  * confirmed doesn't have to be sent again.
  */
+import { isError } from "../../../lib/api.ts";
+import { CHUNK_BYTES, type PieceSizer, pieceSizer, PieceTooLargeError } from "./piece_size.ts";
 
 /**
  * Send one request. `onSent` is called with the number of body bytes sent so far.
@@ -41,13 +43,37 @@ export interface Progress {
   moved(kept: number, sent: number): void;
 }
 
-export const CHUNK_BYTES = 4 << 20; // the server only keeps whole chunks
-const MAX_CHUNKS = 16; // some proxies reject requests over 100 MB
-const PIECE_S = 30; // with high latency, each pause between pieces costs about a second
 export const TUS_HEADERS = { "Tus-Resumable": "1.0.0" };
 
-/** Send the data the server doesn't have yet, and return the stored file. Call it again to resume on failure. */
-export async function sendByTus(file: TusFile, transmit: Transmit, progress: Progress): Promise<StoredFile> {
+/**
+ * Upload a file with `sendWhole` if it fits in one request, or in pieces if it doesn't. Call it again to resume on
+ * failure.
+ */
+export async function sendFile<T>(
+  file: TusFile,
+  transmit: Transmit,
+  progress: Progress,
+  sendWhole: (transmit: Transmit) => Promise<T>,
+  sizer = pieceSizer,
+): Promise<StoredFile | T> {
+  const measured = sizer.measure(transmit);
+  while (!file.url && sizer.fitsOneRequest(file.content)) {
+    try {
+      return await sendWhole(measured);
+    } catch (error) {
+      if (!(error instanceof PieceTooLargeError)) throw error;
+    }
+  }
+  return await sendByTus(file, measured, progress, sizer);
+}
+
+/** Send the data the server doesn't have yet, and return the stored file. */
+async function sendByTus(
+  file: TusFile,
+  transmit: Transmit,
+  progress: Progress,
+  sizer: PieceSizer,
+): Promise<StoredFile> {
   let { url = "" } = file;
   let answer = url ? await fetchUploadStatus(url, transmit) : undefined;
   if (!answer) {
@@ -55,31 +81,43 @@ export async function sendByTus(file: TusFile, transmit: Transmit, progress: Pro
     url = answer.headers.get("Location") ?? "";
     progress.begun(url);
   }
-  for (let bytesPerS = 0;;) {
+  // The first piece is at most one chunk, because that's all that a backup checks against its daily limit.
+  for (let maxBytes = CHUNK_BYTES;; maxBytes = Infinity) {
     const stored = parseStoredFile(answer);
     const offset = Number(answer.headers.get("Upload-Offset"));
     progress.moved(offset, offset);
     if (stored) return stored;
-    const began = Date.now();
-    const piece = file.content.slice(offset, offset + pieceBytes(bytesPerS));
-    answer = await transmit("PATCH", url, {
-      headers: { ...TUS_HEADERS, "Upload-Offset": String(offset), "Content-Type": "application/offset+octet-stream" },
-      body: piece,
-      onSent: (bytes) => progress.moved(offset, offset + bytes),
-    });
-    bytesPerS = piece.size * 1000 / Math.max(1, Date.now() - began);
+    const sendUpTo = (end: number) =>
+      transmit("PATCH", url, {
+        headers: { ...TUS_HEADERS, "Upload-Offset": String(offset), "Content-Type": "application/offset+octet-stream" },
+        body: file.content.slice(offset, end),
+        onSent: (bytes) => progress.moved(offset, offset + bytes),
+      });
+    answer = await sendPiece(sendUpTo, offset, () => sizer.chooseEnd(offset, file.content.size, maxBytes));
+  }
+}
+
+/** Send the piece that starts at `offset`. If it's rejected because of its length, try another length. */
+async function sendPiece(
+  sendUpTo: (end: number) => Promise<Response>,
+  offset: number,
+  chooseEnd: () => number,
+): Promise<Response> {
+  const end = chooseEnd();
+  const chunkEnd = offset - offset % CHUNK_BYTES + CHUNK_BYTES;
+  try {
+    return await sendUpTo(end);
+  } catch (error) {
+    if (error instanceof PieceTooLargeError) return await sendPiece(sendUpTo, offset, chooseEnd);
+    if (!isError(error, "too_many_slow") || end >= chunkEnd) throw error;
+    // The server only keeps incomplete chunks for a limited number of uploads, but always accepts a whole one.
+    return await sendUpTo(chunkEnd).catch((next) => Promise.reject(next instanceof PieceTooLargeError ? error : next));
   }
 }
 
 /** Cancel an upload to free its storage. */
 export async function cancelTus(url: string, transmit: Transmit): Promise<void> {
   await transmit("DELETE", url, { headers: TUS_HEADERS });
-}
-
-/** Return the size of the next piece: 30 seconds' worth, for visible confirmed progress with few pauses. */
-export function pieceBytes(bytesPerS: number): number {
-  const chunks = Math.floor(bytesPerS * PIECE_S / CHUNK_BYTES);
-  return CHUNK_BYTES * Math.min(MAX_CHUNKS, Math.max(1, chunks));
 }
 
 /** Ask the server how much of an upload it has. Returns undefined if the upload no longer exists. */

@@ -1,6 +1,7 @@
 import { ApiError } from "../../../lib/api.ts";
 import { assertEquals } from "../../../lib/testing.ts";
-import { CHUNK_BYTES, pieceBytes, sendByTus, type Transmit, type TusFile } from "./tus.ts";
+import { CHUNK_BYTES, PieceSizer } from "./piece_size.ts";
+import { type Progress, sendFile, type Transmit, type TusFile } from "./tus.ts";
 
 const MB = 1 << 20;
 const file = (url?: string): TusFile => ({
@@ -13,7 +14,11 @@ const file = (url?: string): TusFile => ({
   url,
 });
 
-/** A fake server that only keeps whole chunks, and can simulate a dropped connection. */
+function sendByTus(file: TusFile, transmit: Transmit, progress: Progress): Promise<{ fileId: string }> {
+  return sendFile(file, transmit, progress, () => Promise.reject(new Error("sent whole")), new PieceSizer());
+}
+
+/** A fake server that only keeps whole chunks of an interrupted piece, and can simulate a dropped connection. */
 class FakeServer {
   kept = 0;
   calls: string[] = [];
@@ -26,7 +31,7 @@ class FakeServer {
     if (method === "PATCH" && body) {
       const arrived = Math.min(this.kept + body.size, this.cutAfter);
       const isCut = arrived < this.kept + body.size;
-      this.kept = arrived === 10 * MB ? arrived : arrived - arrived % CHUNK_BYTES;
+      this.kept = isCut ? arrived - arrived % CHUNK_BYTES : arrived;
       if (isCut) return Promise.reject(new ApiError("gateway_unreachable", "", {}, 0, true));
     }
     const done = this.kept === 10 * MB && { "Cloudgrpc-File-Id": "id1", "Cloudgrpc-Version": "2" };
@@ -57,7 +62,7 @@ Deno.test("tus upload resumes after a disconnect and sends only the missing byte
   server.cutAfter = Infinity;
   server.calls = [];
   await sendByTus(file("/uploads/u1"), server.transmit, progress);
-  assertEquals(server.calls, ["HEAD /uploads/u1", `PATCH /uploads/u1 ${8 * MB}`]);
+  assertEquals(server.calls, ["HEAD /uploads/u1", `PATCH /uploads/u1 ${8 * MB}`, `PATCH /uploads/u1 ${9 * MB}`]);
 });
 
 Deno.test("tus upload is detected as complete if its final response was lost", async () => {
@@ -72,8 +77,4 @@ Deno.test("tus upload restarts if the server has deleted it", async () => {
   server.isForgotten = true;
   await sendByTus(file("/uploads/old"), server.transmit, { begun: () => {}, moved: () => {} });
   assertEquals(server.calls.slice(0, 2), ["HEAD /uploads/old", `POST /uploads ${10 * MB}`]);
-});
-
-Deno.test("tus part size is a whole number of chunks, and larger on a fast connection", () => {
-  assertEquals([0, 50_000, 2 * MB, 1000 * MB].map((speed) => pieceBytes(speed) / CHUNK_BYTES), [1, 1, 15, 16]);
 });
