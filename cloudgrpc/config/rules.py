@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ipaddress
 import re
 from typing import TYPE_CHECKING
 
@@ -93,6 +94,10 @@ def validate_config(config: Config) -> list[str]:
         (
             config.gateway.processes == 1 or not cluster.gateway_host,
             "[gateway] processes: must be 1 when [cluster] gateway_host is set (a server with no public domain)",
+        ),
+        (
+            all(map(_is_network, config.gateway.trusted_proxies)),
+            "[gateway] trusted_proxies: each entry must be an IP address or a network, such as 172.18.0.0/16",
         ),
         (config.gateway.number <= config.gateway.processes, "[gateway] number: can't be greater than processes"),
         (
@@ -208,6 +213,14 @@ def _is_address(text: str) -> bool:
     """Return whether `text` is HOST:PORT or empty (which means the default)."""
     host, _, port = text.rpartition(":")
     return not text or (bool(host) and port.isascii() and port.isdigit() and 1 <= int(port) <= 65535)
+
+
+def _is_network(text: str) -> bool:
+    try:
+        ipaddress.ip_network(text, strict=False)
+    except ValueError:
+        return False
+    return True
 
 
 def _is_valid_other_url(url: str) -> bool:

@@ -81,10 +81,15 @@ class Gateway(Struct, frozen=True, forbid_unknown_fields=True):
 
     host: Text = "127.0.0.1"
     port: Port = 50051
+    trusted_proxies: Texts = ()
     behind_proxy: bool = False
     digest_key: str = ""
     processes: Annotated[int, Meta(ge=1, le=32)] = 1
     number: Annotated[int, Meta(ge=1, le=32)] = 1
+
+    @property
+    def has_proxy(self) -> bool:
+        return self.behind_proxy or bool(self.trusted_proxies)
 
     @property
     def hosts(self) -> list[str]:

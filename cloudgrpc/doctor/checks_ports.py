@@ -19,7 +19,7 @@ from cloudgrpc.config import Web
 from cloudgrpc.core.monitoring import admin_warnings
 from cloudgrpc.core.nodes.problems import UNWRITABLE
 from cloudgrpc.doctor.findings import DoctorFinding, describe_warning, failed, has_only_nodes, note, ok, wrong
-from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, PortInUse
+from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, GrpcNotForwarded, PortInUse
 from cloudgrpc.network import rpc, tls_diagnosis
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.text.reasons import system_reason
@@ -244,7 +244,7 @@ def _check_gateway_health(config: Config, address: str) -> DoctorFinding:
     try:
         with connect_to_gateway(config) as gateway:
             is_serving = gateway.is_serving(TIMEOUT_S)
-    except (GatewayUnreachable, CallTooSlow):
+    except (GatewayUnreachable, CallTooSlow, GrpcNotForwarded):
         host, _, port = address.rpartition(":")
         return _report_port_in_use(host, int(port), "--port")
     except CloudError as error:

@@ -67,7 +67,7 @@ def check_tls(config: Config) -> Iterator[DoctorFinding]:
         return
     if config.web.port:
         yield from _check_web_app(config, has_own_tls=has_certificates and not rpc.is_loopback(config.web_host))
-    elif not has_certificates and config.gateway.behind_proxy:
+    elif not has_certificates and config.gateway.has_proxy:
         yield note(
             "tls",
             tr("not checked because the proxy handles TLS"),
@@ -80,7 +80,7 @@ def check_tls(config: Config) -> Iterator[DoctorFinding]:
 def _check_web_app(config: Config, *, has_own_tls: bool) -> Iterator[DoctorFinding]:
     """Fetch the web app at its public URL, check its certificate, and check that the metrics aren't exposed.
 
-    `has_own_tls` means the gateway serves HTTPS itself. Otherwise a proxy does, and without `behind_proxy` the gateway
+    `has_own_tls` means the gateway serves HTTPS itself. Otherwise a proxy does, and unless it's trusted, the gateway
     would mistake the proxy's IP address for every customer's.
     """
     url = config.web.public_url.rstrip("/")
@@ -91,13 +91,13 @@ def _check_web_app(config: Config, *, has_own_tls: bool) -> Iterator[DoctorFindi
             tr("Serve the web app over HTTPS, and set [web] public_url."),
         )
         return
-    if not has_own_tls and not config.gateway.behind_proxy:
+    if not has_own_tls and not config.gateway.has_proxy:
         yield wrong(
             "tls",
             tr("everyone who connects through the proxy shares the same rate limit"),
-            tr("Set [gateway] behind_proxy = true."),
+            tr("Add the proxy's IP address to [gateway] trusted_proxies."),
         )
-    page = _get(config, url)
+    page = fetch(config, url)
     if page.status != 200:
         yield wrong("tls", page.summary, tr("Check [web] public_url, the proxy and its certificate."))
         return
@@ -111,7 +111,7 @@ def _check_web_app(config: Config, *, has_own_tls: bool) -> Iterator[DoctorFindi
         yield note("tls", message, tr("Renew the web app's certificate."))
     else:
         yield ok("tls", message)
-    if METRICS_MARKER in _get(config, f"{url}/metrics").body:
+    if METRICS_MARKER in fetch(config, f"{url}/metrics").body:
         yield wrong(
             "monitoring",
             tr("{url}/metrics is publicly accessible", url=url),
@@ -144,13 +144,13 @@ def check_home_web_app(config: Config) -> Iterator[DoctorFinding]:
 
 
 def fetch_web_app(config: Config) -> HttpCheckResponse:
-    return _get(config, config.web.public_url)
+    return fetch(config, config.web.public_url)
 
 
 def diagnose_web_app(config: Config, url: str = "") -> str:
     """Return why a browser can't open the web app at `url` (default: the public URL), or "" if it can."""
     url = url or config.web.public_url
-    page = _get(config, url)
+    page = fetch(config, url)
     if page.status != 200:
         return page.summary
     if WEB_APP_MARKER not in page.body:
@@ -215,7 +215,7 @@ def check_webhook(config: Config, url: str | None) -> Iterator[DoctorFinding]:
             "webhook", tr("no HTTPS URL is configured"), tr("Set [web] public_url, or pass --webhook https://…")
         )
         return
-    response = _get(config, url)
+    response = fetch(config, url)
     if response.body.strip() == webhook.BAD_SIGNATURE_MESSAGE.encode():
         yield ok(
             "webhook",
@@ -246,7 +246,7 @@ def check_monitoring(config: Config) -> Iterator[DoctorFinding]:
     url = (
         f"http://{rpc.address(WILDCARD_TO_LOOPBACK.get(config.http.host, config.http.host), config.http.port)}/metrics"
     )
-    response = _get(config, url)
+    response = fetch(config, url)
     if METRICS_MARKER in response.body:
         yield ok("monitoring", tr("{url} is serving metrics", url=url))
     else:
@@ -257,14 +257,15 @@ def check_monitoring(config: Config) -> Iterator[DoctorFinding]:
         )
 
 
-def _get(config: Config, url: str) -> HttpCheckResponse:
-    """Send a GET request without following redirects. On failure, return status 0 with the reason.
+def fetch(config: Config, url: str, body: bytes | None = None) -> HttpCheckResponse:
+    """Send a GET request, or POST `body`, without following redirects.
 
-    For HTTPS, the result also includes the number of days until the server's certificate expires.
+    On failure, return status 0 with the reason. For HTTPS, the result also includes the number of days until the
+    server's certificate expires.
     """
     try:
         with closing(_create_connection(config, url)) as connection:
-            connection.request("GET", urlsplit(url).path or "/")
+            connection.request("GET" if body is None else "POST", urlsplit(url).path or "/", body)
             certificate = connection.sock.getpeercert() if isinstance(connection.sock, ssl.SSLSocket) else None
             remaining_s = ssl.cert_time_to_seconds(str(certificate["notAfter"])) - time.time() if certificate else 0
             with connection.getresponse() as reply:

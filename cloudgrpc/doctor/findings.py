@@ -45,6 +45,7 @@ LABELS = (
     TranslatableText("payments", context="label of a check"),
     TranslatableText("ports", context="label of a check"),
     TranslatableText("previews", context="label of a check"),
+    TranslatableText("proxy", context="label of a check"),
     TranslatableText("replica", context="label of a check"),
     TranslatableText("restore", context="label of a check"),
     TranslatableText("secrets", context="label of a check"),

@@ -44,6 +44,7 @@ CHECKS: dict[str, tuple[str, str]] = {
     "gateway": ("cloudgrpc.doctor.checks_ports", "run_checks"),
     "gateways": ("cloudgrpc.doctor.checks_public", "check_gateways"),
     "page": ("cloudgrpc.doctor.checks_public", "check_home_web_app"),
+    "proxy": ("cloudgrpc.doctor.checks_proxy", "run_checks"),
     "previews": ("cloudgrpc.doctor.checks_previews", "run_checks"),
     "mail": ("cloudgrpc.doctor.checks_integrations", "check_email"),
     "campay": ("cloudgrpc.doctor.checks_integrations", "check_campay"),

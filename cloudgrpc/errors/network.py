@@ -1,7 +1,7 @@
 """Errors from listening on a port and from TLS handshakes."""
 
 from cloudgrpc.catalogue import Shown
-from cloudgrpc.errors.base import Cause, NotNow, NotSignedIn, Place
+from cloudgrpc.errors.base import Cause, NotAllowed, NotNow, NotSignedIn, Place
 
 
 class PlaintextRefused(NotNow):
@@ -37,6 +37,14 @@ class HttpInPlaintext(NotNow):
     )
     shown_in = Shown.TERMINAL
     host: str
+
+
+class ProxyUntrusted(NotAllowed):
+    code = "proxy_untrusted"
+    words = "This port accepts plain HTTP only from a trusted proxy, and {sender} isn't one."
+    hint = "Open the site at its public URL. If that address is your proxy's, add it to [gateway] trusted_proxies."
+    shown_in = Shown.IN_ENGLISH
+    sender: str
 
 
 class Disagreed(NotNow):
@@ -108,6 +116,18 @@ class CertificateRefused(Disagreed):
     )
     shown_in = Shown.TERMINAL
     reason: Cause
+
+
+class GrpcNotForwarded(NotNow):
+    code = "grpc_not_forwarded"
+    words = "{address} is a web server or proxy that didn't forward the gRPC request ({reason})."
+    hint = (
+        "Ask the admin to turn on HTTP/2 in the proxy, and to forward paths that start with /cloudstorage. or /grpc. "
+        "to the gateway's gRPC port, with no size limit. Or connect to that port directly, with --gateway HOST:50051."
+    )
+    shown_in = Shown.IN_ENGLISH
+    address: str
+    reason: str
 
 
 class AddressUnusable(NotNow):

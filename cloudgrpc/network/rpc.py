@@ -25,6 +25,7 @@ from cloudgrpc.errors import (
     CallTooSlow,
     CloudError,
     GatewayUnreachable,
+    GrpcNotForwarded,
     HttpInPlaintext,
     Internal,
     InvalidField,
@@ -354,6 +355,10 @@ def short(message: str) -> str:
     return message if len(encoded) <= WORDS_BYTES else encoded[:WORDS_BYTES].decode(errors="ignore") + " …"
 
 
+# gRPC's message for a response that came from a web server instead of a gRPC server.
+HTTP_STATUS_PATTERN = re.compile(r"Received http2 header with status: ([0-9]{3})")
+
+
 def status_seen(failure: grpc.Call | grpc.aio.AioRpcError) -> grpc.StatusCode:
     """Return a failed call's status, mapping a server shutdown or corrupt TLS record to UNAVAILABLE."""
     status = failure.code()
@@ -377,6 +382,8 @@ def error_of(failure: grpc.Call | grpc.aio.AioRpcError, peer: str) -> CloudError
         return GatewayUnreachable(address=peer)
     if code not in CATALOGUE and status is grpc.StatusCode.DEADLINE_EXCEEDED:
         return CallTooSlow(peer=peer)
+    if code not in CATALOGUE and (http_status := HTTP_STATUS_PATTERN.search(details)):
+        return GrpcNotForwarded(address=peer, reason=f"HTTP status {http_status[1]}")
     return reported_error(code, status.name, details, peer, trailers.get(FACTS_KEY, ""))
 
 

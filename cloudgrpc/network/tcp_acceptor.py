@@ -27,7 +27,7 @@ async def accept(listener: socket.socket) -> tuple[socket.socket, tuple[Any, ...
         try:
             accepted, peer = listener.accept()
         except BlockingIOError:
-            await _wait_for_client(listener)
+            await wait_until_readable(listener)
         except OSError as error:
             log.debug("couldn't accept a client connection: %s", error)
             await asyncio.sleep(RETRY_S)
@@ -36,11 +36,11 @@ async def accept(listener: socket.socket) -> tuple[socket.socket, tuple[Any, ...
             return accepted, peer
 
 
-async def _wait_for_client(listener: socket.socket) -> None:
+async def wait_until_readable(sock: socket.socket) -> None:
     loop = asyncio.get_running_loop()
-    has_client = asyncio.Event()
-    loop.add_reader(listener.fileno(), has_client.set)
+    is_readable = asyncio.Event()
+    loop.add_reader(sock.fileno(), is_readable.set)
     try:
-        await has_client.wait()
+        await is_readable.wait()
     finally:
-        loop.remove_reader(listener.fileno())
+        loop.remove_reader(sock.fileno())

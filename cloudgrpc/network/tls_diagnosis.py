@@ -16,6 +16,7 @@ from cloudgrpc.errors import (
     CertificateExpired,
     CertificateRefused,
     CertificateUntrusted,
+    GrpcNotForwarded,
     PlaintextExpected,
     TlsExpected,
 )
@@ -33,7 +34,7 @@ PATIENCE_S = 5.0
 NEVER_CONNECTED = "failed to connect"
 # Parts of gRPC's message if the server responded but the TLS handshake failed. If no server responds, there's nothing
 # to diagnose.
-HANDSHAKE_FAILURES = ("Socket closed", "andshake", "erification", "onnection reset", "SSL")
+HANDSHAKE_FAILURES = ("Socket closed", "andshake", "erification", "onnection reset", "SSL", "ALPN")
 # The first bytes that every HTTP/2 client sends. A server responds to them if it accepted the client's certificate, and
 # closes the connection if it didn't.
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\0\0\0\4\0\0\0\0\0"
@@ -46,6 +47,7 @@ PLAINTEXT_REASONS = {"WRONG_VERSION_NUMBER", "HTTP_REQUEST", "RECORD_LAYER_FAILU
 # Errors that mean the peer closed the connection, as a proxy does when its backend is down. Which one is raised depends
 # on the Python version.
 DISCONNECT_ERRORS = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError, ConnectionError)
+NO_HTTP2 = "HTTP/2 is turned off"
 DEFAULT_ADVICE = "turn off TLS on this machine too."
 
 
@@ -82,13 +84,9 @@ def _diagnose_tls(host: str, port: int, tls: Tls, wanted: str, way_out: str) -> 
     """
     address = rpc.address(host, port)
     try:
-        response = _read_first_bytes(host, port, _client_context(tls), wanted)
+        protocol, response = _read_first_bytes(host, port, _client_context(tls), wanted)
     except ssl.SSLCertVerificationError as error:
-        if error.verify_code in {EXPIRED, NOT_YET_VALID}:
-            return CertificateExpired(address=address, reason=error.verify_message)
-        if error.verify_code in {HOSTNAME_MISMATCH, IP_ADDRESS_MISMATCH}:
-            return CertificateElsewhere(address=address, names=_fetch_certificate_names(host, port), wanted=wanted)
-        return CertificateUntrusted(address=address, reason=error.verify_message)
+        return _explain_verification_error(error, host, port, wanted)
     except DISCONNECT_ERRORS:
         # The server disconnected during the handshake. Our certificate isn't the cause, because in TLS 1.3 a client
         # certificate is only rejected after the handshake.
@@ -96,20 +94,35 @@ def _diagnose_tls(host: str, port: int, tls: Tls, wanted: str, way_out: str) -> 
     except ssl.SSLError as error:
         if error.reason in PLAINTEXT_REASONS:
             return PlaintextExpected(address=address, way_out=way_out)
+        # Python has no name for this alert, so `reason` is None.
+        if "no application protocol" in str(error):
+            return GrpcNotForwarded(address=address, reason=NO_HTTP2)
         return CertificateRefused(
             address=address, reason=error.reason or "it closed the connection during the handshake"
         )
+    if response and protocol != "h2":
+        return GrpcNotForwarded(address=address, reason=NO_HTTP2)
     return None if response else CertificateRefused(address=address, reason=_guess_certificate_problem(tls))
 
 
-def _read_first_bytes(host: str, port: int, context: ssl.SSLContext, wanted: str) -> bytes:
-    """Connect with TLS. Return the first bytes that the server sends, or b"" if it closes the connection."""
+def _explain_verification_error(error: ssl.SSLCertVerificationError, host: str, port: int, wanted: str) -> CloudError:
+    address = rpc.address(host, port)
+    if error.verify_code in {EXPIRED, NOT_YET_VALID}:
+        return CertificateExpired(address=address, reason=error.verify_message)
+    if error.verify_code in {HOSTNAME_MISMATCH, IP_ADDRESS_MISMATCH}:
+        return CertificateElsewhere(address=address, names=_fetch_certificate_names(host, port), wanted=wanted)
+    return CertificateUntrusted(address=address, reason=error.verify_message)
+
+
+def _read_first_bytes(host: str, port: int, context: ssl.SSLContext, wanted: str) -> tuple[str | None, bytes]:
+    """Connect with TLS. Return the negotiated protocol, and the server's first bytes or b"" if it disconnects."""
     with _connect(host, port) as raw, context.wrap_socket(raw, server_hostname=wanted) as connection:
+        protocol = connection.selected_alpn_protocol()
         try:
             connection.sendall(PREFACE)
-            return connection.recv(9)
+            return protocol, connection.recv(9)
         except DISCONNECT_ERRORS:
-            return b""
+            return protocol, b""
 
 
 def _client_context(tls: Tls) -> ssl.SSLContext:

@@ -28,6 +28,7 @@ FILE_NAME = "config.toml"
 
 # In a container, the proxy connects from one of Docker's networks or from the home network.
 PRIVATE_NETWORKS = ["127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "::1", "fc00::/7"]
+LOOPBACK_NETWORKS = ["127.0.0.0/8", "::1"]
 
 
 def load(data_folder: Path, tolerated: list[str] | None = None) -> Config:
@@ -96,9 +97,11 @@ def _put_address(settings: SettingsFile, url: str) -> None:
     # A container's port is mapped to the one in the URL.
     if is_container or is_direct:
         change("web", port=config.Web().port if is_container else parts.port or 80)
-    change("gateway", behind_proxy=not is_direct and not is_container, processes=1)
+    change("gateway", processes=1)
     if is_container and not is_home_url(url):
         settings.put_missing("gateway", trusted_proxies=PRIVATE_NETWORKS)
+    elif not is_direct:
+        settings.put_missing("gateway", trusted_proxies=LOOPBACK_NETWORKS)
     # Remote nodes join on the gateway's own ports, because the proxy may not forward gRPC.
     if before.cluster.gateway_host in {"", _host(before.web.public_url)}:
         change("cluster", gateway_host=parts.hostname)

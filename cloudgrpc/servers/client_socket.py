@@ -67,6 +67,11 @@ class ClientSocket(asyncio.Protocol):
         self._useful_until = clock.monotonic()
         self._responding: asyncio.Task[Any] | None = None
 
+    def switch_to_plain_http(self) -> None:
+        """Record that the client didn't start a TLS handshake. Call this before any data is read."""
+        self.endpoints["scheme"] = "http"
+        self._held_back_bytes = 0
+
     def wasted_s(self, now: float) -> float:
         """Return how long the connection has been idle or too slow. Negative during a large write."""
         awaits_client = self.is_idle or self._is_reading or not self._writable.is_set()

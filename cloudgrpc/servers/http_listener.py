@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.nodes.peers import identify_visitor
 from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
-from cloudgrpc.network.tcp_acceptor import accept
+from cloudgrpc.network.tcp_acceptor import accept, wait_until_readable
 from cloudgrpc.network.tls_contexts import server_context
 from cloudgrpc.servers import http_connection
 from cloudgrpc.servers.client_socket import ClientSocket
@@ -36,6 +36,9 @@ BACKLOG = 1024
 
 
 STOP_TIMEOUT_S = 1.0
+
+# The first byte of every TLS connection: the record type of a handshake.
+TLS_HANDSHAKE = b"\x16"
 
 # The longest a connection waits for more of a request body to accumulate before reading it. This is shorter than the
 # idle time after which a tus (resumable upload) client has to make way for another.
@@ -69,8 +72,9 @@ class HttpListener:
     from its address.
 
     Pass 0 as `port` to use any free port. `flag` is the command-line option to mention in errors about the port. `tls`
-    returns the certificate for each new connection, or is None for plain HTTP. `silence_s` is how long the app waits
-    before giving up on a silent sender.
+    returns the certificate for each new connection, or is None for plain HTTP. With `is_tls_optional`, the port
+    serves both, and the app must check each request's scheme. `silence_s` is how long the app waits before giving up on
+    a silent sender.
     """
 
     def __init__(
@@ -81,6 +85,7 @@ class HttpListener:
         flag: str,
         *,
         tls: Callable[[], Tls] | None = None,
+        is_tls_optional: bool = False,
         silence_s: float = 30.0,
     ) -> None:
         self._gather_s = min(GATHER_S, silence_s / 4)
@@ -89,6 +94,7 @@ class HttpListener:
         self._port = port
         self._flag = flag
         self._context = server_context(tls) if tls else None
+        self._is_tls_optional = is_tls_optional
         max_files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
         self._max_connections = min(MAX_CONNECTIONS, max_files // 2) if max_files > 0 else MAX_CONNECTIONS
         self._connections: dict[asyncio.Task[None], _AcceptedConnection] = {}
@@ -147,7 +153,7 @@ class HttpListener:
             scheme = "https" if self._context else "http"
             endpoints = {"scheme": scheme, "client": peer[:2], "server": accepted.getsockname()[:2]}
             client = ClientSocket(endpoints, self._gather_s)
-            address = identify_visitor(f"ipv4:{peer[0]}:0", "", "", behind_proxy=False).host
+            address = identify_visitor(f"ipv4:{peer[0]}:0").host
             task = asyncio.create_task(self._serve(accepted, client))
             self._connections[task] = _AcceptedConnection(client, address)
             self._by_address[address] += 1
@@ -186,6 +192,9 @@ class HttpListener:
             # An error here means that the client disconnected, timed out or failed the handshake.
             with suppress(OSError):
                 accepted.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                if tls and self._is_tls_optional and not await _starts_with_tls(accepted):
+                    tls = {}
+                    client.switch_to_plain_http()
                 await asyncio.get_running_loop().connect_accepted_socket(lambda: client, accepted, **tls)
                 await http_connection.serve(self._app, client)
                 await client.drain()
@@ -193,3 +202,14 @@ class HttpListener:
                     await client.finish()
         finally:
             client.abort()
+
+
+async def _starts_with_tls(accepted: socket.socket) -> bool:
+    """Wait for a connection's first byte, without consuming it. On failure, close the socket. Raises: OSError."""
+    try:
+        async with asyncio.timeout(http_connection.HEADERS_S):
+            await wait_until_readable(accepted)
+        return accepted.recv(1, socket.MSG_PEEK) == TLS_HANDSHAKE
+    except BaseException:
+        accepted.close()
+        raise

@@ -77,7 +77,7 @@ class FailedHandshake:
 
     @property
     def visitor(self) -> PeerInfo:
-        return identify_visitor(self.peer, "", "", behind_proxy=False)
+        return identify_visitor(self.peer)
 
     def error(self, component: str) -> HandshakeRefused:
         """Log the failure and return it as an error. `component` names the component the client connected to."""

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds, per_hour, try_acquire
-from cloudgrpc.core.nodes.peers import PeerInfo, identify_visitor
+from cloudgrpc.core.nodes.peers import PeerInfo, TrustedProxies, identify_visitor
 
 pytestmark = pytest.mark.quick
 
@@ -73,19 +73,42 @@ def test_seconds_are_rounded_up(wait: int, seconds: int) -> None:
     ],
 )
 def test_host_is_ip_address_or_ipv6_network(peer: str, host: str) -> None:
-    assert identify_visitor(peer, "203.0.113.9", "", behind_proxy=False) == PeerInfo(peer, host, "")
+    assert identify_visitor(peer) == PeerInfo(peer, host, "")
+    assert identify_visitor(peer, "203.0.113.9") == PeerInfo("", host, "")
 
 
 @pytest.mark.parametrize(
     ("forwarded", "host"), [("", ""), ("203.0.113.9", "203.0.113.9"), ("10.0.0.1, 203.0.113.9", "203.0.113.9")]
 )
 def test_behind_proxy_forwarded_address_is_used_and_peer_is_ignored(forwarded: str, host: str) -> None:
-    assert identify_visitor("ipv4:127.0.0.1:1", forwarded, "", behind_proxy=True) == PeerInfo("", host, "")
+    assert identify_visitor("ipv4:127.0.0.1:1", forwarded, "", TrustedProxies(trusts_any_sender=True)) == PeerInfo(
+        "", host, ""
+    )
+
+
+@pytest.mark.parametrize(
+    ("peer", "forwarded", "host"),
+    [
+        ("ipv4:172.18.0.2:1", "203.0.113.9", "203.0.113.9"),
+        ("ipv6:[::ffff:172.18.0.2]:1", "203.0.113.9", "203.0.113.9"),
+        ("ipv6:%5B::1%5D:1", "203.0.113.9", "203.0.113.9"),
+        ("ipv4:172.18.0.2:1", "198.51.100.1, 203.0.113.9, 172.18.0.3", "203.0.113.9"),
+        ("ipv4:172.18.0.2:1", "172.18.0.4, 172.18.0.3", "172.18.0.4"),
+        ("ipv4:172.19.0.2:1", "203.0.113.9", "172.19.0.2"),
+        ("ipv4:127.0.0.1:1", "203.0.113.9, 172.18.0.3", "127.0.0.1"),
+    ],
+)
+@pytest.mark.parametrize("behind_proxy", [False, True])
+def test_forwarded_address_is_used_only_from_listed_proxies(
+    peer: str, forwarded: str, host: str, behind_proxy: bool
+) -> None:
+    proxies = TrustedProxies.from_settings(["172.18.0.0/16", "::1"], behind_proxy=behind_proxy)
+    assert identify_visitor(peer, forwarded, "", proxies).host == host
 
 
 def test_client_name_is_truncated_and_stripped_of_control_characters() -> None:
-    assert identify_visitor("", "", "a\nb\x1b" + "c" * 200, behind_proxy=False).client == "ab" + "c" * 96
+    assert identify_visitor("", "", "a\nb\x1b" + "c" * 200).client == "ab" + "c" * 96
 
 
 def test_ipv4_clients_on_ipv6_socket_do_not_share_one_limit() -> None:
-    assert identify_visitor("", "::ffff:203.0.113.9", "", behind_proxy=True).host == "203.0.113.9"
+    assert identify_visitor("", "::ffff:203.0.113.9", "", TrustedProxies(trusts_any_sender=True)).host == "203.0.113.9"

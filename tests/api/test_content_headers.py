@@ -27,6 +27,7 @@ OTHER_MODULES = {
     "json_calls",
     "monitoring",
     "release_downloads",
+    "reverse_proxy",
     "security_txt",
     "tus",
     "unsubscribe",

@@ -50,3 +50,14 @@ def test_unsupported_browser_shows_message_in_its_language(visit, idle_cluster):
     tab.context.route("**/style.css?*", without_has)
     tab.page.reload()
     expect(tab.page.get_by_text("votre navigateur est trop ancien")).to_be_visible()
+    expect(tab.page.get_by_text("son propre nom")).to_be_hidden()
+
+
+@pytest.mark.slow
+def test_web_app_under_a_path_asks_for_own_hostname_instead_of_newer_browser(visit, idle_cluster):
+    tab = visit(idle_cluster, "/robots.txt")
+    # A proxy that only forwards /drive/ has nothing at /static/.
+    tab.context.route("**/static/**", lambda route: route.fulfill(status=404))
+    tab.page.goto("/drive/")
+    expect(tab.page.get_by_text("its own hostname")).to_be_visible()
+    expect(tab.page.get_by_text("your browser is out of date")).to_be_hidden()

@@ -92,10 +92,10 @@ def test_new_server_is_private_and_prints_no_codes(tmp_path: Path) -> None:
     config = configure(tmp_path, ServerState(), "https://drive.example.org")
     assert (config.site.join, config.site.sells, config.mail.print_codes) == ("invitation", False, False)
     assert (config.drive.shared_space, config.site.time_zone) == (True, "Africa/Nairobi")
-    assert (config.web_host, config.gateway.behind_proxy) == ("127.0.0.1", True)
+    assert (config.web_host, config.gateway.trusted_proxies) == ("127.0.0.1", ("127.0.0.0/8", "::1"))
 
 
-def test_home_url_is_served_directly_and_trusts_no_proxy(tmp_path: Path) -> None:
+def test_home_url_is_served_directly_and_does_not_trust_every_sender(tmp_path: Path) -> None:
     state = ServerState()
     configure(tmp_path, state, "https://drive.example.org")
     config = configure(tmp_path, state, "http://192.168.1.20:8000")

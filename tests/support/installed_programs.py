@@ -15,6 +15,9 @@ NEWER_RCLONE = os.environ.get("TEST_RCLONE", "/var/tmp/cloudgrpc-rclone/bin/rclo
 # environment variable can therefore list several programs, separated by colons.
 NEWER_FFMPEGS = os.environ.get("TEST_FFMPEG", "/var/tmp/cloudgrpc-ffmpeg/bin/ffmpeg").split(os.pathsep)
 
+# Debian doesn't package Traefik.
+TRAEFIK = os.environ.get("TEST_TRAEFIK", "/var/tmp/cloudgrpc-traefik/bin/traefik")
+
 
 def search_path() -> str:
     return f"{os.environ['PATH']}:/usr/sbin"

@@ -16,7 +16,7 @@ from cloudgrpc.trust.identity import GATEWAY_IDENTITY, CertificateIdentity, node
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S
 from support.cluster import LocalCluster
-from support.program import HOST, free_ports
+from support.program import HOST, PATIENCE_S, free_ports
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -71,7 +71,7 @@ class TlsCluster(LocalCluster):
             how["more_words"] = [*how.get("more_words", ()), "--join", str(code)]
         return super().start_node(node_id, **how)
 
-    def wait_ready(self, program: ClusterProcess, port: int, seconds: float = 20) -> None:
+    def wait_ready(self, program: ClusterProcess, port: int, seconds: float = PATIENCE_S) -> None:
         expected = GATEWAY_IDENTITY if program.name == "gateway" else node_identity(program.name)
 
         def ready() -> bool:

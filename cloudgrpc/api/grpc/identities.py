@@ -84,7 +84,7 @@ class CertificateInterceptor(grpc.aio.ServerInterceptor):
 
         Raises: IdentityWrong, CertificateOver, and the error that `refusal` returns.
         """
-        VISITOR.set(identify_visitor(context.peer(), "", "", behind_proxy=False))
+        VISITOR.set(identify_visitor(context.peer()))
         name = method.removeprefix(NODE_SERVICE)
         roles = ALL_ROLES
         if name != method:

@@ -15,7 +15,7 @@ from google.protobuf.message import DecodeError
 
 from cloudgrpc.api import calls, message_limits
 from cloudgrpc.api.calls import NODE_SERVICE
-from cloudgrpc.core.nodes.peers import VISITOR, identify_visitor
+from cloudgrpc.core.nodes.peers import VISITOR, TrustedProxies, identify_visitor
 from cloudgrpc.errors import CloudError, ClusterSecretWrong, InvalidField
 from cloudgrpc.network import rpc
 from cloudgrpc.system import clock
@@ -171,9 +171,9 @@ class AdmissionInterceptor(grpc.aio.ServerInterceptor):
     Must come after `ErrorInterceptor`, which converts this interceptor's errors to gRPC statuses.
     """
 
-    def __init__(self, admission: calls.RequestRunner, *, behind_proxy: bool) -> None:
+    def __init__(self, admission: calls.RequestRunner, proxies: TrustedProxies) -> None:
         self._admission = admission
-        self._behind_proxy = behind_proxy
+        self._proxies = proxies
 
     async def intercept_service(
         self, continuation: Callable[[grpc.HandlerCallDetails], Awaitable[Handler]], details: grpc.HandlerCallDetails
@@ -186,9 +186,7 @@ class AdmissionInterceptor(grpc.aio.ServerInterceptor):
 
         async def admit(_request: object, context: Context) -> None:
             client = metadata.get(rpc.CLIENT_KEY) or metadata.get("user-agent") or ""
-            visitor = identify_visitor(
-                context.peer(), metadata.get("x-forwarded-for", ""), client, behind_proxy=self._behind_proxy
-            )
+            visitor = identify_visitor(context.peer(), metadata.get("x-forwarded-for", ""), client, self._proxies)
             await self._admission.admit(method, visitor)
 
         return wrap_with_check(admit, handler)
@@ -235,7 +233,7 @@ class ClusterSecretInterceptor(grpc.aio.ServerInterceptor):
             log.warning("rejected %s from %s: incorrect cluster secret", details.method, context.peer())
             # The caller may not have been recorded by an earlier interceptor.
             if not VISITOR.get().host:
-                VISITOR.set(identify_visitor(context.peer(), "", "", behind_proxy=False))
+                VISITOR.set(identify_visitor(context.peer()))
             raise ClusterSecretWrong
 
         # A unary handler can reject streaming calls too.

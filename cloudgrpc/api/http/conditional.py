@@ -29,8 +29,8 @@ READ_METHODS = frozenset({"GET", "HEAD"})
 # Lets browsers cache the content, but makes them revalidate it on every use.
 CACHE_REVALIDATE = {"Cache-Control": "private, no-cache"}
 
-# For URLs that include the version. Browsers only reuse the cached content within the same session.
-CACHE_IMMUTABLE = {"Cache-Control": "private, max-age=604800, immutable", "Vary": "Cookie, Authorization"}
+# For URLs that include the version. `private_responses` makes browsers reuse the content only in the same session.
+CACHE_IMMUTABLE = {"Cache-Control": "private, max-age=604800, immutable"}
 
 
 @dataclass(frozen=True)

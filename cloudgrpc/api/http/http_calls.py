@@ -15,7 +15,7 @@ from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
 from cloudgrpc.api.calls import PREFIX
-from cloudgrpc.core.nodes.peers import PeerInfo, identify_visitor
+from cloudgrpc.core.nodes.peers import PeerInfo, TrustedProxies, identify_visitor
 from cloudgrpc.errors import (
     BodyTooLarge,
     CloudError,
@@ -70,7 +70,7 @@ TINY_PIECE_BYTES = 256
 
 
 class HttpRequestRunner:
-    """Request handling shared by all routes. `behind_proxy` is the [gateway] setting of the same name."""
+    """Request handling shared by all routes."""
 
     def __init__(
         self,
@@ -78,14 +78,13 @@ class HttpRequestRunner:
         accounts: Accounts,
         cookie: SessionCookie,
         devices: DeviceCookie,
-        *,
-        behind_proxy: bool,
+        proxies: TrustedProxies,
     ) -> None:
         self.cookie = cookie
         self.devices = devices
         self._calls = calls
         self._accounts = accounts
-        self._behind_proxy = behind_proxy
+        self._proxies = proxies
 
     async def authenticate(self, request: Request) -> Caller:
         """Return the signed-in user, whose account must be open.
@@ -148,18 +147,14 @@ class HttpRequestRunner:
         # A proxy may add its own header line instead of extending the existing one.
         forwarded = ",".join(request.headers.getlist("x-forwarded-for"))
         agent = request.headers.get("user-agent", "")
-        visitor = _parse_visitor(
-            host, forwarded[-MAX_HEADER_CHARS:], agent[:MAX_HEADER_CHARS], behind_proxy=self._behind_proxy
-        )
+        visitor = _parse_visitor(host, forwarded[-MAX_HEADER_CHARS:], agent[:MAX_HEADER_CHARS], self._proxies)
         return self.devices.identify(request, visitor)
 
 
 # Cached because a client sends the same headers with every request.
 @lru_cache(1024)
-def _parse_visitor(host: str, forwarded: str, agent: str, *, behind_proxy: bool) -> PeerInfo:
-    visitor = identify_visitor(
-        f"ipv4:{host}:0", forwarded, USER_AGENT_BOILERPLATE.sub("", agent), behind_proxy=behind_proxy
-    )
+def _parse_visitor(host: str, forwarded: str, agent: str, proxies: TrustedProxies) -> PeerInfo:
+    visitor = identify_visitor(f"ipv4:{host}:0", forwarded, USER_AGENT_BOILERPLATE.sub("", agent), proxies)
     return PeerInfo("", visitor.host, visitor.client)
 
 

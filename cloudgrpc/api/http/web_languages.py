@@ -36,14 +36,22 @@ def embed_languages(page: str, request: Request, parts: Sequence[str], get_url: 
 
 
 def _old_browser_html(code: str) -> str:
-    """Return the HTML shown by browsers that can't run the web app."""
+    """Return the HTML shown if the web app doesn't start.
+
+    The stylesheet chooses the message: without it, the problem is the server's URL rather than the browser.
+    """
     locale = Locale(code)
     too_old = locale.tr(
         "If this page doesn't load, your browser is out of date or in data-saving mode. Open the page in a recent "
         "version of Chrome, Firefox or Safari."
     )
+    not_loaded = locale.tr(
+        "The web app's files couldn't be loaded. Try reloading the page. If you're the admin, check that your proxy "
+        "gives the site its own hostname, such as drive.example.org. It doesn't work under a path, such as /drive."
+    )
     no_script = locale.tr("CloudGrpc requires JavaScript.")
     return (
-        f'<div class="too-old" lang="{to_tag(code)}"><p>{html.escape(too_old)}</p></div>'
+        f'<div class="too-old" lang="{to_tag(code)}">'
+        f"<p>{html.escape(not_loaded)}</p><p hidden>{html.escape(too_old)}</p></div>"
         f"<noscript>{html.escape(no_script)}</noscript>"
     )

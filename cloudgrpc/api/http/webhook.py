@@ -20,7 +20,7 @@ from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route
 
 from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds, try_acquire
-from cloudgrpc.core.nodes.peers import identify_visitor
+from cloudgrpc.core.nodes.peers import NO_PROXIES, TrustedProxies, identify_visitor
 from cloudgrpc.core.payments import payment_ids
 from cloudgrpc.errors import CloudError
 from cloudgrpc.integrations.campay.webhook import is_signed
@@ -68,15 +68,15 @@ def build_app(
     webhook_key: str,
     per_minute: int,
     *,
-    behind_proxy: bool = False,
+    proxies: TrustedProxies = NO_PROXIES,
     watched: Sequence[Route] = (),
 ) -> Starlette:
     """Build the app for the gateway's HTTP port.
 
-    `per_minute` is the webhook rate limit for each IP address. `behind_proxy` is the [gateway] setting. `watched`
-    contains the routes from `monitoring.routes`.
+    `per_minute` is the webhook rate limit for each IP address. `watched` contains the routes from
+    `monitoring.routes`.
     """
-    webhook = CampayWebhook(payments, webhook_key, per_minute, behind_proxy=behind_proxy)
+    webhook = CampayWebhook(payments, webhook_key, per_minute, proxies)
     app = Starlette(routes=[Route(PATH, webhook.answer, methods=["GET", "POST"]), *watched])
     # Don't redirect paths that have a trailing slash.
     app.router.redirect_slashes = False
@@ -84,11 +84,11 @@ def build_app(
 
 
 class CampayWebhook:
-    def __init__(self, payments: WebhookHandler, key: str, per_minute: int, *, behind_proxy: bool) -> None:
+    def __init__(self, payments: WebhookHandler, key: str, per_minute: int, proxies: TrustedProxies) -> None:
         self._payments = payments
         self._key = key
         self._limiter = PerMinuteLimiter(per_minute)
-        self._behind_proxy = behind_proxy
+        self._proxies = proxies
 
     async def answer(self, request: Request) -> Response:
         wait_s = self._limiter.take(self._get_client_ip(request))
@@ -143,7 +143,7 @@ class CampayWebhook:
     def _get_client_ip(self, request: Request) -> str:
         host = request.client.host if request.client else ""
         forwarded = ",".join(request.headers.getlist("x-forwarded-for"))
-        return identify_visitor(f"ipv4:{host}:0", forwarded, "", behind_proxy=self._behind_proxy).host
+        return identify_visitor(f"ipv4:{host}:0", forwarded, "", self._proxies).host
 
 
 class PerMinuteLimiter:

@@ -7,9 +7,15 @@ import ipaddress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import lru_cache
+from typing import TYPE_CHECKING
 from urllib.parse import unquote
 
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
 MAX_CLIENT_CHARS = 100
+# The longest chain of proxies that is followed.
+MAX_HOPS = 10
 
 
 @dataclass(frozen=True)
@@ -44,33 +50,76 @@ def email_mark(device: str, email: str) -> str:
 VISITOR: ContextVar[PeerInfo] = ContextVar("visitor", default=PeerInfo())  # noqa: B039 - the default is immutable
 
 
-def identify_visitor(peer: str, forwarded: str, client: str, *, behind_proxy: bool) -> PeerInfo:
+# Compared by identity, because it's part of a cache key for every request.
+@dataclass(frozen=True, eq=False)
+class TrustedProxies:
+    """The senders whose X-Forwarded-For header is trusted."""
+
+    networks: tuple[ipaddress.IPv4Network | ipaddress.IPv6Network, ...] = ()
+    trusts_any_sender: bool = False
+
+    @classmethod
+    def from_settings(cls, networks: Sequence[str], *, behind_proxy: bool) -> TrustedProxies:
+        """Trust the listed addresses and networks. With `behind_proxy` and an empty list, trust any sender."""
+        parsed = tuple(ipaddress.ip_network(network, strict=False) for network in networks)
+        return cls(parsed, trusts_any_sender=behind_proxy and not networks)
+
+    def is_listed(self, host: str) -> bool:
+        address = _parse_address(host) if self.networks else None
+        return address is not None and any(address in network for network in self.networks)
+
+    def trusts(self, host: str) -> bool:
+        return self.trusts_any_sender or self.is_listed(host)
+
+    def find_client(self, forwarded: str) -> str:
+        """Return the client's address from a trusted sender's X-Forwarded-For header, or "" if it's empty.
+
+        Each proxy appends the address of its own sender. So the client is the last address that isn't a listed proxy,
+        and anything before that may be forged.
+        """
+        hops = [hop.strip()[:MAX_CLIENT_CHARS] for hop in forwarded.split(",")[-MAX_HOPS:]]
+        return next((hop for hop in reversed(hops) if not self.is_listed(hop)), hops[0])
+
+
+NO_PROXIES = TrustedProxies()
+
+
+def identify_visitor(
+    peer: str, forwarded: str = "", client: str = "", proxies: TrustedProxies = NO_PROXIES
+) -> PeerInfo:
     """Identify a request's client. `peer` is its address in gRPC's format, such as ipv4:127.0.0.1:40000.
 
-    `forwarded` is the proxy's x-forwarded-for header. Only the last address in it was added by the proxy; the client
-    may have forged the others.
+    `forwarded` is the X-Forwarded-For header, whose addresses are ignored unless `peer` is one of the `proxies`.
     """
     program = "".join(char for char in client[:MAX_CLIENT_CHARS] if char.isprintable())
-    if behind_proxy:
-        return PeerInfo("", _rate_limit_address(forwarded.rpartition(",")[2].strip()[:MAX_CLIENT_CHARS]), program)
     kind, _, rest = unquote(peer).partition(":")
-    host = rest.rpartition(":")[0] if kind in {"ipv4", "ipv6"} else rest
-    return PeerInfo(peer, _rate_limit_address(host.strip("[]")), program)
+    host = (rest.rpartition(":")[0] if kind in {"ipv4", "ipv6"} else rest).strip("[]")
+    if proxies.trusts(host):
+        return PeerInfo("", _rate_limit_address(proxies.find_client(forwarded)), program)
+    # Even an untrusted proxy sends many people's requests over one connection, so that mustn't identify anyone.
+    return PeerInfo("" if forwarded else peer, _rate_limit_address(host), program)
+
+
+@lru_cache(1024)
+def _parse_address(host: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
+    """Parse an IP address, or return None if it's invalid. IPv4-mapped IPv6 addresses are treated as IPv4."""
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return None
+    return (address.ipv4_mapped or address) if isinstance(address, ipaddress.IPv6Address) else address
 
 
 @lru_cache(1024)
 def _rate_limit_address(host: str) -> str:
     """Return the address to use for rate limiting.
 
-    For IPv6 this is the /64 network, which usually belongs to one customer. IPv4-mapped IPv6 addresses are treated as
-    IPv4. Anything that isn't an IP address is just truncated.
+    For IPv6 this is the /64 network, which usually belongs to one customer. Anything that isn't an IP address is just
+    truncated.
     """
-    try:
-        address = ipaddress.ip_address(host)
-    except ValueError:
+    address = _parse_address(host)
+    if address is None:
         return host[:MAX_CLIENT_CHARS]
-    if isinstance(address, ipaddress.IPv6Address) and address.ipv4_mapped:
-        return str(address.ipv4_mapped)
     if address.version == 6 and not address.is_loopback:
         return str(ipaddress.ip_network((address, 64), strict=False))
     return str(address)

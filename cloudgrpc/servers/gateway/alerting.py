@@ -65,7 +65,7 @@ class AlertProbes:
         probes: list[Callable[[], Awaitable[list[AdminWarning]]]] = []
         if external.campay:
             probes.append(partial(_probe_campay, external.campay))
-        if config.gateway.behind_proxy and config.web.public_url.startswith("https:"):
+        if config.gateway.has_proxy and config.web.public_url.startswith("https:"):
             probes.append(partial(asyncio.to_thread, _probe_public_certificate, config))
         fresh_s = PROBE_INTERVAL_FACTOR * config.alerts.delay_s
         self._probes = [ReadCache[list[admin_warnings.AdminWarning]](probe, fresh_s, initial=[]) for probe in probes]

@@ -31,6 +31,7 @@ from cloudgrpc.api.grpc.services.payment import PaymentService
 from cloudgrpc.api.grpc.services.sharing import SharingService
 from cloudgrpc.api.grpc.services.storage import StorageService
 from cloudgrpc.api.grpc.services.upload import UploadService
+from cloudgrpc.core.nodes.peers import TrustedProxies
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2_grpc as services
 
@@ -112,15 +113,16 @@ def build_server(
     `user_rpcs` contains the RPCs from `build_services`. If `hears_nodes` is true, the server also serves nodes, because
     a cluster without certificates has no separate port for them.
     """
-    # If `gateway_host` is set, clients can reach this port without going through the proxy, so they could spoof a
-    # forwarded address.
+    # If `gateway_host` is set, clients can reach this port without going through the proxy, so only listed
+    # proxies are trusted.
     is_behind_proxy = config.gateway.behind_proxy and not config.cluster.gateway_host
+    proxies = TrustedProxies.from_settings(config.gateway.trusted_proxies, behind_proxy=is_behind_proxy)
     interceptors = [
         # The first interceptor is the outermost. They all run in the call's task, so `ErrorInterceptor` can still see
         # the caller that `AdmissionInterceptor` recorded.
         RequestMeter(components.meters),
         ErrorInterceptor(components.audit.record_rejection, components.people.site.adapt_advice),
-        AdmissionInterceptor(build_calls(components), behind_proxy=is_behind_proxy),
+        AdmissionInterceptor(build_calls(components), proxies),
         ClusterSecretInterceptor(secret),
     ]
     server = grpc.aio.server(interceptors=interceptors, options=rpc.SERVER_OPTIONS)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc import deployment
 from cloudgrpc.config import MIB, Web
+from cloudgrpc.core.nodes.peers import TrustedProxies
 from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.gateway import offered_release
@@ -118,7 +119,7 @@ def _build_internal_listener(
         components.sales.reconciler,
         config.campay.webhook_key,
         config.limits.webhooks_per_minute,
-        behind_proxy=config.gateway.behind_proxy,
+        proxies=_get_proxies(config),
         watched=[*routes(metrics), probe_route(IN_SERVICE_PATH, rotation.is_in_service)],
     )
     return HttpListener(app, config.gateway.own_host(config.http.host), config.http.port, "[http] port")
@@ -146,7 +147,8 @@ def _build_web_listener(
     Raises: PlaintextRefused.
     """
     tls = trust.people if trust and has_tls(config, trust) else None
-    if tls is None and not config.web.has_home_http_url:
+    proxies = _get_proxies(config)
+    if tls is None and not config.web.has_home_http_url and not proxies.networks:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
     from cloudgrpc.api.http import (
         account_export,
@@ -154,6 +156,7 @@ def _build_web_listener(
         forwarded_sms,
         previews,
         release_downloads,
+        reverse_proxy,
         security_txt,
         thumbnail_batches,
         tus,
@@ -170,6 +173,7 @@ def _build_web_listener(
     from cloudgrpc.api.http.links.routes import LinkRoutes
     from cloudgrpc.api.http.links.tus_uploads import VisitorTusReceiver
     from cloudgrpc.api.http.origins import OtherUrlMiddleware
+    from cloudgrpc.api.http.private_responses import PrivateResponseMiddleware
     from cloudgrpc.api.http.session_cookie import SessionCookie
     from cloudgrpc.api.http.web_app import build_app
     from cloudgrpc.servers.gateway.app_routes import with_webdav
@@ -181,7 +185,7 @@ def _build_web_listener(
         components.people.accounts,
         SessionCookie(secure=is_secure, port=config.web.port),
         DeviceCookie(components.people.accounts.devices, secure=is_secure, port=config.web.port),
-        behind_proxy=config.gateway.behind_proxy,
+        proxies,
     )
     abuse_email = config.links.abuse_email or config.mail.sender or config.mail.user
     files = downloads.FileDownloadRoute(calls, components.transfers.downloads)
@@ -231,14 +235,29 @@ def _build_web_listener(
             *unsubscribe.routes(calls, components.people.notice_lists),
             *forwarded_sms.routes(calls, components.sales.incoming),
             *security_txt.routes(config.web.security_contact),
+            *reverse_proxy.routes(proxies),
             *_console_routes(config, components, calls),
         ],
     )
     app = with_webdav(app, config, components, calls, files)
     if config.web.other_urls:
         app = OtherUrlMiddleware(app, config.web.other_urls)
-    host = config.gateway.own_host(config.web_host)
-    return HttpListener(app, host, config.web.port, "[web] port", tls=tls, silence_s=config.drive.silence_s)
+    is_plain_http_for_all = tls is None and (config.web.has_home_http_url or config.cluster.allow_plaintext)
+    if proxies.networks and not is_plain_http_for_all:
+        app = reverse_proxy.PlainHttpMiddleware(app, proxies)
+    return HttpListener(
+        PrivateResponseMiddleware(app),
+        config.gateway.own_host(config.web_host),
+        config.web.port,
+        "[web] port",
+        tls=tls,
+        is_tls_optional=bool(proxies.networks),
+        silence_s=config.drive.silence_s,
+    )
+
+
+def _get_proxies(config: Config) -> TrustedProxies:
+    return TrustedProxies.from_settings(config.gateway.trusted_proxies, behind_proxy=config.gateway.behind_proxy)
 
 
 def _console_routes(config: Config, components: GatewayComponents, calls: HttpRequestRunner) -> list[Route]:

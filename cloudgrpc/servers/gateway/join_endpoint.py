@@ -76,4 +76,4 @@ def _is_behind_public_proxy(config: Config) -> bool:
     if config.cluster.gateway_host:
         return False
     is_hidden = rpc.is_loopback(config.gateway.host) and not rpc.is_loopback(config.cluster_endpoint[0])
-    return is_hidden and config.gateway.behind_proxy and config.web.public_url.startswith("https:")
+    return is_hidden and config.gateway.has_proxy and config.web.public_url.startswith("https:")

@@ -47,6 +47,6 @@ class PlaceholderSecretMonitor:
 
 def _is_reachable(config: Config) -> bool:
     """Return whether other machines can submit an admin key, over gRPC or in the admin console."""
-    if config.gateway.behind_proxy or not rpc.is_loopback(config.gateway.host):
+    if config.gateway.has_proxy or not rpc.is_loopback(config.gateway.host):
         return True
     return bool(config.web.port) and not rpc.is_loopback(config.web_host)

@@ -15,6 +15,7 @@ import pytest
 import requests
 
 from cloudgrpc.api.http.webhook import MAX_BYTES, MAX_ID_CHARS, build_app
+from cloudgrpc.core.nodes.peers import TrustedProxies
 from cloudgrpc.errors import DatabaseUnavailable, PortInUse
 from cloudgrpc.integrations.campay.webhook import sign_claims
 from cloudgrpc.servers.http_listener import HttpListener
@@ -158,7 +159,7 @@ def test_bad_signatures_count_towards_the_rate_limit(receiver: FakeWebhookHandle
 
 
 def test_rate_limit_behind_proxy_uses_address_seen_by_proxy(receiver: FakeWebhookHandler) -> None:
-    with serving(build_app(receiver, WEBHOOK_KEY, 1, behind_proxy=True)) as port:
+    with serving(build_app(receiver, WEBHOOK_KEY, 1, proxies=TrustedProxies(trusts_any_sender=True))) as port:
         url = f"http://{HOST}:{port}/webhooks/campay"
         params = {**PARAMS, "signature": signature()}
 

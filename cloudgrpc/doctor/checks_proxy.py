@@ -1,0 +1,128 @@
+"""Check the reverse proxy: which senders the gateway trusts, and what the proxy does to requests."""
+
+from __future__ import annotations
+
+import secrets
+import socket
+from http import HTTPStatus
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from cloudgrpc.core.nodes.proxy_check import CHECK_PATH, ProxyCheck
+from cloudgrpc.doctor.checks_ports import WILDCARD_TO_LOOPBACK
+from cloudgrpc.doctor.checks_public import TIMEOUT_S, HttpCheckResponse, fetch
+from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
+from cloudgrpc.errors import ProxyUntrusted
+from cloudgrpc.network import rpc
+from cloudgrpc.terminal.language import tr
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from cloudgrpc.config import Config
+
+PROXY = "proxy"
+# Just over nginx's default limit.
+LARGE_BODY_BYTES = (1 << 20) + 1
+
+
+def run_checks(config: Config) -> Iterator[DoctorFinding]:
+    yield from _check_exposed_ports(config)
+    if config.web.port and config.web.public_url and _is_web_port_open(config):
+        yield from _check_public_url(config)
+
+
+def _check_exposed_ports(config: Config) -> Iterator[DoctorFinding]:
+    """Warn if other machines can reach a port that trusts X-Forwarded-For from any sender."""
+    gateway = config.gateway
+    if not gateway.behind_proxy or gateway.trusted_proxies:
+        return
+    listeners = [(config.web_host, config.web.port), (config.http.host, config.http.port)]
+    if not config.cluster.gateway_host:
+        listeners.append((gateway.host, gateway.port))
+    exposed = [rpc.address(host, port) for host, port in listeners if port and not rpc.is_loopback(host)]
+    if exposed:
+        yield note(
+            PROXY,
+            tr(
+                "anyone who can reach {addresses} directly can fake their IP address and avoid rate limits",
+                addresses=", ".join(exposed),
+            ),
+            tr("Add the proxy's IP address to [gateway] trusted_proxies."),
+        )
+
+
+def _is_web_port_open(config: Config) -> bool:
+    host = WILDCARD_TO_LOOPBACK.get(config.web_host, config.web_host).strip("[]")
+    try:
+        socket.create_connection((host, config.web.port), TIMEOUT_S).close()
+    except OSError:
+        return False
+    return True
+
+
+def _check_public_url(config: Config) -> Iterator[DoctorFinding]:
+    """Send requests through the proxy. An unreachable URL is left to the `tls` and `page` checks."""
+    public_url = config.web.public_url.rstrip("/")
+    # Caches choose what to store by file extension.
+    url = f"{public_url}{CHECK_PATH}{secrets.token_hex(8)}.jpg"
+    response = fetch(config, url)
+    check = _parse_check(response)
+    if check is None:
+        yield from _check_rejection(response)
+        return
+    findings = list(_check_forwarding(check))
+    if check == _parse_check(fetch(config, url)):
+        message = tr(
+            "a cache in front of {url} stores private responses, so it can serve old versions and disabled links",
+            url=public_url,
+        )
+        advice = tr("Turn off caching in your proxy or CDN. In Nginx Proxy Manager, turn off Cache Assets.")
+        findings.append(wrong(PROXY, message, advice))
+    if fetch(config, url, bytes(LARGE_BODY_BYTES)).status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE:
+        message = tr("the proxy rejects requests over 1 MB, so WebDAV and sync apps can't upload larger files")
+        findings.append(wrong(PROXY, message, tr("Remove the limit. In nginx, set client_max_body_size 0.")))
+    yield from findings
+    if not findings and check.has_forwarded_for:
+        yield ok(PROXY, tr("{url} forwards clients' IP addresses and doesn't cache private responses", url=public_url))
+
+
+def _check_forwarding(check: ProxyCheck) -> Iterator[DoctorFinding]:
+    if check.has_forwarded_for and check.untrusted_sender:
+        yield _report_untrusted(check.untrusted_sender)
+    elif not check.has_forwarded_for and not check.untrusted_sender:
+        yield note(
+            PROXY,
+            tr("the proxy doesn't forward clients' IP addresses, which rate limits depend on"),
+            tr("Configure your proxy to set the X-Forwarded-For header."),
+        )
+
+
+def _check_rejection(response: HttpCheckResponse) -> Iterator[DoctorFinding]:
+    try:
+        error = msgspec.json.decode(response.body, type=_ErrorResponse)
+    except msgspec.DecodeError:
+        return
+    if error.error == ProxyUntrusted.code:
+        yield _report_untrusted(str(error.facts.get("sender")))
+
+
+class _ErrorResponse(msgspec.Struct):
+    error: str
+    facts: dict[str, object]
+
+
+def _report_untrusted(sender: str) -> DoctorFinding:
+    return wrong(
+        PROXY,
+        tr("the gateway doesn't trust the proxy at {address}", address=sender),
+        tr("Add the proxy's IP address to [gateway] trusted_proxies."),
+    )
+
+
+def _parse_check(response: HttpCheckResponse) -> ProxyCheck | None:
+    try:
+        return msgspec.json.decode(response.body, type=ProxyCheck)
+    except msgspec.DecodeError:
+        return None
