@@ -69,6 +69,7 @@ def test_album_is_shown_as_gallery_and_menus_start_with_common_actions(visit, us
     tab.page.locator(".preview header").get_by_role("button", name="More").click()
     expect(items).to_have_text(
         [
+            "Print",
             "Copy public link",
             "Add to album",
             "Remove from album",
