@@ -45,6 +45,8 @@ def recover(options: ServeOptions, args: argparse.Namespace) -> None:
 
         def have_nodes_joined() -> bool:
             server.check()
+            if not is_locked(folder / RUNNING_LOCK):
+                raise ServeFailed(reason=tr("the server has stopped; check its log"))
             return local_ids <= _list_node_ids(folder)
 
         # A join code from the empty database would be invalid after the restore.

@@ -52,6 +52,7 @@ def test_server_survives_killed_processes_and_a_replaced_disk(server: ServedServ
 
     server.children()
     server.process.kill()
+    server.process.wait()
     wait_until(lambda: not server.survivors(), "the children to exit", PATIENCE_S)
     server.run("serve", "--check", exit_code=Exit.FAILED)
 

@@ -82,7 +82,8 @@ class ServedServer:
         self.children()
         self.process.terminate()
         assert self.process.wait(PATIENCE_S) == 0, self.output
-        assert self.survivors() == []
+        # A command that the file test has just started may take a moment to finish.
+        wait_until(lambda: not self.survivors(), "the children to exit", PATIENCE_S)
 
     def survivors(self) -> list[psutil.Process]:
         survivors = []
