@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 537641debdee043da8efaf8258d0f1c6a5a32574020ebf1fddf93149c539092f
+# sha256 of the proto: 85f8bec683c2389c80c45df02ce4a6602e9f51bbb115486248b286bb019a5899

@@ -11332,6 +11332,8 @@ Global___JoinResponse: _TypeAlias = JoinResponse  # noqa: Y015
 
 @_typing.final
 class CreateRecoveryCodeRequest(_message.Message):
+    """Fails with recovery_code_exists if a code has already been confirmed."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -11375,6 +11377,8 @@ Global___CreateRecoveryCodeResponse: _TypeAlias = CreateRecoveryCodeResponse  # 
 
 @_typing.final
 class ConfirmRecoveryCodeRequest(_message.Message):
+    """Case, spaces and hyphens in the code are ignored."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -11397,6 +11401,8 @@ Global___ConfirmRecoveryCodeRequest: _TypeAlias = ConfirmRecoveryCodeRequest  # 
 
 @_typing.final
 class ConfirmRecoveryCodeResponse(_message.Message):
+    """Confirming the same code again also succeeds."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int

@@ -97,7 +97,8 @@ def _put_address(settings: SettingsFile, url: str) -> None:
     # A container's port is mapped to the one in the URL.
     if is_container or is_direct:
         change("web", port=config.Web().port if is_container else parts.port or 80)
-    change("gateway", processes=1)
+    # A recovery kit from `setup` has settings for Caddy, and would believe anyone's X-Forwarded-For without it.
+    change("gateway", behind_proxy=False, processes=1)
     if is_container and not is_home_url(url):
         settings.put_missing("gateway", trusted_proxies=PRIVATE_NETWORKS)
     elif not is_direct:
