@@ -53,6 +53,7 @@ class ListedVersion:
     # Whether restoring this version would reveal it to a link or share that has never shown it. Only set for the owner.
     is_unpublished: bool = False
     change_token: str = ""
+    # The author's name, if it isn't the person themselves.
     made_by_name: str = ""
 
 
@@ -99,7 +100,7 @@ def list_page(
         query = query.where(Version.number < before)
     versions = list(query.order_by(Version.number.desc()).limit(limit + 1))
     unpublished = _find_unpublished_numbers(file) if file.is_own else set()
-    names = authors.get_names(authors.visible_email(version.made_by, person) for version in versions)
+    names = authors.get_names({authors.visible_email(version.made_by, person) for version in versions} - {person.email})
     contents = [
         ListedVersion(
             version=version.number,
