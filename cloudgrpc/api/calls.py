@@ -55,6 +55,7 @@ ALLOWED_WHILE_STOPPED = (
         for name in (
             "AuthService/SendOTP",
             "AuthService/VerifyOTP",
+            "AuthService/FinishOidc",
             "AuthService/Login",
             "AdminService/AnnounceExport",
             "AdminService/BackupMetadata",

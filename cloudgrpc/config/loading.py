@@ -37,6 +37,7 @@ SECRET_KEYS = frozenset(
         ("encryption", "master_key"),
         ("store", "secret"),
         ("mail", "password"),
+        ("oidc", "client_secret"),
         ("sms", "url"),
         ("sms", "body"),
         ("sms", "header"),

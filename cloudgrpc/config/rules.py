@@ -6,7 +6,7 @@ import ipaddress
 import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc.config.settings import is_home_url, is_this_machine
+from cloudgrpc.config.settings import is_home_url, is_local_http_url, is_this_machine
 from cloudgrpc.languages import TranslatableText
 from cloudgrpc.text.invisible_characters import is_one_line
 from cloudgrpc.text.reasons import format_setting_error
@@ -32,6 +32,7 @@ def validate_config(config: Config) -> list[str]:
     drive = config.drive
     mail = config.mail
     campay = config.campay
+    oidc = config.oidc
     hosts = {config.gateway.host, config.web_host, config.http.host}
     rules = [
         (
@@ -72,6 +73,16 @@ def validate_config(config: Config) -> list[str]:
         ),
         (campay.is_local or not campay.base_url.startswith("http://"), "[campay] base_url: must start with https://"),
         (bool(campay.host), "[campay] base_url: must be a URL"),
+        (
+            not oidc.issuer.startswith("http://") or is_local_http_url(oidc.issuer),
+            "[oidc] issuer: must start with https://",
+        ),
+        (
+            bool(oidc.issuer) == bool(oidc.client_id) == bool(oidc.client_secret),
+            "[oidc] issuer, client_id, client_secret: must be set together",
+        ),
+        (is_one_line(oidc.name), "[oidc] name: must contain only printable characters"),
+        (config.web.public_url or not oidc.issuer, "[web] public_url: is required when [oidc] issuer is set"),
         (
             not config.database.host or all(_is_server(*server) for server in config.database.servers),
             "[database] host: must be HOST or HOST:PORT, or a comma-separated list of these",

@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 from msgspec import Meta, Struct
 
 GMAIL_APP_PASSWORD_LENGTH = 16
+GOOGLE_ISSUER = "https://accounts.google.com"
 
 Port = Annotated[int, Meta(ge=1, le=65535)]
 Seconds = Annotated[float, Meta(gt=0, le=100 * 365 * 86400)]
@@ -68,6 +69,12 @@ def is_this_machine(host: str) -> bool:
         return host == "localhost" or ipaddress.ip_address(host).is_loopback
     except ValueError:
         return False
+
+
+def is_local_http_url(url: str) -> bool:
+    """Return whether `url` is plain HTTP to this machine."""
+    match = re.match(r"http://\[?([\w.:]+?)\]?(:[0-9]+)?(/|\Z)", url)
+    return match is not None and is_this_machine(match[1])
 
 
 class Data(Struct, frozen=True, forbid_unknown_fields=True):
@@ -276,6 +283,37 @@ class Sms(Struct, frozen=True, forbid_unknown_fields=True):
     token_url: Url = ""
     token_body: Annotated[str, Meta(min_length=1)] = "grant_type=client_credentials"  # noqa: S105 - no secret
     token_header: Header = ""
+
+
+class Oidc(Struct, frozen=True, forbid_unknown_fields=True):
+    """The OpenID Connect provider that users can sign in with. It's disabled if no issuer is set."""
+
+    issuer: Annotated[
+        str,
+        Meta(
+            pattern=r"^(https?://([\w.-]+|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?(/[^\s?#]*)?)?$",
+            description='a URL such as "https://accounts.google.com"',
+        ),
+    ] = ""
+    client_id: str = ""
+    client_secret: str = ""
+    name: Annotated[str, Meta(max_length=40)] = ""
+    ca_file: str = ""
+
+    @property
+    def host(self) -> str:
+        """The issuer's hostname, or "" if there is none."""
+        try:
+            return urlsplit(self.issuer).hostname or ""
+        except ValueError:
+            return ""
+
+    @property
+    def display_name(self) -> str:
+        """The provider's name as shown to users, or "" if there's no provider."""
+        if not self.issuer:
+            return ""
+        return self.name or ("Google" if self.issuer == GOOGLE_ISSUER else self.host)
 
 
 class Tier(Struct, frozen=True, forbid_unknown_fields=True):
@@ -525,6 +563,7 @@ class Config(Struct, frozen=True, forbid_unknown_fields=True):
     drive: Drive = Drive()
     mail: Mail = Mail()
     sms: Sms = Sms()
+    oidc: Oidc = Oidc()
     payments: Payments = Payments()
     campay: Campay = Campay()
     http: Http = Http()

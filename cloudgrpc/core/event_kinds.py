@@ -124,6 +124,13 @@ class PasskeyAdded(AccountEvent):
 class PasskeyRemoved(PasskeyAdded):
     code = "passkey.removed"
     words = "a passkey was removed"
+class OidcLinked(AccountEvent):
+    code = "oidc.linked"
+    words = "an identity at {issuer} was linked for signing in"
+    issuer: str
+class OidcUnlinked(OidcLinked):
+    code = "oidc.unlinked"
+    words = "the link to an identity at {issuer} was removed"
 class UserEnrolled(UserEvent):
     code = "account.enrolled"
     words = "{email} signed up"

@@ -47,6 +47,7 @@ CHECKS: dict[str, tuple[str, str]] = {
     "proxy": ("cloudgrpc.doctor.checks_proxy", "run_checks"),
     "previews": ("cloudgrpc.doctor.checks_previews", "run_checks"),
     "mail": ("cloudgrpc.doctor.checks_integrations", "check_email"),
+    "oidc": ("cloudgrpc.doctor.checks_oidc", "run_checks"),
     "campay": ("cloudgrpc.doctor.checks_integrations", "check_campay"),
 }
 PRODUCTION_CHECKS: dict[str, tuple[str, str]] = {

@@ -190,6 +190,34 @@ class PasskeyRefused(NotNow):
     is_unknown: bool = False
 
 
+class OidcFailed(NotNow):
+    code = "oidc_failed"
+    words = "This sign-in has expired or couldn't be verified. Please try again."
+    hint = "Start again from the sign-in page."
+
+
+class OidcEmailUnverified(NotNow):
+    code = "oidc_email_unverified"
+    words = (
+        "Your sign-in provider hasn't verified your email address. Verify it there, or sign in another way and then "
+        "link the provider under Account."
+    )
+    hint = "If the provider can't verify email addresses, ask the admin for help."
+
+
+class OidcLinkTaken(NotNow):
+    code = "oidc_link_taken"
+    words = "That sign-in is already linked to a different account. Remove the link from that account first."
+    hint = "Sign in with the provider, then go to Account."
+
+
+class OidcUnavailable(Unavailable):
+    code = "oidc_unavailable"
+    words = "Signing in with {provider} isn't available right now. The other ways to sign in still work."
+    hint = "Sign in another way, or try again later."
+    provider: str
+
+
 class AccountClosed(NotNow):
     code = "account_closed"
     words = "This account is closed. Its files will be deleted on {closes_at}."

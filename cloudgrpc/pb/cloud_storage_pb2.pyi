@@ -289,11 +289,14 @@ class EnrollRequest(_message.Message):
     FULL_NAME_FIELD_NUMBER: _builtins.int
     VERIFICATION_TOKEN_FIELD_NUMBER: _builtins.int
     STAY_SIGNED_IN_FIELD_NUMBER: _builtins.int
+    OIDC_TOKEN_FIELD_NUMBER: _builtins.int
     email: _builtins.str
     full_name: _builtins.str
     verification_token: _builtins.str
     stay_signed_in: _builtins.bool
     """see LoginRequest"""
+    oidc_token: _builtins.str
+    """alternative to email and verification_token, from FinishOidc"""
     def __init__(
         self,
         *,
@@ -301,10 +304,11 @@ class EnrollRequest(_message.Message):
         full_name: _builtins.str = ...,
         verification_token: _builtins.str = ...,
         stay_signed_in: _builtins.bool = ...,
+        oidc_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "full_name", b"full_name", "stay_signed_in", b"stay_signed_in", "verification_token", b"verification_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "full_name", b"full_name", "oidc_token", b"oidc_token", "stay_signed_in", b"stay_signed_in", "verification_token", b"verification_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -348,12 +352,15 @@ class LoginRequest(_message.Message):
     VERIFICATION_TOKEN_FIELD_NUMBER: _builtins.int
     STAY_SIGNED_IN_FIELD_NUMBER: _builtins.int
     PASSKEY_FIELD_NUMBER: _builtins.int
+    OIDC_TOKEN_FIELD_NUMBER: _builtins.int
     email: _builtins.str
     verification_token: _builtins.str
     stay_signed_in: _builtins.bool
     """expire after 30 days of inactivity (400 on a server without email), not 24 hours after sign-in"""
     passkey: _builtins.str
     """alternative to verification_token: a WebAuthn AuthenticationResponseJSON; makes email optional"""
+    oidc_token: _builtins.str
+    """alternative to email and verification_token, from FinishOidc"""
     def __init__(
         self,
         *,
@@ -361,10 +368,11 @@ class LoginRequest(_message.Message):
         verification_token: _builtins.str = ...,
         stay_signed_in: _builtins.bool = ...,
         passkey: _builtins.str = ...,
+        oidc_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "passkey", b"passkey", "stay_signed_in", b"stay_signed_in", "verification_token", b"verification_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "oidc_token", b"oidc_token", "passkey", b"passkey", "stay_signed_in", b"stay_signed_in", "verification_token", b"verification_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -610,6 +618,280 @@ class RemovePasskeyResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___RemovePasskeyResponse: _TypeAlias = RemovePasskeyResponse  # noqa: Y015
+
+@_typing.final
+class BeginOidcRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    USER_ID_FIELD_NUMBER: _builtins.int
+    user_id: _builtins.str
+    """the account that will call AddOidcLink; "" to sign in or sign up"""
+    def __init__(
+        self,
+        *,
+        user_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["user_id", b"user_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BeginOidcRequest: _TypeAlias = BeginOidcRequest  # noqa: Y015
+
+@_typing.final
+class BeginOidcResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    URL_FIELD_NUMBER: _builtins.int
+    FLOW_TOKEN_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    url: _builtins.str
+    """where to send the browser; "" if the server has no provider"""
+    flow_token: _builtins.str
+    """for FinishOidc; keep it secret, in this browser; expires in 30 minutes"""
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        url: _builtins.str = ...,
+        flow_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["flow_token", b"flow_token", "success", b"success", "url", b"url"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BeginOidcResponse: _TypeAlias = BeginOidcResponse  # noqa: Y015
+
+@_typing.final
+class FinishOidcRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    FLOW_TOKEN_FIELD_NUMBER: _builtins.int
+    QUERY_FIELD_NUMBER: _builtins.int
+    flow_token: _builtins.str
+    query: _builtins.str
+    """the query string of the provider's redirect to /signin/oidc, without the "?" """
+    def __init__(
+        self,
+        *,
+        flow_token: _builtins.str = ...,
+        query: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["flow_token", b"flow_token", "query", b"query"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___FinishOidcRequest: _TypeAlias = FinishOidcRequest  # noqa: Y015
+
+@_typing.final
+class FinishOidcResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    NEXT_STEP_FIELD_NUMBER: _builtins.int
+    OIDC_TOKEN_FIELD_NUMBER: _builtins.int
+    EMAIL_FIELD_NUMBER: _builtins.int
+    FULL_NAME_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    next_step: _builtins.str
+    """"login": call Login. "enroll": call Enroll. "link": sign in to the account in another way if necessary, then call
+    AddOidcLink. "cancelled": the user or the provider declined.
+    """
+    oidc_token: _builtins.str
+    """single use; expires in 15 minutes"""
+    email: _builtins.str
+    """the account's email address; "" if BeginOidc had a user_id"""
+    full_name: _builtins.str
+    """the user's name at the provider, or "" """
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        next_step: _builtins.str = ...,
+        oidc_token: _builtins.str = ...,
+        email: _builtins.str = ...,
+        full_name: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "full_name", b"full_name", "next_step", b"next_step", "oidc_token", b"oidc_token", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___FinishOidcResponse: _TypeAlias = FinishOidcResponse  # noqa: Y015
+
+@_typing.final
+class OidcLinkInfo(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ISSUER_FIELD_NUMBER: _builtins.int
+    EMAIL_FIELD_NUMBER: _builtins.int
+    CREATED_AT_FIELD_NUMBER: _builtins.int
+    LAST_USED_AT_FIELD_NUMBER: _builtins.int
+    IS_USABLE_FIELD_NUMBER: _builtins.int
+    issuer: _builtins.str
+    email: _builtins.str
+    """the user's address at the provider, or "" """
+    created_at: _builtins.str
+    last_used_at: _builtins.str
+    """"" if never used"""
+    is_usable: _builtins.bool
+    """false if the server no longer uses this provider"""
+    def __init__(
+        self,
+        *,
+        issuer: _builtins.str = ...,
+        email: _builtins.str = ...,
+        created_at: _builtins.str = ...,
+        last_used_at: _builtins.str = ...,
+        is_usable: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["created_at", b"created_at", "email", b"email", "is_usable", b"is_usable", "issuer", b"issuer", "last_used_at", b"last_used_at"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___OidcLinkInfo: _TypeAlias = OidcLinkInfo  # noqa: Y015
+
+@_typing.final
+class GetOidcLinkRequest(_message.Message):
+    """An account has at most one link."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetOidcLinkRequest: _TypeAlias = GetOidcLinkRequest  # noqa: Y015
+
+@_typing.final
+class GetOidcLinkResponse(_message.Message):
+    """`link` isn't set if the account isn't linked."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    LINK_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def link(self) -> Global___OidcLinkInfo: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        link: Global___OidcLinkInfo | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["link", b"link"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["link", b"link", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetOidcLinkResponse: _TypeAlias = GetOidcLinkResponse  # noqa: Y015
+
+@_typing.final
+class AddOidcLinkRequest(_message.Message):
+    """Takes a token that FinishOidc issued for the caller's account."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    OIDC_TOKEN_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    oidc_token: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        oidc_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["oidc_token", b"oidc_token", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AddOidcLinkRequest: _TypeAlias = AddOidcLinkRequest  # noqa: Y015
+
+@_typing.final
+class AddOidcLinkResponse(_message.Message):
+    """The identity can now be used to sign in, and the account's owner is notified."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AddOidcLinkResponse: _TypeAlias = AddOidcLinkResponse  # noqa: Y015
+
+@_typing.final
+class RemoveOidcLinkRequest(_message.Message):
+    """Also works if the server no longer uses the provider."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RemoveOidcLinkRequest: _TypeAlias = RemoveOidcLinkRequest  # noqa: Y015
+
+@_typing.final
+class RemoveOidcLinkResponse(_message.Message):
+    """The identity can no longer be used to sign in."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RemoveOidcLinkResponse: _TypeAlias = RemoveOidcLinkResponse  # noqa: Y015
 
 @_typing.final
 class LogoutRequest(_message.Message):

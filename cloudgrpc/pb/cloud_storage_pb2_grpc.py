@@ -81,6 +81,31 @@ class AuthServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemovePasskeyRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemovePasskeyResponse.FromString,
                 _registered_method=True)
+        self.BeginOidc = channel.unary_unary(
+                '/cloudstorage.AuthService/BeginOidc',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.BeginOidcRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.BeginOidcResponse.FromString,
+                _registered_method=True)
+        self.FinishOidc = channel.unary_unary(
+                '/cloudstorage.AuthService/FinishOidc',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FinishOidcRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FinishOidcResponse.FromString,
+                _registered_method=True)
+        self.GetOidcLink = channel.unary_unary(
+                '/cloudstorage.AuthService/GetOidcLink',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetOidcLinkRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetOidcLinkResponse.FromString,
+                _registered_method=True)
+        self.AddOidcLink = channel.unary_unary(
+                '/cloudstorage.AuthService/AddOidcLink',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddOidcLinkRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddOidcLinkResponse.FromString,
+                _registered_method=True)
+        self.RemoveOidcLink = channel.unary_unary(
+                '/cloudstorage.AuthService/RemoveOidcLink',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveOidcLinkRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveOidcLinkResponse.FromString,
+                _registered_method=True)
         self.WhoAmI = channel.unary_unary(
                 '/cloudstorage.AuthService/WhoAmI',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.WhoAmIRequest.SerializeToString,
@@ -200,7 +225,7 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def Login(self, request, context):
-        """Sign in with a verified code or a passkey.
+        """Sign in with a verified code, a passkey or a token from FinishOidc.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -244,6 +269,43 @@ class AuthServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def BeginOidc(self, request, context):
+        """--- OpenID Connect ---
+
+        Get the URL of the identity provider's sign-in page.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def FinishOidc(self, request, context):
+        """Verify the provider's response, and return a token for Login, Enroll or AddOidcLink.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetOidcLink(self, request, context):
+        """Get the identity that is linked to the caller's account.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def AddOidcLink(self, request, context):
+        """Link an identity to the caller's account, replacing any other.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RemoveOidcLink(self, request, context):
+        """Remove the caller's link, if it exists, and sign out any other sessions that were started with it.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def WhoAmI(self, request, context):
         """--- Sessions ---
 
@@ -268,7 +330,8 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def MakePairingCode(self, request, context):
-        """Create a code for signing in on one more device when a code can't be emailed. It expires with the caller's session.
+        """Create a code for signing in on one more device, if a code can't be emailed or the account is linked to an identity
+        provider. It expires with the caller's session.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -428,6 +491,31 @@ def add_AuthServiceServicer_to_server(servicer, server):
                     servicer.RemovePasskey,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemovePasskeyRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemovePasskeyResponse.SerializeToString,
+            ),
+            'BeginOidc': grpc.unary_unary_rpc_method_handler(
+                    servicer.BeginOidc,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.BeginOidcRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.BeginOidcResponse.SerializeToString,
+            ),
+            'FinishOidc': grpc.unary_unary_rpc_method_handler(
+                    servicer.FinishOidc,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FinishOidcRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FinishOidcResponse.SerializeToString,
+            ),
+            'GetOidcLink': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetOidcLink,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetOidcLinkRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetOidcLinkResponse.SerializeToString,
+            ),
+            'AddOidcLink': grpc.unary_unary_rpc_method_handler(
+                    servicer.AddOidcLink,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddOidcLinkRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddOidcLinkResponse.SerializeToString,
+            ),
+            'RemoveOidcLink': grpc.unary_unary_rpc_method_handler(
+                    servicer.RemoveOidcLink,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveOidcLinkRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveOidcLinkResponse.SerializeToString,
             ),
             'WhoAmI': grpc.unary_unary_rpc_method_handler(
                     servicer.WhoAmI,
@@ -765,6 +853,141 @@ class AuthService:
             '/cloudstorage.AuthService/RemovePasskey',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemovePasskeyRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemovePasskeyResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def BeginOidc(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/BeginOidc',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.BeginOidcRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.BeginOidcResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def FinishOidc(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/FinishOidc',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.FinishOidcRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.FinishOidcResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetOidcLink(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/GetOidcLink',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetOidcLinkRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetOidcLinkResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def AddOidcLink(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/AddOidcLink',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddOidcLinkRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddOidcLinkResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RemoveOidcLink(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/RemoveOidcLink',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveOidcLinkRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveOidcLinkResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -54,7 +54,7 @@ class AuthServiceStub:
     Enroll: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EnrollRequest, _cloud_storage_pb2.EnrollResponse]
     """Create an account for a verified email address and sign in to it."""
     Login: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.LoginRequest, _cloud_storage_pb2.LoginResponse]
-    """Sign in with a verified code or a passkey."""
+    """Sign in with a verified code, a passkey or a token from FinishOidc."""
     Logout: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.LogoutRequest, _cloud_storage_pb2.LogoutResponse]
     """Sign out of the current session."""
     BeginPasskey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginPasskeyRequest, _cloud_storage_pb2.BeginPasskeyResponse]
@@ -70,6 +70,19 @@ class AuthServiceStub:
     """Added: remove one of the caller's passkeys, if it exists, and sign out any other sessions that were started with
     it.
     """
+    BeginOidc: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginOidcRequest, _cloud_storage_pb2.BeginOidcResponse]
+    """--- OpenID Connect ---
+
+    Get the URL of the identity provider's sign-in page.
+    """
+    FinishOidc: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.FinishOidcRequest, _cloud_storage_pb2.FinishOidcResponse]
+    """Verify the provider's response, and return a token for Login, Enroll or AddOidcLink."""
+    GetOidcLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetOidcLinkRequest, _cloud_storage_pb2.GetOidcLinkResponse]
+    """Get the identity that is linked to the caller's account."""
+    AddOidcLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddOidcLinkRequest, _cloud_storage_pb2.AddOidcLinkResponse]
+    """Link an identity to the caller's account, replacing any other."""
+    RemoveOidcLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveOidcLinkRequest, _cloud_storage_pb2.RemoveOidcLinkResponse]
+    """Remove the caller's link, if it exists, and sign out any other sessions that were started with it."""
     WhoAmI: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.WhoAmIRequest, _cloud_storage_pb2.WhoAmIResponse]
     """--- Sessions ---
 
@@ -80,7 +93,9 @@ class AuthServiceStub:
     EndSession: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndSessionRequest, _cloud_storage_pb2.EndSessionResponse]
     """Added: sign out one session, or all except the current one, and remove their passkeys."""
     MakePairingCode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MakePairingCodeRequest, _cloud_storage_pb2.MakePairingCodeResponse]
-    """Create a code for signing in on one more device when a code can't be emailed. It expires with the caller's session."""
+    """Create a code for signing in on one more device, if a code can't be emailed or the account is linked to an identity
+    provider. It expires with the caller's session.
+    """
     ListHousehold: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListHouseholdRequest, _cloud_storage_pb2.ListHouseholdResponse]
     """--- Family servers ---
 
@@ -139,7 +154,7 @@ class AuthServiceAsyncStub(AuthServiceStub):
     Enroll: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EnrollRequest, _cloud_storage_pb2.EnrollResponse]  # type: ignore[assignment]
     """Create an account for a verified email address and sign in to it."""
     Login: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.LoginRequest, _cloud_storage_pb2.LoginResponse]  # type: ignore[assignment]
-    """Sign in with a verified code or a passkey."""
+    """Sign in with a verified code, a passkey or a token from FinishOidc."""
     Logout: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.LogoutRequest, _cloud_storage_pb2.LogoutResponse]  # type: ignore[assignment]
     """Sign out of the current session."""
     BeginPasskey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginPasskeyRequest, _cloud_storage_pb2.BeginPasskeyResponse]  # type: ignore[assignment]
@@ -155,6 +170,19 @@ class AuthServiceAsyncStub(AuthServiceStub):
     """Added: remove one of the caller's passkeys, if it exists, and sign out any other sessions that were started with
     it.
     """
+    BeginOidc: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginOidcRequest, _cloud_storage_pb2.BeginOidcResponse]  # type: ignore[assignment]
+    """--- OpenID Connect ---
+
+    Get the URL of the identity provider's sign-in page.
+    """
+    FinishOidc: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.FinishOidcRequest, _cloud_storage_pb2.FinishOidcResponse]  # type: ignore[assignment]
+    """Verify the provider's response, and return a token for Login, Enroll or AddOidcLink."""
+    GetOidcLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetOidcLinkRequest, _cloud_storage_pb2.GetOidcLinkResponse]  # type: ignore[assignment]
+    """Get the identity that is linked to the caller's account."""
+    AddOidcLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddOidcLinkRequest, _cloud_storage_pb2.AddOidcLinkResponse]  # type: ignore[assignment]
+    """Link an identity to the caller's account, replacing any other."""
+    RemoveOidcLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveOidcLinkRequest, _cloud_storage_pb2.RemoveOidcLinkResponse]  # type: ignore[assignment]
+    """Remove the caller's link, if it exists, and sign out any other sessions that were started with it."""
     WhoAmI: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.WhoAmIRequest, _cloud_storage_pb2.WhoAmIResponse]  # type: ignore[assignment]
     """--- Sessions ---
 
@@ -165,7 +193,9 @@ class AuthServiceAsyncStub(AuthServiceStub):
     EndSession: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndSessionRequest, _cloud_storage_pb2.EndSessionResponse]  # type: ignore[assignment]
     """Added: sign out one session, or all except the current one, and remove their passkeys."""
     MakePairingCode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MakePairingCodeRequest, _cloud_storage_pb2.MakePairingCodeResponse]  # type: ignore[assignment]
-    """Create a code for signing in on one more device when a code can't be emailed. It expires with the caller's session."""
+    """Create a code for signing in on one more device, if a code can't be emailed or the account is linked to an identity
+    provider. It expires with the caller's session.
+    """
     ListHousehold: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListHouseholdRequest, _cloud_storage_pb2.ListHouseholdResponse]  # type: ignore[assignment]
     """--- Family servers ---
 
@@ -245,7 +275,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.LoginRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.LoginResponse, _abc.Awaitable[_cloud_storage_pb2.LoginResponse]]:
-        """Sign in with a verified code or a passkey."""
+        """Sign in with a verified code, a passkey or a token from FinishOidc."""
 
     @_abc_1.abstractmethod
     def Logout(
@@ -293,6 +323,49 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         """
 
     @_abc_1.abstractmethod
+    def BeginOidc(
+        self,
+        request: _cloud_storage_pb2.BeginOidcRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.BeginOidcResponse, _abc.Awaitable[_cloud_storage_pb2.BeginOidcResponse]]:
+        """--- OpenID Connect ---
+
+        Get the URL of the identity provider's sign-in page.
+        """
+
+    @_abc_1.abstractmethod
+    def FinishOidc(
+        self,
+        request: _cloud_storage_pb2.FinishOidcRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.FinishOidcResponse, _abc.Awaitable[_cloud_storage_pb2.FinishOidcResponse]]:
+        """Verify the provider's response, and return a token for Login, Enroll or AddOidcLink."""
+
+    @_abc_1.abstractmethod
+    def GetOidcLink(
+        self,
+        request: _cloud_storage_pb2.GetOidcLinkRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.GetOidcLinkResponse, _abc.Awaitable[_cloud_storage_pb2.GetOidcLinkResponse]]:
+        """Get the identity that is linked to the caller's account."""
+
+    @_abc_1.abstractmethod
+    def AddOidcLink(
+        self,
+        request: _cloud_storage_pb2.AddOidcLinkRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.AddOidcLinkResponse, _abc.Awaitable[_cloud_storage_pb2.AddOidcLinkResponse]]:
+        """Link an identity to the caller's account, replacing any other."""
+
+    @_abc_1.abstractmethod
+    def RemoveOidcLink(
+        self,
+        request: _cloud_storage_pb2.RemoveOidcLinkRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RemoveOidcLinkResponse, _abc.Awaitable[_cloud_storage_pb2.RemoveOidcLinkResponse]]:
+        """Remove the caller's link, if it exists, and sign out any other sessions that were started with it."""
+
+    @_abc_1.abstractmethod
     def WhoAmI(
         self,
         request: _cloud_storage_pb2.WhoAmIRequest,
@@ -325,7 +398,9 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.MakePairingCodeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.MakePairingCodeResponse, _abc.Awaitable[_cloud_storage_pb2.MakePairingCodeResponse]]:
-        """Create a code for signing in on one more device when a code can't be emailed. It expires with the caller's session."""
+        """Create a code for signing in on one more device, if a code can't be emailed or the account is linked to an identity
+        provider. It expires with the caller's session.
+        """
 
     @_abc_1.abstractmethod
     def ListHousehold(

@@ -109,12 +109,17 @@ class SignInFlow:
             raise AlreadyEnrolled(email=email) from error
         return self._store_session(email, reply.session_token)
 
-    def login(self, email: str, *, may_enroll: bool = False) -> SignIn:
+    def login(self, email: str, *, may_enroll: bool = False, has_pairing_code: bool = False) -> SignIn:
         """Sign in to an account. With `may_enroll`, offer to create a missing account if the user can be asked.
+
+        With `has_pairing_code`, no email is sent unless the user asks for one.
 
         Raises: SignInLeft if the user cancelled, AccountUnknown, and other gateway errors.
         """
-        request = pb.LoginRequest(email=email, verification_token=self.verify_email(email))
+        if has_pairing_code:
+            self._user.tell("Enter the code shown under Account in the web app.")
+        token = self._prompt_until_verified(email) if has_pairing_code else self.verify_email(email)
+        request = pb.LoginRequest(email=email, verification_token=token)
         try:
             reply = self._gateway.call(self._gateway.auth.Login, request)
         except AccountUnknown as error:
@@ -164,6 +169,9 @@ class SignInFlow:
         Raises: SignInLeft if the user cancelled, MailFailed.
         """
         self._send_code(email, "If you already have an unused code, you can still use it.")
+        return self._prompt_until_verified(email)
+
+    def _prompt_until_verified(self, email: str) -> str:
         while True:
             code = self._read_code()
             if code == NEW_CODE:

@@ -154,6 +154,8 @@ def test_rpc_table_credentials_match_request_fields() -> None:
         "SendOTP",
         "VerifyOTP",
         "BeginPasskey",
+        "BeginOidc",
+        "FinishOidc",
         "GetTerms",
         "GetStorageTiers",
     }
@@ -456,7 +458,10 @@ def test_responses_do_not_reveal_whether_email_is_enrolled(
         "AuthService/Enroll": lambda email: pb.EnrollRequest(email=email, full_name="X"),
         "AuthService/Login": lambda email: pb.LoginRequest(email=email),
     }
-    without_address = {TIERS_RPC, "AuthService/BeginPasskey", "AuthService/GetTerms"}
+    without_address = {
+        TIERS_RPC,
+        *(f"AuthService/{name}" for name in ("BeginPasskey", "BeginOidc", "FinishOidc", "GetTerms")),
+    }
     assert set(requests) == {*methods_needing(RequiredCredentials.NOTHING, RequiredCredentials.PROOF)} - without_address
     for name, make in requests.items():
         known, unknown = (call(stranger, name, [make(email)]) for email in (alice.email, UNKNOWN_EMAIL))

@@ -33,6 +33,7 @@ def test_import_session_creates_no_lasting_access(drive):
     for call, request in (
         (drive.auth.AddAccessKey, pb.AddAccessKeyRequest(session_token=token, options={"name": "key"})),
         (drive.auth.AddPasskey, pb.AddPasskeyRequest(session_token=token)),
+        (drive.auth.AddOidcLink, pb.AddOidcLinkRequest(session_token=token)),
         (drive.auth.AllowDevice, pb.AllowDeviceRequest(session_token=token)),
         (drive.auth.MakePairingCode, pb.MakePairingCodeRequest(session_token=token)),
         (drive.auth.ReopenAccount, pb.ReopenAccountRequest(session_token=token)),

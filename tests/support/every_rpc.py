@@ -21,6 +21,7 @@ from cloudgrpc.chunks.base import compute_checksum
 from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.core.accounts.device_links import Challenge, DeviceLinks, DeviceRequest
 from cloudgrpc.core.accounts.email_topics import SHARES
+from cloudgrpc.core.accounts.oidc import OidcIdentity, OidcTicket
 from cloudgrpc.core.payments import voucher_codes
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -43,8 +44,8 @@ METHODS = {
 # Who may call each RPC, and what effect it has. This is deliberately written independently of the options in the proto
 # file, and the two must agree.
 _RULES = {
-    ("ANYBODY", "MANAGES"): "SetShareMails SendOTP VerifyOTP",
-    ("ANYBODY", "READS"): "BeginPasskey GetTerms",
+    ("ANYBODY", "MANAGES"): "SetShareMails SendOTP VerifyOTP FinishOidc",
+    ("ANYBODY", "READS"): "BeginPasskey BeginOidc GetTerms",
     ("PROOF", "MANAGES"): "Login Logout Join Rejoin",
     ("PROOF", "WRITES"): "Enroll",
     ("ANYBODY_OR_SESSION", "READS"): "GetStorageTiers",
@@ -55,13 +56,13 @@ _RULES = {
     ("SESSION", "READS"): """ListAccessKeys GetDeviceRequest ListHistory ListShares ListLinks GetInvitation ListAlbums
         ListOnThisDay GetOnThisDayChoices ListLargestFiles ListDuplicates ListHidden
         ListBlocked ListEndedShares OpenAlbum CheckPaymentStatus GetPaymentHistory PreviewVoucher ListPasskeys
-        ListHousehold ReportTime PreviewSharing""",
-    ("SESSION", "MANAGES"): "DismissMassChange EndAccessKey EndLink MakePairingCode RemovePasskey",
+        ListHousehold ReportTime PreviewSharing GetOidcLink""",
+    ("SESSION", "MANAGES"): "DismissMassChange EndAccessKey EndLink MakePairingCode RemovePasskey RemoveOidcLink",
     ("SESSION", "WRITES"): """ChangeEmail AddAccessKey AllowDevice SetAutoFree ShareFile UnshareFile ShareWithList
         AnswerShares RemoveEndedShare SetOnThisDayChoices TrashDuplicate
         SetHidden SetScreenshotsHidden ImportPhotoMarks
         JoinFolder CreateLink ChangeLink CreateAlbum ChangeAlbum DeleteAlbum CheckBackup RecordBackup InitiatePayment
-        CancelPayment ClaimPayment IssueGiftVoucher RedeemVoucher AddPasskey""",
+        CancelPayment ClaimPayment IssueGiftVoucher RedeemVoucher AddPasskey AddOidcLink""",
     ("SESSION_OR_KEY", "READS"): """DownloadFile DownloadFiles ListFiles GetFileMetadata ResolvePath SearchFiles
         GetSharedFiles ListPhotoMonths ListPhotos ListRecentFiles ListFavourites FindContents OpenShare ListTrash
         ListVersions PreviewRewind PreviewDeletion GetPhotoDetails
@@ -353,6 +354,13 @@ def _new_passkey(person: SeededUser) -> Message:
     return pb.AddPasskeyRequest(session_token=person.token, passkey=passkey)
 
 
+def _new_oidc_link(person: SeededUser) -> Message:
+    # The issuer is "" because these clusters have no provider.
+    identity = OidcIdentity("", person.user.user_id, person.email, is_email_verified=True)
+    ticket = OidcTicket(identity, person.user.user_id, secrets.token_hex(16), time.time_ns() // 1000)
+    return pb.AddOidcLinkRequest(session_token=person.token, oidc_token=_device_links(person).token(ticket))
+
+
 def _device_link(person: SeededUser) -> dict[str, str]:
     request = DeviceRequest(secrets.token_hex(32), "a laptop", "", time.time_ns() // 1000)
     return {"session_token": person.token, "token": _device_links(person).token(request)}
@@ -378,6 +386,13 @@ RPCS: dict[str, RpcCase] = {
     "AuthService/RemovePasskey": _session(
         lambda p: pb.RemovePasskeyRequest(session_token=p.token, passkey_id=UNKNOWN_ID)
     ),
+    "AuthService/BeginOidc": RpcCase(RequiredCredentials.NOTHING, lambda _: [pb.BeginOidcRequest()]),
+    "AuthService/FinishOidc": RpcCase(
+        RequiredCredentials.NOTHING, lambda _: [pb.FinishOidcRequest(query="error=access_denied")]
+    ),
+    "AuthService/GetOidcLink": _session(lambda p: pb.GetOidcLinkRequest(session_token=p.token)),
+    "AuthService/AddOidcLink": _session(_new_oidc_link, "FAILED_PRECONDITION"),
+    "AuthService/RemoveOidcLink": _session(lambda p: pb.RemoveOidcLinkRequest(session_token=p.token)),
     "AuthService/Logout": _session(lambda p: pb.LogoutRequest(session_token=p.token)),
     "AuthService/WhoAmI": _session(lambda p: pb.WhoAmIRequest(session_token=p.token)),
     "AuthService/ListSessions": _session(lambda p: pb.ListSessionsRequest(session_token=p.token)),

@@ -48,6 +48,7 @@ from cloudgrpc.meta.accounts import (
     email_budget,
     email_change,
     notification_lists,
+    oidc_links,
     pairing,
     rate_limits,
     sessions,
@@ -269,9 +270,10 @@ class Accounts:
 
     async def make_pairing_code(self, caller: Caller) -> tuple[str, int]:
         """Return a code that signs in one more device, and its expiry time. Raises: PairingNotOffered."""
-        # Only offer pairing to users who can't get a code by email, because it would also let someone who borrows a
-        # session create more sessions.
-        if self.mails_codes and not has_no_mailbox(caller.email):
+        # Only offer pairing to users who need it, because it also lets someone who borrows a session create more
+        # sessions. Users of an identity provider need it for the shell, which can't open the provider's page.
+        gets_emails = self.mails_codes and not has_no_mailbox(caller.email)
+        if gets_emails and not await self._db.quick_read(oidc_links.find, caller.account_id):
             raise PairingNotOffered
         code = encode_secret(secrets.token_bytes(SECRET_BYTES))[:PAIRING_CODE_LENGTH]
         digest = self._digest("pairing code", code)

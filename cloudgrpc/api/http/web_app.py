@@ -74,6 +74,7 @@ def build_app(
     new_account_bytes: int,
     app_color: str = "",
     public_url: str = "",
+    oidc_name: str = "",
     has_tls: bool = False,
     routes: Sequence[BaseRoute] = (),
 ) -> ASGIApp:
@@ -81,7 +82,7 @@ def build_app(
 
     `rpcs` are the RPCs that the web app can call. `public_url` is the [web] setting. `has_tls` is True if browsers only
     reach this gateway over HTTPS. `routes` are extra routes, created with `HttpRequestRunner.route`. `app_color` is ""
-    if apps are disabled.
+    if apps are disabled. `oidc_name` is the identity provider's name, or "" if there is none.
     """
     files = StaticFiles()
 
@@ -103,6 +104,7 @@ def build_app(
             "newAccountBytes": str(new_account_bytes),
             "version": __version__,
             "passkeyHost": get_passkey_host(public_url),
+            "oidc": {"name": oidc_name, "url": public_url} if oidc_name else None,
             "hasNoCodes": not site.gives_codes,
             "isAtHome": is_home_url(public_url),
             "appColor": app_color,

@@ -1,4 +1,4 @@
-"""Sign and verify app links and passkey challenges, and derive an app's access key from its secret."""
+"""Sign and verify app links, passkey challenges and OpenID Connect tokens, and derive secrets from them."""
 
 from __future__ import annotations
 
@@ -10,15 +10,16 @@ from typing import TypeVar
 import msgspec
 
 from cloudgrpc.core.accounts.access_keys import FIRST_USE_TIMEOUT_US, KEY_BYTES, PREFIX
-from cloudgrpc.errors import CloudError, DeviceLinkEnded, Missing, PasskeyRefused
+from cloudgrpc.core.accounts.oidc import FLOW_LIFETIME_US, TICKET_LIFETIME_US, FlowSecrets, OidcFlow, OidcTicket
+from cloudgrpc.errors import CloudError, DeviceLinkEnded, Missing, OidcFailed, PasskeyRefused
 
 # A streaming URL stays valid long enough to watch a film with breaks.
 STREAM_LIFETIME_US = 8 * 3600 * 1_000_000
 
 CHALLENGE_LIFETIME_US = 10 * 60 * 1_000_000
-# A challenge is valid for `CHALLENGE_LIFETIME_US` either side of its timestamp, so a used one is remembered for twice
-# as long.
-USED_CHALLENGE_RETENTION_US = 2 * CHALLENGE_LIFETIME_US
+# A challenge or ticket is valid for its lifetime either side of its timestamp, so a used one is remembered for twice as
+# long.
+USED_NONCE_RETENTION_US = 2 * max(CHALLENGE_LIFETIME_US, TICKET_LIFETIME_US)
 
 
 class DeviceRequest(msgspec.Struct, frozen=True, array_like=True):
@@ -46,13 +47,14 @@ class Challenge(msgspec.Struct, frozen=True, array_like=True, tag=2):
     asked_at: int
 
 
-Request = TypeVar("Request", DeviceRequest, StreamRequest, Challenge)
+Request = TypeVar("Request", DeviceRequest, StreamRequest, Challenge, OidcFlow, OidcTicket)
 
 
 class DeviceLinks:
     def __init__(self, digest_key: str) -> None:
         self._signing_key = hmac.digest(digest_key.encode(), b"links of devices", "sha256")
         self._deriving_key = hmac.digest(digest_key.encode(), b"keys of devices", "sha256")
+        self._flow_key = hmac.digest(digest_key.encode(), b"oidc flows", "sha256")
 
     def token(self, request: Request) -> str:
         return self._sign(base64.urlsafe_b64encode(msgspec.msgpack.encode(request)).decode().rstrip("="))
@@ -71,6 +73,20 @@ class DeviceLinks:
         if challenge.account_id != account_id:
             raise PasskeyRefused
         return challenge
+
+    def read_oidc_flow(self, token: str, now: int) -> OidcFlow:
+        """Verify a token and return its flow. Raises: OidcFailed."""
+        return self._read(token, OidcFlow, now, FLOW_LIFETIME_US, OidcFailed())
+
+    def read_oidc_ticket(self, token: str, now: int) -> OidcTicket:
+        """Verify a token and return its ticket. Raises: OidcFailed."""
+        return self._read(token, OidcTicket, now, TICKET_LIFETIME_US, OidcFailed())
+
+    def derive_flow_secrets(self, flow: OidcFlow) -> FlowSecrets:
+        def derive(purpose: str) -> str:
+            return hmac.digest(self._flow_key, f"{purpose}:{flow.seed}".encode(), "sha256").hex()
+
+        return FlowSecrets(derive("state"), derive("nonce"), derive("code verifier"))
 
     def _read(self, token: str, kind: type[Request], now: int, lifetime_us: int, error: CloudError) -> Request:
         """Return a token's payload, or raise `error` if the token is forged, expired or of the wrong type."""

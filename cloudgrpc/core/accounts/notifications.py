@@ -353,6 +353,17 @@ class PasskeyAddedNotification(Notification):
     added_at: int
 
 
+class OidcLinkedNotification(Notification):
+    code = "oidc_linked"
+    words = "{provider}, {added_at:minute}"
+    page = "/account"
+    follows_account = False
+    subject = "A new way to sign in was linked to your account"
+    closing = "If you didn't do this, go to Account and remove the link. Then sign out any devices you don't recognise."
+    provider: str
+    added_at: int
+
+
 class PhoneBackupStopped(Notification):
     code = "phone_silent"
     words = "{device}: last photo on {last_at:day}"

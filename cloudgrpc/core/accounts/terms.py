@@ -150,6 +150,7 @@ def _third_party_services(site: SiteSettings, config: Config) -> str:
         "Mobile Money": "Campay" if site.sells and config.campay.mode and site.is_campay_country else None,
         "SMS": urlsplit(config.sms.url).hostname,
         "supervision": urlsplit(config.alerts.webhook_url).hostname,
+        "OpenID Connect": config.oidc.host,
     }
     return ", ".join(f"{name} ({purpose})" for purpose, name in names_by_purpose.items() if name)
 

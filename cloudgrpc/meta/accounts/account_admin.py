@@ -19,6 +19,7 @@ from cloudgrpc.meta.accounts import (
     closed_accounts,
     email_change,
     notifications,
+    oidc_links,
     overcommit,
     passkeys,
     users,
@@ -72,8 +73,8 @@ def create(
 def rename(user: str, full_name: str, email: str, operator: str, visitor: PeerInfo) -> str:
     """Change an account's name and email address, and return its ID. Pass "" to leave a value unchanged.
 
-    `user` is the account's ID or current email address. Changing the address also revokes all sessions, access keys and
-    passkeys, so the owner has to sign in again with the new address.
+    `user` is the account's ID or current email address. Changing the address also revokes all sessions, access keys,
+    passkeys and the link to an identity provider, so the owner has to sign in again with the new address.
 
     Raises: UserUnknown, EmailTaken.
     """
@@ -88,6 +89,7 @@ def rename(user: str, full_name: str, email: str, operator: str, visitor: PeerIn
         Session.delete().where(Session.account == account.account_id).execute()
         access_keys.revoke_all(account.account_id, **cause)
         passkeys.remove(account.account_id, **cause)
+        oidc_links.remove(account.account_id, **cause)
         email_change.move(account, email, **cause)
     return str(account.account_id)
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import anonymous_limits, otp
 from cloudgrpc.core.accounts.clients import IMPORT_CLIENT, is_shell
+from cloudgrpc.core.accounts.device_links import USED_NONCE_RETENTION_US
 from cloudgrpc.core.accounts.otp import CodeVerdict, SentCode
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds
 from cloudgrpc.core.accounts.site import DEFAULTS, SiteSettings
@@ -333,6 +334,14 @@ def enroll(
     Raises: ProofMissing, AccountDisabled, AlreadyEnrolled, NotInvited, PoolPromised.
     """
     use_proof(email, proof, session.visitor)
+    return sign_up(email, full_name, session, policy, site)
+
+
+def sign_up(email: str, full_name: str, session: NewSession, policy: OvercommitPolicy, site: SiteSettings) -> Caller:
+    """Create an account and its first session for an address that has been verified, if the sign-up rules allow it.
+
+    Raises: AccountDisabled, AlreadyEnrolled, NotInvited, PoolPromised.
+    """
     overcommit.lock_quotas()
     existing = _account_status(email)
     if existing is not None:
@@ -521,6 +530,12 @@ def use_proof(email: str, proof: str, visitor: PeerInfo) -> None:
     used = Proof.delete().where((Proof.email == email) & (by_token if proof else by_peer)).execute()
     if not used:
         raise ProofMissing(email=email)
+
+
+def use_nonce(nonce: str) -> bool:
+    """Mark a signed token's nonce as used. Return False if it has been used before."""
+    insert = UsedChallenge.insert(nonce=nonce, expires_at=now() + USED_NONCE_RETENTION_US)
+    return bool(insert.on_conflict_ignore().as_rowcount().execute())
 
 
 @prepared.row(tuple[int | None, str])

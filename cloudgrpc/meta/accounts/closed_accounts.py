@@ -11,7 +11,16 @@ from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota, sessions
 from cloudgrpc.meta.accounts.accounts import use_proof
-from cloudgrpc.meta.accounts.models import AccessKey, Account, ListedNotice, Mailbox, OperatorLink, Passkey, Session
+from cloudgrpc.meta.accounts.models import (
+    AccessKey,
+    Account,
+    ListedNotice,
+    Mailbox,
+    OidcLink,
+    OperatorLink,
+    Passkey,
+    Session,
+)
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now, rows
@@ -91,7 +100,7 @@ def erase(account: Account, **cause: Any) -> None:
     erase_contents(account_id, account.root_id)
     Session.delete().where(Session.account == account_id).execute()
     AccessKey.delete().where(AccessKey.account == account_id).execute()
-    for table in (Mailbox, OperatorLink, Passkey, Plan, Countdown, ListedNotice):
+    for table in (Mailbox, OidcLink, OperatorLink, Passkey, Plan, Countdown, ListedNotice):
         table.delete().where(table.account == account_id).execute()
     Payment.update(sealed_phone="", payer="").where(Payment.account_id == account_id).execute()
     # Do the reversals first, because they're looked up by the transactions' payers.

@@ -7,7 +7,7 @@ from typing import Any
 
 from cloudgrpc.core.photos import dates
 from cloudgrpc.core.units import rfc3339
-from cloudgrpc.meta.accounts import access_keys, passkeys, terms
+from cloudgrpc.meta.accounts import access_keys, oidc_links, passkeys, terms
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import history
@@ -36,9 +36,10 @@ Section = Callable[[Principal, Cursor, int], Page]
 
 
 def read_profile(account_id: str) -> Row:
-    """Return the account with its accepted terms, sessions, passkeys and access keys."""
+    """Return the account with its accepted terms, sessions, passkeys, linked identity and access keys."""
     account = Account.get_by_id(account_id)
     sessions = Session.select().where(Session.account == account_id).order_by(Session.created_at)
+    oidc_link = oidc_links.find(account_id)
     return {
         "account": {
             "id": account_id,
@@ -79,6 +80,14 @@ def read_profile(account_id: str) -> Row:
             }
             for passkey in passkeys.list_all(account_id)
         ],
+        "oidc_link": oidc_link
+        and {
+            "issuer": oidc_link.issuer,
+            "subject": oidc_link.subject,
+            "email": oidc_link.email,
+            "created_at": rfc3339(oidc_link.created_at),
+            "last_used_at": rfc3339(oidc_link.last_used_at),
+        },
         "access_keys": [
             {
                 "id": key.key_id,

@@ -154,6 +154,8 @@ class Session(Table):
     renewal_us = BigIntegerField(default=0)
     # The passkey used to sign in, or "" if a code was used.
     passkey_id = TextField(default="")
+    # The link to an identity provider that was used to sign in, or "".
+    oidc_link_id = TextField(default="")
     # Keyed digest of the unused pairing code for signing in another device, or null. See `accounts.pairing`.
     pairing_digest = TextField(null=True)
     pairing_expires_at = BigIntegerField(null=True, index=True)
@@ -179,8 +181,28 @@ class Passkey(Table):
     last_used_at = BigIntegerField(null=True)
 
 
+class OidcLink(Table):
+    """The identity at an OpenID Connect provider that can sign in to an account."""
+
+    account_id: str
+    link_id = TextField(primary_key=True)
+    account = ForeignKeyField(Account, on_delete="CASCADE", unique=True)
+    issuer = TextField()
+    subject = TextField()
+    # The address that the provider last reported, or "". It's only used for display.
+    email = TextField()
+    # The session that added the link, or "" if the account was created with it.
+    made_in = TextField()
+    created_at = BigIntegerField()
+    last_used_at = BigIntegerField(null=True)
+
+    class Meta:
+        table_name = "oidc_link"
+        indexes = ((("issuer", "subject"), True),)
+
+
 class UsedChallenge(Table):
-    """A challenge that has been used for a passkey sign-in, stored so that the response can't be replayed."""
+    """A passkey challenge or OpenID Connect ticket that has been used, stored so that it can't be replayed."""
 
     nonce = TextField(primary_key=True)
 

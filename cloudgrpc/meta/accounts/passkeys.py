@@ -10,12 +10,11 @@ from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.device_links import USED_CHALLENGE_RETENTION_US
 from cloudgrpc.core.accounts.notifications import PasskeyAddedNotification
 from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.errors import PasskeyRefused, TooManyPasskeys
 from cloudgrpc.meta.accounts import accounts, notifications
-from cloudgrpc.meta.accounts.models import Account, Passkey, Session, UsedChallenge
+from cloudgrpc.meta.accounts.models import Account, Passkey, Session
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
@@ -159,9 +158,7 @@ def remove(account_id: str, *conditions: Any, **cause: Any) -> int:
 
 def _use_challenge(nonce: str) -> None:
     """Mark a challenge as used. Raises: PasskeyRefused if it has been used before."""
-    insert = UsedChallenge.insert(nonce=nonce, expires_at=now() + USED_CHALLENGE_RETENTION_US)
-    is_new = insert.on_conflict_ignore().as_rowcount().execute()
-    if not is_new:
+    if not accounts.use_nonce(nonce):
         raise PasskeyRefused
 
 

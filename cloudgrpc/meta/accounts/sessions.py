@@ -10,7 +10,7 @@ from peewee import Case
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.errors import SessionUnknown
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import pairing, passkeys
+from cloudgrpc.meta.accounts import oidc_links, pairing, passkeys
 from cloudgrpc.meta.accounts.accounts import find_caller, revoke_sign_in_link
 from cloudgrpc.meta.accounts.models import Session
 from cloudgrpc.meta.db import now
@@ -61,8 +61,8 @@ def log_out(digest: str, visitor: PeerInfo) -> None:
 def revoke(caller: Caller, session_id: str, visitor: PeerInfo) -> None:
     """Sign out one of the caller's sessions by ID.
 
-    Unless it is the current session, also remove the passkeys that it added or signed in with, so that a lost device
-    can't sign in again.
+    Unless it is the current session, also remove the passkeys that it added or signed in with, and any link to an
+    identity provider that it added, so that a lost device can't sign in again.
 
     Raises: SessionUnknown.
     """
@@ -74,6 +74,8 @@ def revoke(caller: Caller, session_id: str, visitor: PeerInfo) -> None:
         .execute()
     ):
         raise SessionUnknown(session_id=session_id)
+    if session_id != caller.session_id:
+        oidc_links.remove_unless_used_by(caller, visitor, made_in=session_id)
     event = kinds.SessionSignedOut(email=caller.email, session_id=session_id)
     events.record(event, account_id=caller.account_id, visitor=visitor)
 
@@ -82,13 +84,14 @@ def revoke_others(caller: Caller, visitor: PeerInfo) -> int:
     """Sign out all of the account's sessions except the current one, and return how many were signed out.
 
     All passkeys are removed too, because phones sync them with each other. Unused sign-in links and pairing codes are
-    also revoked.
+    also revoked, and so is a link to an identity provider that the current session didn't add or use.
     """
     revoke_sign_in_link(caller.account_id)
     pairing.revoke_all(caller.account_id)
     passkeys.remove(caller.account_id, visitor=visitor)
     others = (Session.account == caller.account_id) & (Session.session_id != caller.session_id)
     count = int(Session.delete().where(others).execute())
+    oidc_links.remove_unless_used_by(caller, visitor)
     if count:
         event = kinds.OtherSessionsSignedOut(email=caller.email, ended=count)
         events.record(event, account_id=caller.account_id, visitor=visitor)

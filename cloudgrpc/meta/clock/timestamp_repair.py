@@ -50,7 +50,8 @@ These columns are only used for display, sorting and searching:
     Entry.created_at, Entry.modified_at, Invitation.created_at, Invite.created_at, Media.taken_at, Payment.refunded_at,
     RemovedNode.removed_at, Session.created_at, Session.last_used_at, Voucher.created_at, Upload.created_at,
     Report.reported_at,
-    ListedNotice.created_at, Media.changed_at, Passkey.created_at, Passkey.last_used_at, SideFile.taken_at
+    ListedNotice.created_at, Media.changed_at, Passkey.created_at, Passkey.last_used_at, SideFile.taken_at,
+    OidcLink.created_at, OidcLink.last_used_at
 """
 
 from __future__ import annotations
@@ -62,7 +63,7 @@ from peewee import SQL, Cast, Select, fn
 
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts import otp, sessions, sign_in_links
-from cloudgrpc.core.accounts.device_links import USED_CHALLENGE_RETENTION_US
+from cloudgrpc.core.accounts.device_links import USED_NONCE_RETENTION_US
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.webdav.locks import MAX_TIMEOUT_S
 from cloudgrpc.meta import prepared
@@ -198,7 +199,7 @@ def _build_wait_limits(spans: MaxDurations) -> list[TimestampLimit]:
         # The admin would be warned about an overload that ended long ago.
         TimestampLimit(OverloadWarning.until_at, spans.lease_us, ends=True),
         # The row would never be deleted.
-        TimestampLimit(UsedChallenge.expires_at, USED_CHALLENGE_RETENTION_US),
+        TimestampLimit(UsedChallenge.expires_at, USED_NONCE_RETENTION_US),
         # A payment would stay open.
         TimestampLimit(Payment.look_at, spans.look_us, ends=True),
         # An account would keep storage that has expired.

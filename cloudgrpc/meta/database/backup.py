@@ -17,6 +17,7 @@ from cloudgrpc.meta.accounts.models import (
     MailedCode,
     MissingFile,
     Notice,
+    OidcLink,
     OperatorLink,
     OtpChallenge,
     Pace,
@@ -71,6 +72,7 @@ EXCLUDED_TABLES: frozenset[type[Table]] = frozenset(
         Session,
         AccessKey,
         Passkey,
+        OidcLink,
         DeletingKey,
         MissingFile,
         Stray,
@@ -101,9 +103,9 @@ EXCLUDED_TABLES: frozenset[type[Table]] = frozenset(
     }
 )
 INCLUDED_TABLES = [table for table in TABLES if table not in EXCLUDED_TABLES]
-# Backups on the nodes also include access keys and passkeys, because the change log stored with them records which ones
-# have been revoked.
-TABLES_WITH_KEYS: list[type[Table]] = [*INCLUDED_TABLES, AccessKey, Passkey]
+# Backups on the nodes also include access keys, passkeys and links to an identity provider, because the change log
+# stored with them records which ones have been revoked.
+TABLES_WITH_KEYS: list[type[Table]] = [*INCLUDED_TABLES, AccessKey, Passkey, OidcLink]
 # Extra tables that are only included in the final backup before a move to another server. Their rows can't become out
 # of date in that backup.
 MOVE_ONLY_TABLES: list[type[Table]] = [
@@ -119,7 +121,7 @@ MOVE_ONLY_TABLES: list[type[Table]] = [
 
 # Migrations that only change tables in `EXCLUDED_TABLES`. They aren't listed in backup files, so that the previous
 # release can still read the backups and replay the change log after `upgrade --back`.
-EXCLUDED_MIGRATIONS = frozenset({"0022_timelines"})
+EXCLUDED_MIGRATIONS = frozenset({"0022_timelines", "0023_oidc"})
 
 
 @dataclass(frozen=True)

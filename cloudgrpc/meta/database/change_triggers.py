@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, Passkey
+from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, OidcLink, Passkey
 from cloudgrpc.meta.clock.models import Downtime
 from cloudgrpc.meta.database.backup import TABLES_WITH_KEYS, get_column_names, get_table_name
 from cloudgrpc.meta.database.models import ChangeMark
@@ -33,7 +33,7 @@ QUIET_FIELDS: tuple[Any, ...] = (
     *(Cluster.last_event_number, Cluster.last_entry_number, Cluster.copies_expected, Cluster.decoders),
     *(Account.last_login_at, Account.link_bytes, Account.link_day, Account.link_day_bytes),
     *(AccessKey.last_used_at, AccessKey.peer, AccessKey.client),
-    *(AdminKey.last_used_at, Passkey.last_used_at),
+    *(AdminKey.last_used_at, Passkey.last_used_at, OidcLink.last_used_at),
     *(Link.last_used_at, Link.visits, Link.downloads, Link.sent_bytes),
     *(Payment.looks, Payment.look_at, Plan.check_at, ShareName.check_at),
 )

@@ -14,7 +14,15 @@ from cloudgrpc.core.database.backup_format import DIGEST_BYTES, BackupHeader, Ta
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
 from cloudgrpc.meta import schema, schema_steps
-from cloudgrpc.meta.accounts.models import AccessKey, AdminKey, ConsoleSignOut, Invitation, Passkey, SiteSetting
+from cloudgrpc.meta.accounts.models import (
+    AccessKey,
+    AdminKey,
+    ConsoleSignOut,
+    Invitation,
+    OidcLink,
+    Passkey,
+    SiteSetting,
+)
 from cloudgrpc.meta.database import bulk_loading, change_log, legacy_rows, restore_mode
 from cloudgrpc.meta.database.backup import (
     INCLUDED_TABLES,
@@ -105,6 +113,7 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     if not with_keys:
         AccessKey.delete().execute()
         Passkey.delete().execute()
+        OidcLink.delete().execute()
     sealing.check_master_keys()
     _update_sequence_and_statistics()
     schema.fill_restored(header.schema)

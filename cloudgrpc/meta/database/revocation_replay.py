@@ -24,7 +24,7 @@ from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.core.sharing.consent import BLOCKED, WAITING
 from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta.accounts import email_change, invitations, notifications, overcommit, users
-from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, Passkey, Session, SiteSetting
+from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, OidcLink, Passkey, Session, SiteSetting
 from cloudgrpc.meta.database import journal, restored_access, restoring, revocations
 from cloudgrpc.meta.database.models import Revocation
 from cloudgrpc.meta.db import disable_timeouts, now, rows
@@ -289,9 +289,11 @@ def _revoke_access_key(key_id: str, records: JournalRecords) -> bool:
     return bool(AccessKey.delete().where(AccessKey.key_id == key_id).execute())
 
 
-def _remove_passkey(passkey_id: str, _records: JournalRecords) -> bool:
-    Session.delete().where(Session.passkey_id == passkey_id).execute()
-    return bool(Passkey.delete().where(Passkey.passkey_id == passkey_id).execute())
+def _remove_passkey_or_oidc_link(subject: str, _records: JournalRecords) -> bool:
+    Session.delete().where((Session.passkey_id == subject) | (Session.oidc_link_id == subject)).execute()
+    passkey_count = Passkey.delete().where(Passkey.passkey_id == subject).execute()
+    link_count = OidcLink.delete().where(OidcLink.link_id == subject).execute()
+    return bool(passkey_count or link_count)
 
 
 def _revoke_certificate(serial: str, records: JournalRecords) -> bool:
@@ -326,7 +328,7 @@ HANDLERS: dict[RevocationKind, Callable[[str, JournalRecords], bool]] = {
     RevocationKind.BLOCK_LIST: _apply_to_block_list,
     RevocationKind.ALBUM_MEMBER: _remove_album_member,
     RevocationKind.ACCESS_KEY: _revoke_access_key,
-    RevocationKind.PASSKEY: _remove_passkey,
+    RevocationKind.PASSKEY: _remove_passkey_or_oidc_link,
     RevocationKind.CERTIFICATE: _revoke_certificate,
     RevocationKind.INVITATION: _withdraw_invitation,
 }

@@ -33,7 +33,7 @@ SEQUENCES = "SELECT sequencename, last_value FROM pg_sequences WHERE schemaname 
 METADATA_FILE = "facts.json"
 
 # Tables containing the credentials that devices sign in with.
-KEY_TABLES = ("access_key", "passkey")
+KEY_TABLES = ("access_key", "passkey", "oidc_link")
 
 # A context manager that converts driver errors to peewee errors, for calls that bypass peewee.
 _PEEWEE_ERRORS: Any = peewee.__exception_wrapper__  # type: ignore[attr-defined]
@@ -139,8 +139,9 @@ def count_created_since(since_us: int) -> list[int]:
 
 
 def read_keys() -> dict[str, list[dict[str, Any]]]:
-    """Return the access key and passkey rows by table, so that devices can keep their keys across a restore."""
-    return {name: list(_reflect_table(name).select().dicts()) for name in KEY_TABLES}
+    """Return the rows of `KEY_TABLES` by table, so that devices can keep their keys across a restore."""
+    existing = database_reset.existing_tables()
+    return {name: list(_reflect_table(name).select().dicts()) for name in KEY_TABLES if name in existing}
 
 
 def add_keys(keys: dict[str, list[dict[str, Any]]]) -> None:

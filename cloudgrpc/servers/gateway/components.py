@@ -15,6 +15,7 @@ from cloudgrpc.actions.accounts.household import Household
 from cloudgrpc.actions.accounts.imports import ImportSessions
 from cloudgrpc.actions.accounts.notification_lists import NotificationLists
 from cloudgrpc.actions.accounts.notifications import NotificationSender
+from cloudgrpc.actions.accounts.oidc import OidcSignIn
 from cloudgrpc.actions.accounts.passkeys import Passkeys
 from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
 from cloudgrpc.actions.accounts.self_service import AccountSelfService
@@ -342,6 +343,15 @@ class AccountComponents:
         )
         self.device_sign_in = DeviceSignIn(database, DeviceLinks(key), self.accounts.key_digest, tree_limits)
         self.passkeys = Passkeys(database, DeviceLinks(key), self.accounts, config.web.public_url)
+        self.oidc = OidcSignIn(
+            database,
+            DeviceLinks(key),
+            self.accounts,
+            config.oidc,
+            public_url=config.web.public_url,
+            policy=built.overcommit,
+            site=site,
+        )
         self.stream_links = StreamLinks(database, DeviceLinks(key))
         self.notice_lists = NotificationLists(database, config, key, built.page)
         self.notices = NotificationSender(

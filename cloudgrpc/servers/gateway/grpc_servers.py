@@ -70,6 +70,7 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
             people.passkeys,
             site=people.site,
             household=people.household,
+            oidc=people.oidc,
         ),
         UploadService(transfers.sessions, transfers.deduplication),
         HistoryService(drive.trash, drive.versions, drive.history, drive.rewinds, people.notice_lists),

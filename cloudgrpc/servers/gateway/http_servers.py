@@ -220,6 +220,7 @@ def _build_web_listener(
         new_account_bytes=config.drive.new_account_mb * MIB,
         app_color=config.apps.color if config.apps.enabled else "",
         public_url=config.web.public_url,
+        oidc_name=config.oidc.display_name,
         has_tls=is_secure,
         routes=[
             *links.routes(),

@@ -42,13 +42,18 @@ def _login_parser() -> CommandParser:
         "login",
         "Sign in with a code sent to your email address. Sessions last 24 hours. If you don't have an account, you "
         "can create one with the same code. If the server doesn't send email, enter a sign-in link or pairing code "
-        "instead.",
+        "instead. If you sign in to the web app through a provider such as Google, you can get a pairing code under "
+        "Account.",
         """
         login alice@example.org
         login                      with the email address last used here
+        login alice@example.org --pairing-code
         """,
     )
     parser.add_argument("email", metavar="EMAIL", nargs="?", help="your email address")
+    parser.add_argument(
+        "--pairing-code", action="store_true", help="enter a code from the web app instead of getting an email"
+    )
     return parser
 
 
@@ -103,7 +108,8 @@ class SessionCommands:
         )
 
     def _login(self, args: argparse.Namespace) -> None:
-        sign_in = self._sign_in.login(args.email or self._get_default_email(), may_enroll=True)
+        email = args.email or self._get_default_email()
+        sign_in = self._sign_in.login(email, may_enroll=True, has_pairing_code=args.pairing_code)
         print(f"You're signed in as {render.printable(sign_in.email)}.")
 
     def _logout(self, _: argparse.Namespace) -> None:

@@ -1,4 +1,4 @@
-"""Serve AuthService: sign-in by email code or passkey, sessions, and the user's own account."""
+"""Serve AuthService: sign-in by email code, passkey or identity provider, sessions, and the user's own account."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import languages
 from cloudgrpc.api.grpc.services.access_keys import AccessKeyRpcs
+from cloudgrpc.api.grpc.services.oidc import OidcRpcs
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.units import format_day, parse_timestamp_us, rfc3339
 from cloudgrpc.network.rpc import PIECE_BYTES
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.accounts import Accounts
     from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
     from cloudgrpc.actions.accounts.household import Household
+    from cloudgrpc.actions.accounts.oidc import OidcSignIn
     from cloudgrpc.actions.accounts.passkeys import Passkeys
     from cloudgrpc.actions.accounts.self_service import AccountSelfService
     from cloudgrpc.actions.accounts.site import SiteAdmin
@@ -28,7 +30,7 @@ if TYPE_CHECKING:
     Context = grpc.aio.ServicerContext[Any, Any]
 
 
-class AuthService(AccessKeyRpcs):
+class AuthService(AccessKeyRpcs, OidcRpcs):
     def __init__(
         self,
         accounts: Accounts,
@@ -39,7 +41,9 @@ class AuthService(AccessKeyRpcs):
         *,
         site: SiteAdmin,
         household: Household,
+        oidc: OidcSignIn,
     ) -> None:
+        self._oidc = oidc
         self._household = household
         self._site = site
         self._passkeys = passkeys
@@ -90,9 +94,12 @@ class AuthService(AccessKeyRpcs):
         )
 
     async def Enroll(self, request: pb.EnrollRequest, _caller: None) -> pb.EnrollResponse:
-        token, caller = await self._accounts.enroll(
-            request.email, request.full_name, request.verification_token, stays=request.stay_signed_in
-        )
+        if request.oidc_token:
+            token, caller = await self._oidc.enroll(request.oidc_token, request.full_name, stays=request.stay_signed_in)
+        else:
+            token, caller = await self._accounts.enroll(
+                request.email, request.full_name, request.verification_token, stays=request.stay_signed_in
+            )
         return pb.EnrollResponse(
             success=True, message=f"Welcome, {caller.full_name}.", session_token=token, user_id=caller.account_id
         )
@@ -100,6 +107,8 @@ class AuthService(AccessKeyRpcs):
     async def Login(self, request: pb.LoginRequest, _caller: None) -> pb.LoginResponse:
         if request.passkey:
             token, caller = await self._passkeys.log_in(request.passkey, request.email, stays=request.stay_signed_in)
+        elif request.oidc_token:
+            token, caller = await self._oidc.log_in(request.oidc_token, stays=request.stay_signed_in)
         else:
             token, caller = await self._accounts.log_in(
                 request.email, request.verification_token, stays=request.stay_signed_in

@@ -12,6 +12,8 @@ const EVENTS: Record<keyof AccountEvents, Message> = {
   "access_key.ended": msg("Access key {name} revoked"),
   "passkey.added": msg("Passkey added"),
   "passkey.removed": msg("Passkey removed"),
+  "oidc.linked": msg("Sign-in provider linked"),
+  "oidc.unlinked": msg("Link to sign-in provider removed"),
   "account.closed": msg("Account closed"),
   "account.enrolled": msg("Account created"),
   "account.enrolled/by_operator": msg("Account created"),

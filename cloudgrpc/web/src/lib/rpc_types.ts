@@ -35,6 +35,7 @@ export interface EnrollRequest {
   fullName?: string;
   verificationToken?: string;
   staySignedIn?: boolean;
+  oidcToken?: string;
 }
 
 export interface EnrollResponse {
@@ -48,6 +49,7 @@ export interface LoginRequest {
   verificationToken?: string;
   staySignedIn?: boolean;
   passkey?: string;
+  oidcToken?: string;
 }
 
 export interface LoginResponse {
@@ -99,6 +101,58 @@ export interface RemovePasskeyRequest {
 }
 
 export interface RemovePasskeyResponse {
+  success?: boolean;
+}
+
+export interface BeginOidcRequest {
+  userId?: string;
+}
+
+export interface BeginOidcResponse {
+  success?: boolean;
+  url?: string;
+  flowToken?: string;
+}
+
+export interface FinishOidcRequest {
+  flowToken?: string;
+  query?: string;
+}
+
+export interface FinishOidcResponse {
+  success?: boolean;
+  nextStep?: string;
+  oidcToken?: string;
+  email?: string;
+  fullName?: string;
+}
+
+export type GetOidcLinkRequest = object;
+
+export interface GetOidcLinkResponse {
+  success?: boolean;
+  link?: OidcLinkInfo;
+}
+
+export interface OidcLinkInfo {
+  issuer?: string;
+  email?: string;
+  createdAt?: string;
+  lastUsedAt?: string;
+  isUsable?: boolean;
+}
+
+export interface AddOidcLinkRequest {
+  oidcToken?: string;
+}
+
+export interface AddOidcLinkResponse {
+  success?: boolean;
+}
+
+export type RemoveOidcLinkRequest = object;
+
+export interface RemoveOidcLinkResponse {
   success?: boolean;
 }
 
@@ -3193,6 +3247,11 @@ export interface Requests {
   "AuthService/ListPasskeys": ListPasskeysRequest;
   "AuthService/AddPasskey": AddPasskeyRequest;
   "AuthService/RemovePasskey": RemovePasskeyRequest;
+  "AuthService/BeginOidc": BeginOidcRequest;
+  "AuthService/FinishOidc": FinishOidcRequest;
+  "AuthService/GetOidcLink": GetOidcLinkRequest;
+  "AuthService/AddOidcLink": AddOidcLinkRequest;
+  "AuthService/RemoveOidcLink": RemoveOidcLinkRequest;
   "AuthService/WhoAmI": WhoAmIRequest;
   "AuthService/ListSessions": ListSessionsRequest;
   "AuthService/EndSession": EndSessionRequest;
@@ -3313,6 +3372,11 @@ export interface Answers {
   "AuthService/ListPasskeys": ListPasskeysResponse;
   "AuthService/AddPasskey": AddPasskeyResponse;
   "AuthService/RemovePasskey": RemovePasskeyResponse;
+  "AuthService/BeginOidc": BeginOidcResponse;
+  "AuthService/FinishOidc": FinishOidcResponse;
+  "AuthService/GetOidcLink": GetOidcLinkResponse;
+  "AuthService/AddOidcLink": AddOidcLinkResponse;
+  "AuthService/RemoveOidcLink": RemoveOidcLinkResponse;
   "AuthService/WhoAmI": WhoAmIResponse;
   "AuthService/ListSessions": ListSessionsResponse;
   "AuthService/EndSession": EndSessionResponse;
@@ -3507,6 +3571,8 @@ export interface AdminCalls {
 export const READS: Method[] = [
   "AuthService/BeginPasskey",
   "AuthService/ListPasskeys",
+  "AuthService/BeginOidc",
+  "AuthService/GetOidcLink",
   "AuthService/WhoAmI",
   "AuthService/ListSessions",
   "AuthService/ListHousehold",
@@ -4039,6 +4105,8 @@ export interface Events {
   "account.import_begun": { name: string };
   "passkey.added": { passkey_id: string };
   "passkey.removed": { passkey_id: string };
+  "oidc.linked": { issuer: string };
+  "oidc.unlinked": { issuer: string };
   "upload.abandoned": { name: string };
   "trash.emptied": { bytes: number; entries: number };
   "storage.auto_free": { enabled: boolean };
@@ -4474,6 +4542,8 @@ export interface AccountEvents {
   "account.import_begun": { name: string };
   "passkey.added": { passkey_id: string };
   "passkey.removed": { passkey_id: string };
+  "oidc.linked": { issuer: string };
+  "oidc.unlinked": { issuer: string };
   "upload.abandoned": { name: string };
   "trash.emptied": { bytes: number; entries: number };
   "storage.auto_free": { enabled: boolean };

@@ -25,6 +25,8 @@ interface Start {
   appColor?: string;
   /** The hostname on which passkeys work, or "". */
   passkeyHost?: string;
+  /** The OpenID Connect provider's name, and the URL of the web app that it redirects to. */
+  oidc?: { name: string; url: string } | null;
   /** True if the server doesn't send email, so users need a sign-in link from an admin. */
   hasNoCodes?: boolean;
   /** True if the server's links only work on its local network. */

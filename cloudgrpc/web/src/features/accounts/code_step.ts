@@ -1,6 +1,6 @@
 /**
- * The state of a flow that's waiting for an emailed code. It's kept in localStorage because a phone may discard the
- * page while the user reads the email.
+ * The state of a flow that's waiting for an emailed code or an identity provider. It's kept in localStorage because a
+ * phone may discard the page while the user is away.
  */
 import { signal } from "@preact/signals";
 import { call, isError } from "../../lib/api.ts";
@@ -8,7 +8,7 @@ import { language } from "../../lib/language.ts";
 import { CODE_STEP } from "../../lib/offline.ts";
 
 export interface Step {
-  purpose: "signIn" | "close" | "changeAddress";
+  purpose: "signIn" | "close" | "changeAddress" | "oidc";
   /** The email address that the code was sent to. */
   email: string;
   /** The earliest time at which another email can be sent. */
@@ -24,6 +24,16 @@ export interface Step {
   /** Whether the email address doesn't have an account yet. */
   isNew?: boolean;
   newEmail?: string;
+  /** The secret that ties the identity provider's response to this browser. */
+  flowToken?: string;
+  /** Whether the visit to the provider is for linking the signed-in account. */
+  isLinking?: boolean;
+  /** The provider's proof of identity, which replaces the code. */
+  oidcToken?: string;
+  /** The provider's proof of an identity that will be linked once the user has entered the code. */
+  oidcTokenToLink?: string;
+  /** The user's name at the provider. */
+  fullName?: string;
 }
 
 /** The wait before another email can be sent, unless the gateway specifies a different one. */

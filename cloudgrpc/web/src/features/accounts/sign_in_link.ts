@@ -37,5 +37,5 @@ export function hasNoEmail(email = ""): boolean {
 /** Return the current path, including the query and the fragment, which may contain an invitation. */
 export function currentPath(): string {
   const { pathname, search, hash } = location;
-  return pathname === "/signin" ? "/" : pathname.replace(/^\/+/, "/") + search + hash;
+  return /^\/signin(\/|$)/.test(pathname) ? "/" : pathname.replace(/^\/+/, "/") + search + hash;
 }

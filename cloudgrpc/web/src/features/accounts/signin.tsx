@@ -1,4 +1,7 @@
-/** Sign-in and sign-up with a code, link or passkey. Shown as a page, or as a dialog when a session has ended. */
+/**
+ * Sign-in and sign-up with a code, link, passkey or identity provider. Shown as a page, or as a dialog when a session
+ * has ended.
+ */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { ApiError, call, isError } from "../../lib/api.ts";
@@ -18,6 +21,7 @@ import { rich } from "../../ui/rich_text.tsx";
 import { canUsePasskeys, passkeyChoice, PasskeyError, setPasskeyChoice, signInWithPasskey } from "../passkeys/index.ts";
 import { CAVEATS, CodeField, CodePrompt, ResendCode } from "./code_form.tsx";
 import { clearStep, getStep, saveStep, sendCode, type Step, verifyEmail, withVerification } from "./code_step.ts";
+import { addLink, getProviderName, OidcButton, oidcError, OidcReturn, USES_OIDC } from "./oidc.tsx";
 import { PublicPrices } from "./public_prices.tsx";
 import {
   type AdminLink,
@@ -50,7 +54,7 @@ const signInChannel = new BroadcastChannel("signed in");
 
 /** The only page that signed-out visitors see, and the target of emailed sign-in links. */
 export function SignInPage(): JSX.Element {
-  const { place } = address.value;
+  const { place, parts } = address.value;
   const step = getStep("signIn");
   const link = place === "signin" ? parseLinkToken(location.hash) : undefined;
   const given = place === "signin" ? parseAdminLink(location.hash) : undefined;
@@ -72,6 +76,8 @@ export function SignInPage(): JSX.Element {
           ? <TermsText />
           : place === "unsubscribe"
           ? <Unsubscribe />
+          : place === "signin" && parts[0] === "oidc"
+          ? <OidcReturn />
           : given
           ? <AdminLinkStep key={given.code} link={given} />
           : step || link
@@ -117,6 +123,7 @@ function EmailStep({ email }: { email: string }): JSX.Element {
         {address.value.place === "gift" && <p class="note">{t("Sign in or create an account to accept your gift.")}</p>}
         <WelcomeText />
         {hasPasskey() && passkey}
+        <OidcButton />
         {startupData.hasNoCodes && (
           <p class="note">
             {t(
@@ -196,27 +203,36 @@ function EmailField({ label, email, error }: { label: string; email: string; err
  */
 function VerificationStep({ step, link }: { step: Step | undefined; link: string | undefined }): JSX.Element {
   const work = useAsyncAction();
-  const isProved = !!step?.proofs?.[step.email];
+  const oidcToken = link ? undefined : step?.oidcToken;
+  const isProved = !!(oidcToken ?? step?.proofs?.[step.email]);
   // At "/", return to the page that was saved when the code was sent. Sign-in links open at "/", and so does an
   // installed app after the phone has closed it.
   const path = (currentPath() === "/" ? step?.path : undefined) ?? currentPath();
   const submit = submitHandler(({ email = step?.email ?? "", code, name, stays, version }) =>
     work.run(async () => {
       const asked: Step = { ...step, purpose: "signIn", email, path };
-      const verificationToken = await verifyEmail(asked, link ? { linkToken: link } : { otp: code });
-      const request = { email, verificationToken, staySignedIn: stays === "on" };
+      const verificationToken = oidcToken ? "" : await verifyEmail(asked, link ? { linkToken: link } : { otp: code });
+      const request = { email, verificationToken, oidcToken: oidcToken ?? "", staySignedIn: stays === "on" };
       localStorage.setItem(STAY_SIGNED_IN, request.staySignedIn ? "yes" : "no");
       try {
         await withVerification<unknown>(
           step?.isNew ? call("AuthService/Enroll", { ...request, fullName: name }) : call("AuthService/Login", request),
         );
       } catch (error) {
+        if (isError(error, "oidc_failed")) {
+          oidcError.value = error;
+          clearStep();
+          return navigate(path, { replace: true });
+        }
         if (!isError(error, "account_unknown")) throw error;
         return saveStep({ ...asked, proofs: { [email]: verificationToken }, isNew: true });
       }
       // on failure, a banner asks again
       if (version) await call("AuthService/AcceptTerms", { version }).catch(() => {});
       if (hasPasskey()) setPasskeyChoice(""); // the passkey wasn't used, so offer a new one
+      const tokenToLink = step?.email === email.trim().toLowerCase() && step.oidcTokenToLink;
+      if (tokenToLink) await addLink(tokenToLink);
+      localStorage.setItem(USES_OIDC, oidcToken || tokenToLink ? "yes" : "");
       signInChannel.postMessage(email.trim().toLowerCase());
       enterApp(path);
     })
@@ -230,6 +246,13 @@ function VerificationStep({ step, link }: { step: Step | undefined; link: string
           <p>{t("You're signed in as {mail}.", { mail: account.value.email ?? "" })}</p>
           <a class="button" href={path}>{t("Continue")}</a>
         </div>
+      )}
+      {step?.oidcTokenToLink && (
+        <p class="note">
+          {t("You already have an account here. Confirm that it's yours, and we'll link it to {provider}.", {
+            provider: getProviderName(),
+          })}
+        </p>
       )}
       {step && (!link || isProved) && (
         <p>
@@ -247,7 +270,7 @@ function VerificationStep({ step, link }: { step: Step | undefined; link: string
           <EmailField label={t("Your email address")} email={step?.email ?? ""} error={error} />
         </>
       )}
-      {step?.isNew && <NameField error={error} />}
+      {step?.isNew && <NameField name={step.fullName ?? ""} error={error} />}
       {step?.isNew && startupData.termsVersion && (
         <label class="check">
           <input type="checkbox" name="version" value={startupData.termsVersion} required />
@@ -326,7 +349,7 @@ function onSignInElsewhere(run: (email: string) => unknown): () => void {
   return () => signInChannel.removeEventListener("message", listener);
 }
 
-function NameField({ error }: { error: unknown }): JSX.Element {
+function NameField({ name, error }: { name: string; error: unknown }): JSX.Element {
   useEffect(() => document.getElementById("name")?.focus(), []);
   return (
     <div class="field">
@@ -338,6 +361,7 @@ function NameField({ error }: { error: unknown }): JSX.Element {
         autocomplete="name"
         maxLength={100}
         required
+        defaultValue={name}
         aria-invalid={!!error}
         aria-describedby="name-hint name-error"
       />
@@ -368,9 +392,10 @@ function SignInAgainDialog({ email, close }: { email: string; close: (isDone: bo
   };
   useEffect(() => onSignInElsewhere((other) => other === email && done()), []);
   const send = () => work.run(() => sendCode({ purpose: "signIn", email, path: currentPath() }));
-  const isByPasskey = hasPasskey() && !step;
+  const usesOidc = !!getProviderName() && !!localStorage.getItem(USES_OIDC);
+  const needsNoCode = (hasPasskey() || usesOidc) && !step;
   useEffect(() => {
-    if (isByPasskey) return;
+    if (needsNoCode) return;
     // Wait until the tab is visible, so that a forgotten tab doesn't send emails.
     const begin = () => {
       if (document.hidden) return;
@@ -397,15 +422,16 @@ function SignInAgainDialog({ email, close }: { email: string; close: (isDone: bo
       </header>
       <div class="body">
         <p>{t("You've been signed out. Nothing has been lost, and your uploads will resume after you sign in.")}</p>
-        {isByPasskey
+        {needsNoCode
           ? <FieldError id="code-error" error={work.error} />
           : <CodePrompt email={email} step={step} error={work.error} />}
+        <OidcButton />
         <PasskeyButton email={email} done={done} />
         <Contact />
       </div>
       <footer>
         <button type="button" class="button" onClick={confirmAndSignOut}>{t("Sign out")}</button>
-        {isByPasskey
+        {needsNoCode
           ? <button key="send" type="button" class="button" onClick={send}>{t("Send me a code")}</button>
           : <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Continue")}</button>}
       </footer>

@@ -32,6 +32,7 @@ import { LastPhoto, MissingFiles } from "./backup_state.tsx";
 import { deviceName, isPhone } from "./devices.ts";
 import { EmailDialog } from "./email_dialog.tsx";
 import { History } from "./history.tsx";
+import { OidcLink } from "./oidc_link.tsx";
 import { confirmIfLastDevice, showPairingCode } from "./pairing.tsx";
 import { Passkeys } from "./passkeys.tsx";
 import { hasNoEmail } from "../sign_in_link.ts";
@@ -40,6 +41,7 @@ import { confirmAndSignOut } from "../signing_out.ts";
 export function AccountPage(): JSX.Element {
   const { email, closesAt } = account.value ?? {};
   const [endings, setEndings] = useState(0);
+  const [unlinkings, setUnlinkings] = useState(0);
   useEffect(() => {
     // Reopen the dialog if the page was reloaded while it was waiting for a code.
     if (email && getStep("close")) closeAccount();
@@ -76,10 +78,16 @@ export function AccountPage(): JSX.Element {
             </p>
           )}
         </div>
-        <Devices key={`${email} ${closesAt}`} onEnded={() => setEndings(endings + 1)} />
+        <Devices key={`${email} ${closesAt} ${unlinkings}`} onEnded={() => setEndings(endings + 1)} />
       </section>
       <div>
         {email && !closesAt && <Passkeys key={`${email} ${endings}`} />}
+        {email && !closesAt && (
+          <OidcLink
+            key={`oidc ${email} ${endings}`}
+            onRemoved={() => setUnlinkings(unlinkings + 1)}
+          />
+        )}
         {email && !closesAt && <AccessKeys />}
         {email && !closesAt && <OnThisDayChoices />}
         {email && !closesAt && (

@@ -1,0 +1,69 @@
+"""Check the OpenID Connect provider: its discovery document, its keys, and our client ID and secret."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.accounts.oidc import REDIRECT_PATH
+from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
+from cloudgrpc.terminal.language import tr
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from cloudgrpc.config import Config
+    from cloudgrpc.integrations.oidc import ProviderFault
+
+CHECK = "oidc"
+
+
+def run_checks(config: Config) -> Iterator[DoctorFinding]:
+    """Test the provider without signing anyone in. Only a real sign-in shows whether it allows the redirect URI."""
+    settings = config.oidc
+    if not settings.issuer:
+        return
+    # Imported here because requests and PyJWT are slow to load.
+    from cloudgrpc.integrations.oidc import OidcClient, ProviderFault
+
+    redirect_uri = config.web.public_url.rstrip("/") + REDIRECT_PATH
+    client = OidcClient(settings, redirect_uri)
+    try:
+        metadata = client.discover()
+        client.fetch_keys(metadata)
+        client.check_credentials(metadata)
+    except ProviderFault as fault:
+        yield _report_fault(fault)
+        return
+    yield ok(
+        CHECK,
+        tr(
+            "{issuer} accepted the client ID and secret; it must allow the redirect URI {url}",
+            issuer=settings.issuer,
+            url=redirect_uri,
+        ),
+    )
+    if config.site.join == "open" and not config.site.sells:
+        yield note(
+            CHECK,
+            tr("with open sign-up, anyone who can sign in to {name} can create an account", name=settings.display_name),
+            tr("If you haven't restricted sign-up yet, run: cloudgrpc admin site set --join invitation"),
+        )
+
+
+def _report_fault(fault: ProviderFault) -> DoctorFinding:
+    from cloudgrpc.integrations.oidc import FaultKind
+
+    match fault.kind:
+        case FaultKind.WRONG_ISSUER:
+            words = tr("the provider's issuer is {issuer}, which doesn't match the settings", issuer=fault.detail)
+            advice = tr("Set [oidc] issuer to exactly that URL, including any final slash.")
+        case FaultKind.CLIENT_REJECTED:
+            words = tr("the provider rejected the client ID or secret ({reason})", reason=fault.detail)
+            advice = tr("Check [oidc] client_id and client_secret. The provider must allow client_secret_basic.")
+        case FaultKind.UNREACHABLE:
+            words = tr("can't reach the provider ({reason})", reason=fault.detail)
+            advice = tr("Check [oidc] issuer and ca_file, and make sure this machine can reach the provider.")
+        case _:
+            words = tr("the provider's response isn't valid ({reason})", reason=fault.detail)
+            advice = tr("Set [oidc] issuer to the provider's URL, without /.well-known/openid-configuration.")
+    return wrong(CHECK, words, advice)

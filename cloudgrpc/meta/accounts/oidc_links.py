@@ -1,0 +1,185 @@
+"""Link accounts to their identities at an OpenID Connect provider, and start sessions with those identities.
+
+An email address never links an existing account, because some providers let users edit theirs. Only a session can.
+As with passkeys, every change locks the account first.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts.notifications import OidcLinkedNotification
+from cloudgrpc.core.accounts.oidc import NextStep
+from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.errors import OidcEmailUnverified, OidcFailed, OidcLinkTaken
+from cloudgrpc.meta.accounts import accounts, invitations, notifications
+from cloudgrpc.meta.accounts.models import Account, OidcLink, Session
+from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.prepared import records, update_row
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.accounts.oidc import OidcIdentity, OidcTicket
+    from cloudgrpc.core.accounts.site import SiteSettings
+    from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.meta.accounts.accounts import Caller, NewSession
+    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+
+
+@dataclass(frozen=True)
+class ListedOidcLink:
+    issuer: str
+    subject: str
+    email: str
+    created_at: int
+    last_used_at: int | None
+
+
+@dataclass(frozen=True)
+class SignInPlan:
+    """How an identity can sign in, and the account's email address. `account_id` is only set if it must be linked."""
+
+    next_step: NextStep
+    email: str
+    account_id: str = ""
+
+
+def find(account_id: str) -> ListedOidcLink | None:
+    columns = [getattr(OidcLink, field.name) for field in fields(ListedOidcLink)]
+    return next(iter(records(ListedOidcLink, OidcLink.select(*columns).where(OidcLink.account == account_id))), None)
+
+
+def find_account_email(identity: OidcIdentity) -> str:
+    """Return the email address of the account that an identity is linked to, or ""."""
+    return Account.select(Account.email).join(OidcLink).where(_matches(identity)).scalar() or ""
+
+
+def plan_sign_in(identity: OidcIdentity, site: SiteSettings) -> SignInPlan:
+    """Decide how an identity can sign in. Raises: OidcEmailUnverified, NotInvited."""
+    if email := find_account_email(identity):
+        return SignInPlan(NextStep.LOG_IN, email)
+    # Check this first, so that only an address's owner can find out whether it has an account.
+    if not identity.is_email_verified:
+        raise OidcEmailUnverified
+    if account_id := Account.select(Account.account_id).where(Account.email == identity.email).scalar():
+        return SignInPlan(NextStep.LINK, identity.email, account_id)
+    invitations.check_can_sign_up(identity.email, site)
+    return SignInPlan(NextStep.ENROLL, identity.email)
+
+
+def log_in(ticket: OidcTicket, session: NewSession) -> Caller:
+    """Start a session for the account that the ticket's identity is linked to. Raises: OidcFailed, AccountDisabled."""
+    link = OidcLink.get_or_none(_matches(ticket.identity))
+    if link is None:
+        raise OidcFailed
+    tree.lock([link.account_id])
+    _use_ticket(ticket, account_id="")
+    change = OidcLink.update(last_used_at=now(), email=ticket.identity.email)
+    still_exists = change.where(OidcLink.link_id == link.link_id).execute()
+    if not still_exists:
+        raise OidcFailed
+    caller = accounts.open_session(Account.get_by_id(link.account_id), session)
+    update_row(Session.digest, session.digest, oidc_link_id=link.link_id)
+    return caller
+
+
+def enroll(
+    ticket: OidcTicket, full_name: str, session: NewSession, policy: OvercommitPolicy, site: SiteSettings
+) -> Caller:
+    """Create a linked account for the ticket's email address, with its first session.
+
+    Raises: OidcFailed, OidcEmailUnverified, OidcLinkTaken, and the errors of `accounts.sign_up`.
+    """
+    _use_ticket(ticket, account_id="")
+    if not ticket.identity.is_email_verified:
+        raise OidcEmailUnverified
+    caller = accounts.sign_up(ticket.identity.email, full_name, session, policy, site)
+    link_id = _insert(caller.account_id, ticket.identity, session.visitor, made_in="")
+    update_row(Session.digest, session.digest, oidc_link_id=link_id)
+    return caller
+
+
+def add(caller: Caller, ticket: OidcTicket, provider: str, visitor: PeerInfo) -> None:
+    """Link an identity to the caller's account in place of any other, and notify the owner. Retrying has no effect.
+
+    `provider` is the provider's name, for the notification. Raises: SessionEnded, OidcFailed, OidcLinkTaken.
+    """
+    tree.lock([caller.account_id])
+    # The session may have been signed out while this transaction was waiting for the lock.
+    accounts.refresh_caller(caller)
+    if OidcLink.select().where(_matches(ticket.identity), OidcLink.account == caller.account_id).exists():
+        return
+    _use_ticket(ticket, caller.account_id)
+    remove_own(caller, visitor)
+    _insert(caller.account_id, ticket.identity, visitor, made_in=caller.session_id)
+    notifications.add(caller.email, OidcLinkedNotification(provider=provider, added_at=now()))
+
+
+def remove_own(caller: Caller, visitor: PeerInfo) -> None:
+    """Remove the caller's link, if any, and sign out the sessions that it started, except the current one."""
+    if link_id := remove(caller.account_id, visitor=visitor):
+        was_started_by_link = (Session.account == caller.account_id) & (Session.oidc_link_id == link_id)
+        Session.delete().where(was_started_by_link, Session.session_id != caller.session_id).execute()
+
+
+def remove_unless_used_by(caller: Caller, visitor: PeerInfo, *, made_in: str | None = None) -> None:
+    """Remove the caller's link, unless their current session added it or signed in with it.
+
+    Otherwise, someone who had borrowed a session could link their own identity, and get back in after being signed
+    out. If `made_in` is a session ID, only remove a link that was added by that session.
+    """
+    used_link_ids = Session.select(Session.oidc_link_id).where(Session.session_id == caller.session_id)
+    conditions = [OidcLink.made_in != caller.session_id, OidcLink.link_id.not_in(used_link_ids)]
+    if made_in is not None:
+        conditions.append(OidcLink.made_in == made_in)
+    tree.lock([caller.account_id])
+    if OidcLink.select().where(OidcLink.account == caller.account_id, *conditions).exists():
+        remove_own(caller, visitor)
+
+
+def remove(account_id: str, **cause: Any) -> str:
+    """Remove an account's link, and return its ID, or "" if there was none.
+
+    `cause` contains keyword arguments for `events.record` that identify who is removing it.
+    """
+    tree.lock([account_id])
+    link = OidcLink.get_or_none(OidcLink.account == account_id)
+    if link is None:
+        return ""
+    link.delete_instance()
+    revocations.record(RevocationKind.PASSKEY, link.link_id)
+    events.record(kinds.OidcUnlinked(issuer=link.issuer), account_id=account_id, **cause)
+    return str(link.link_id)
+
+
+def _insert(account_id: str, identity: OidcIdentity, visitor: PeerInfo, *, made_in: str) -> str:
+    """Store a link and return its ID. Raises: OidcLinkTaken."""
+    link_id = new_id()
+    insert = OidcLink.insert(
+        link_id=link_id,
+        account=account_id,
+        issuer=identity.issuer,
+        subject=identity.subject,
+        email=identity.email,
+        made_in=made_in,
+        created_at=now(),
+    )
+    if not insert.on_conflict_ignore().as_rowcount().execute():
+        raise OidcLinkTaken
+    events.record(kinds.OidcLinked(issuer=identity.issuer), account_id=account_id, visitor=visitor)
+    return link_id
+
+
+def _use_ticket(ticket: OidcTicket, account_id: str) -> None:
+    """Use up a ticket that was issued for linking this account, or for signing in if it's "". Raises: OidcFailed."""
+    if ticket.account_id != account_id or not accounts.use_nonce(ticket.nonce):
+        raise OidcFailed
+
+
+def _matches(identity: OidcIdentity) -> Any:
+    return (OidcLink.issuer == identity.issuer) & (OidcLink.subject == identity.subject)

@@ -1,0 +1,96 @@
+/**
+ * Signing in through the server's OpenID Connect provider, and linking an account to it.
+ *
+ * The flow token and the page to return to never leave this browser. So a crafted link can neither sign someone in to
+ * another person's account nor choose where they end up.
+ */
+import { signal } from "@preact/signals";
+import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
+import { ApiError, call } from "../../lib/api.ts";
+import { errorText } from "../../lib/errors.ts";
+import { t } from "../../lib/language.ts";
+import { navigate } from "../../lib/router.ts";
+import { startupData } from "../../lib/session.ts";
+import { toast } from "../../ui/dialogs.tsx";
+import { useAsyncAction } from "../../ui/forms.ts";
+import { Icon } from "../../ui/parts.tsx";
+import { clearStep, getStep, saveStep, sendCode } from "./code_step.ts";
+import { currentPath } from "./sign_in_link.ts";
+
+/** localStorage key: set if the last sign-in on this device used the provider. */
+export const USES_OIDC = "uses-oidc";
+
+/** The reason that the last visit to the provider didn't lead to a sign-in. */
+export const oidcError = signal<unknown>(undefined);
+
+/** Return the provider's name, or "" if it can't be used here. It only redirects back to the server's main URL. */
+export function getProviderName(): string {
+  const { oidc } = startupData;
+  return oidc && new URL(oidc.url).origin === location.origin ? oidc.name : "";
+}
+
+/** Go to the provider's sign-in page. With `userId`, link that account instead of signing in. */
+export async function goToProvider(userId = ""): Promise<void> {
+  const { url, flowToken = "" } = await call("AuthService/BeginOidc", { userId });
+  // The provider was removed from the settings after this page was loaded.
+  if (!url) return location.reload();
+  saveStep({ purpose: "oidc", email: "", flowToken, isLinking: !!userId, path: currentPath() });
+  location.assign(url);
+}
+
+/** Link the signed-in account, and report the result. */
+export async function addLink(oidcToken: string): Promise<void> {
+  await call("AuthService/AddOidcLink", { oidcToken }).then(
+    () => toast(t("You can now sign in with {provider}.", { provider: getProviderName() })),
+    (error) => toast(errorText(error)),
+  );
+}
+
+export function OidcButton(): JSX.Element | null {
+  const work = useAsyncAction();
+  const provider = getProviderName();
+  if (!provider) return null;
+  const begin = () => {
+    oidcError.value = undefined;
+    work.run(goToProvider);
+  };
+  const error = work.error ?? oidcError.value;
+  return (
+    <>
+      <button type="button" class="button wide" aria-disabled={work.isBusy} onClick={begin}>
+        <Icon name="person" />
+        {t("Sign in with {provider}", { provider })}
+      </button>
+      {!!error && <p class="error" role="alert">{errorText(error)}</p>}
+    </>
+  );
+}
+
+/** The page that the provider redirects to. It passes on the provider's response, then opens the next step. */
+export function OidcReturn(): JSX.Element {
+  useEffect(() => void handleResponse(location.search.slice(1)), []);
+  return <p role="status">{t("Signing in…")}</p>;
+}
+
+async function handleResponse(query: string): Promise<void> {
+  const flow = getStep("oidc");
+  const path = flow?.path ?? "/";
+  if (flow) clearStep();
+  try {
+    const result = await call("AuthService/FinishOidc", { flowToken: flow?.flowToken ?? "", query });
+    const { nextStep, oidcToken = "", email = "", fullName = "" } = result;
+    const step = { purpose: "signIn", email, path } as const;
+    if (nextStep === "cancelled") {
+      throw new ApiError("oidc_cancelled", t("The sign-in was cancelled or wasn't allowed."));
+    }
+    if (flow?.isLinking) await addLink(oidcToken);
+    else if (nextStep === "link") await sendCode({ ...step, oidcTokenToLink: oidcToken });
+    else saveStep({ ...step, oidcToken, fullName, isNew: nextStep === "enroll" });
+  } catch (error) {
+    if (flow?.isLinking) toast(errorText(error));
+    else oidcError.value = error;
+  }
+  // "/signin" shows the next step even if an old session's cookie is still there.
+  navigate(getStep("signIn") ? "/signin" : path, { replace: true });
+}
