@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 85f8bec683c2389c80c45df02ce4a6602e9f51bbb115486248b286bb019a5899
+# sha256 of the proto: 6909c094d2fe318ee578ac12d01fba6af2e49fcaf3926ad31465135470135581
