@@ -39,7 +39,7 @@ def create(database: Meta, person: Caller, *paths: str) -> dict[str, str]:
 def search(
     database: Meta, person: Caller, words: str, folder_id: str = "", limit: int = 100, **criteria: Any
 ) -> list[SearchHit]:
-    defaults = {"name": None, "kind": "", "mime_type": "", "larger_than": None, "newer_than": None}
+    defaults: dict[str, Any] = {"name": None, "kind": "", "mime_type": "", "larger_than": None, "newer_than": None}
     wanted = SearchFilter(**defaults | criteria, without_hidden_photos=True)
     query = word_search.WordQuery(SearchWords(words, "words"), wanted, with_shares=not folder_id)
     hits, after = database.read(word_search.search, person, folder_id, query, None, limit)
