@@ -193,7 +193,7 @@ def test_search_finds_shared_files_and_menu_offers_only_allowed_actions(visit, u
     expect(tab.page.locator(".crumbs li")).to_have_text(["Shared", "Club", "2026"])
     tab.press("More options for dues.txt")
     expect(tab.page.get_by_role("menuitem")).to_have_text(
-        ["Download", "Add to favourites", "Copy", "Details and versions", "Select all"]
+        ["Download", "Share a copy", "Add to favourites", "Copy", "Details and versions", "Select all"]
     )
     tab.press("Copy", "menuitem")
     tab.press("Copy here")
