@@ -427,6 +427,14 @@ class AdminClient:
         request.admin_key = self._key
         return self._gateway.call(self._admin.SetForwarder, request).url
 
+    def exclude_transaction(self, transaction_id: str) -> None:
+        request = pb.ExcludeTransactionRequest(admin_key=self._key, transaction_id=transaction_id)
+        self._gateway.call(self._admin.ExcludeTransaction, request)
+
+    def remove_sms_layout(self, layout_id: str) -> None:
+        request = pb.RemoveSmsLayoutRequest(admin_key=self._key, layout_id=layout_id)
+        self._gateway.call(self._admin.RemoveSmsLayout, request)
+
     def disconnect_forwarder(self) -> None:
         self._gateway.call(self._admin.DisconnectForwarder, pb.DisconnectForwarderRequest(admin_key=self._key))
 

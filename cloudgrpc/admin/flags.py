@@ -28,7 +28,7 @@ _USAGES = (
     ("site", "site announce --en TEXT --fr TEXT", "send an announcement to all users"),
     ("prices", "price [set|remove|reset|example]", "manage storage plans and prices"),
     ("payment_numbers", "places [add|remove]", "manage the payment numbers customers pay to"),
-    ("transactions", "transactions [add|keep]", "list money received on your payment numbers"),
+    ("transactions", "transactions [ACTION]", "list money received on your payment numbers"),
     ("forwarder", "forwarder [ACTION]", "forward payment SMS messages from your phone"),
     ("vouchers", "voucher [add|list|revoke]", "manage vouchers for storage plans"),
     ("sales", "sales [--csv]", "show monthly revenue and renewals, or export\nreceipts"),

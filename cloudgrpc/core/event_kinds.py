@@ -476,6 +476,18 @@ class ForwarderChanged(ClusterEvent):
 class ForwarderDisconnected(ClusterEvent):
     code = "forwarder.disconnected"
     words = "the SMS forwarder's key was revoked"
+class SmsLayoutLearned(ClusterEvent):
+    code = "forwarder.layout_learned"
+    words = "a new payment SMS format from {sender} was learned"
+    sender: str
+class SmsLayoutRemoved(ClusterEvent):
+    code = "forwarder.layout_removed"
+    words = "a learned payment SMS format from {sender} was removed"
+    sender: str
+class TransactionExcluded(ClusterEvent):
+    code = "transactions.excluded"
+    words = "transaction {reference} was marked as not for storage"
+    reference: str
 class AnnouncementSent(ClusterEvent):
     code = "site.announced"
     words = "an announcement was sent to all {count} accounts: {text}"

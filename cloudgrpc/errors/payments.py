@@ -94,6 +94,20 @@ class PaymentUnknown(Missing):
     hint = "List payments with: cloudgrpc pay history (yours) or cloudgrpc admin --payments (all)"
 
 
+class TransactionUnknown(Missing):
+    code = "transaction_unknown"
+    shown_in = Shown.CONSOLE
+    words = "There is no incoming transaction with this ID."
+    hint = "List them with: cloudgrpc admin transactions"
+
+
+class SmsLayoutUnknown(Missing):
+    code = "sms_layout_unknown"
+    shown_in = Shown.IN_ENGLISH
+    words = "This SMS format doesn't exist or has already been removed."
+    hint = "List the learned formats with: cloudgrpc admin forwarder"
+
+
 class PlaceUnknown(Missing):
     code = "place_unknown"
     words = "This payment number doesn't exist or has changed."

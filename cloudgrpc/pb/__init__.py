@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 6909c094d2fe318ee578ac12d01fba6af2e49fcaf3926ad31465135470135581
+# sha256 of the proto: a558a46f1aad8f10f402678859a3850656191b0391cc387320981d55e570a2da

@@ -15644,6 +15644,7 @@ class IncomingTransaction(_message.Message):
     ALARM_FIELD_NUMBER: _builtins.int
     PAYMENT_ID_FIELD_NUMBER: _builtins.int
     EMAIL_FIELD_NUMBER: _builtins.int
+    BALANCE_GAP_FIELD_NUMBER: _builtins.int
     transaction_id: _builtins.str
     amount: _builtins.str
     """a decimal number such as "15.15"; "" if unclear"""
@@ -15659,7 +15660,8 @@ class IncomingTransaction(_message.Message):
     """the SMS sender, if the forwarder delivered the SMS"""
     hold: _builtins.str
     """Why the transaction isn't confirmed automatically: "unknown_layout", "balance", "refused", "payment_cap",
-    "daily_cap" or "".
+    "daily_cap", "reversal" (one of this amount couldn't be matched), "returned" (the admin may have sent it back),
+    "excluded" (not for storage) or "".
     """
     is_reversed: _builtins.bool
     alarm: _builtins.str
@@ -15668,6 +15670,8 @@ class IncomingTransaction(_message.Message):
     """the payment that used this transaction"""
     email: _builtins.str
     """email address of that payment's customer"""
+    balance_gap: _builtins.str
+    """with the hold "balance": the unexplained change in the balance, such as "-1554"; "" if unknown"""
     def __init__(
         self,
         *,
@@ -15683,10 +15687,11 @@ class IncomingTransaction(_message.Message):
         alarm: _builtins.str = ...,
         payment_id: _builtins.str = ...,
         email: _builtins.str = ...,
+        balance_gap: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["alarm", b"alarm", "amount", b"amount", "currency", b"currency", "email", b"email", "hold", b"hold", "is_reversed", b"is_reversed", "occurred_at", b"occurred_at", "payer", b"payer", "payment_id", b"payment_id", "sender", b"sender", "source", b"source", "transaction_id", b"transaction_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["alarm", b"alarm", "amount", b"amount", "balance_gap", b"balance_gap", "currency", b"currency", "email", b"email", "hold", b"hold", "is_reversed", b"is_reversed", "occurred_at", b"occurred_at", "payer", b"payer", "payment_id", b"payment_id", "sender", b"sender", "source", b"source", "transaction_id", b"transaction_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -15799,7 +15804,7 @@ class ListTransactionsResponse(_message.Message):
 
     @_builtins.property
     def unchecked(self) -> _containers.RepeatedCompositeFieldContainer[Global___IncomingTransaction]:
-        """the oldest used transactions whose only evidence is a forwarded SMS"""
+        """the oldest used transactions whose only evidence is a forwarded SMS, from the last 35 days"""
 
     def __init__(
         self,
@@ -15865,6 +15870,127 @@ class KeepPaymentResponse(_message.Message):
 Global___KeepPaymentResponse: _TypeAlias = KeepPaymentResponse  # noqa: Y015
 
 @_typing.final
+class ExcludeTransactionRequest(_message.Message):
+    """Identifies the transaction by its own ID, or by its ID on the payer's network."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    TRANSACTION_ID_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    transaction_id: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        transaction_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "transaction_id", b"transaction_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ExcludeTransactionRequest: _TypeAlias = ExcludeTransactionRequest  # noqa: Y015
+
+@_typing.final
+class ExcludeTransactionResponse(_message.Message):
+    """An admin can still pay an order with the transaction, using ConfirmPayment."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ExcludeTransactionResponse: _TypeAlias = ExcludeTransactionResponse  # noqa: Y015
+
+@_typing.final
+class SmsLayout(_message.Message):
+    """A payment SMS layout that the server has learned from the admin's confirmations."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    LAYOUT_ID_FIELD_NUMBER: _builtins.int
+    SENDER_FIELD_NUMBER: _builtins.int
+    PATTERN_FIELD_NUMBER: _builtins.int
+    LEARNED_AT_FIELD_NUMBER: _builtins.int
+    layout_id: _builtins.str
+    sender: _builtins.str
+    pattern: _builtins.str
+    """such as "transfert {amount} de … solde {balance} id {id}" """
+    learned_at: _builtins.str
+    def __init__(
+        self,
+        *,
+        layout_id: _builtins.str = ...,
+        sender: _builtins.str = ...,
+        pattern: _builtins.str = ...,
+        learned_at: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["layout_id", b"layout_id", "learned_at", b"learned_at", "pattern", b"pattern", "sender", b"sender"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SmsLayout: _TypeAlias = SmsLayout  # noqa: Y015
+
+@_typing.final
+class RemoveSmsLayoutRequest(_message.Message):
+    """`layout_id` is from Forwarder.layouts."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    LAYOUT_ID_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    layout_id: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        layout_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "layout_id", b"layout_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RemoveSmsLayoutRequest: _TypeAlias = RemoveSmsLayoutRequest  # noqa: Y015
+
+@_typing.final
+class RemoveSmsLayoutResponse(_message.Message):
+    """Removing a layout that doesn't exist has no effect."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RemoveSmsLayoutResponse: _TypeAlias = RemoveSmsLayoutResponse  # noqa: Y015
+
+@_typing.final
 class Forwarder(_message.Message):
     """The app that forwards SMS messages from the admin's phone."""
 
@@ -15878,6 +16004,8 @@ class Forwarder(_message.Message):
     CURRENCY_FIELD_NUMBER: _builtins.int
     DELIVERIES_FIELD_NUMBER: _builtins.int
     IS_SILENT_FIELD_NUMBER: _builtins.int
+    MAX_OVERPAYMENT_FIELD_NUMBER: _builtins.int
+    LAYOUTS_FIELD_NUMBER: _builtins.int
     has_key: _builtins.bool
     confirms: _builtins.bool
     """exact matches are confirmed automatically"""
@@ -15889,6 +16017,8 @@ class Forwarder(_message.Message):
     """currency of both limits"""
     is_silent: _builtins.bool
     """claims are waiting, and no payment SMS has arrived since their orders were placed"""
+    max_overpayment: _builtins.int
+    """how much more than the price is still confirmed automatically"""
     @_builtins.property
     def senders(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """messages from any other sender are discarded"""
@@ -15897,6 +16027,8 @@ class Forwarder(_message.Message):
     def deliveries(self) -> _containers.RepeatedCompositeFieldContainer[Global___ForwarderDelivery]:
         """the latest delivery for each outcome, newest first"""
 
+    @_builtins.property
+    def layouts(self) -> _containers.RepeatedCompositeFieldContainer[Global___SmsLayout]: ...
     def __init__(
         self,
         *,
@@ -15908,10 +16040,12 @@ class Forwarder(_message.Message):
         currency: _builtins.str = ...,
         deliveries: _abc.Iterable[Global___ForwarderDelivery] | None = ...,
         is_silent: _builtins.bool = ...,
+        max_overpayment: _builtins.int = ...,
+        layouts: _abc.Iterable[Global___SmsLayout] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["confirms", b"confirms", "currency", b"currency", "deliveries", b"deliveries", "has_key", b"has_key", "is_silent", b"is_silent", "max_day", b"max_day", "max_payment", b"max_payment", "senders", b"senders"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["confirms", b"confirms", "currency", b"currency", "deliveries", b"deliveries", "has_key", b"has_key", "is_silent", b"is_silent", "layouts", b"layouts", "max_day", b"max_day", "max_overpayment", b"max_overpayment", "max_payment", b"max_payment", "senders", b"senders"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16002,6 +16136,7 @@ class SetForwarderRequest(_message.Message):
     MAX_PAYMENT_FIELD_NUMBER: _builtins.int
     MAX_DAY_FIELD_NUMBER: _builtins.int
     NEW_KEY_FIELD_NUMBER: _builtins.int
+    MAX_OVERPAYMENT_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     confirms: _builtins.bool
     max_payment: _builtins.int
@@ -16010,6 +16145,8 @@ class SetForwarderRequest(_message.Message):
     """0 means 20 times max_payment"""
     new_key: _builtins.bool
     """create a new key and revoke the previous one"""
+    max_overpayment: _builtins.int
+    """0 means that only the exact amount is confirmed automatically"""
     @_builtins.property
     def senders(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """1 to 10 senders, exactly as shown on the phone"""
@@ -16023,10 +16160,11 @@ class SetForwarderRequest(_message.Message):
         max_payment: _builtins.int = ...,
         max_day: _builtins.int = ...,
         new_key: _builtins.bool = ...,
+        max_overpayment: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "confirms", b"confirms", "max_day", b"max_day", "max_payment", b"max_payment", "new_key", b"new_key", "senders", b"senders"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "confirms", b"confirms", "max_day", b"max_day", "max_overpayment", b"max_overpayment", "max_payment", b"max_payment", "new_key", b"new_key", "senders", b"senders"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16214,7 +16352,7 @@ class StatementFinding(_message.Message):
     verdict: _builtins.str
     """Only "matched" is safe to confirm without review. The other values are "contested", "other_amount",
     "other_currency", "ambiguous_amount", "paid_out", "failed", "reversed", "too_old", "maybe_counted", "unverified",
-    "unclear" and "not_found".
+    "returned", "excluded", "unclear" and "not_found".
     """
     line_number: _builtins.int
     """line of the row that the verdict is based on; 0 if there is none"""

@@ -6807,6 +6807,16 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.KeepPaymentRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.KeepPaymentResponse.FromString,
                 _registered_method=True)
+        self.ExcludeTransaction = channel.unary_unary(
+                '/cloudstorage.AdminService/ExcludeTransaction',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ExcludeTransactionRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ExcludeTransactionResponse.FromString,
+                _registered_method=True)
+        self.RemoveSmsLayout = channel.unary_unary(
+                '/cloudstorage.AdminService/RemoveSmsLayout',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveSmsLayoutRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveSmsLayoutResponse.FromString,
+                _registered_method=True)
         self.GetForwarder = channel.unary_unary(
                 '/cloudstorage.AdminService/GetForwarder',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetForwarderRequest.SerializeToString,
@@ -7234,6 +7244,20 @@ class AdminServiceServicer:
 
     def KeepPayment(self, request, context):
         """Dismiss the alarm for a payment whose transaction was reversed or is missing from a statement.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ExcludeTransaction(self, request, context):
+        """Mark an unused incoming transaction as not for storage, so that no claim matches it.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RemoveSmsLayout(self, request, context):
+        """Forget a learned SMS layout, so that its payments wait for an admin again.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7764,6 +7788,16 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.KeepPayment,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.KeepPaymentRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.KeepPaymentResponse.SerializeToString,
+            ),
+            'ExcludeTransaction': grpc.unary_unary_rpc_method_handler(
+                    servicer.ExcludeTransaction,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ExcludeTransactionRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ExcludeTransactionResponse.SerializeToString,
+            ),
+            'RemoveSmsLayout': grpc.unary_unary_rpc_method_handler(
+                    servicer.RemoveSmsLayout,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveSmsLayoutRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveSmsLayoutResponse.SerializeToString,
             ),
             'GetForwarder': grpc.unary_unary_rpc_method_handler(
                     servicer.GetForwarder,
@@ -8588,6 +8622,60 @@ class AdminService:
             '/cloudstorage.AdminService/KeepPayment',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.KeepPaymentRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.KeepPaymentResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ExcludeTransaction(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ExcludeTransaction',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ExcludeTransactionRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ExcludeTransactionResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RemoveSmsLayout(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/RemoveSmsLayout',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveSmsLayoutRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveSmsLayoutResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -2370,6 +2370,10 @@ class AdminServiceStub:
     """List incoming transactions that are unused, or that have been used but are in doubt."""
     KeepPayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.KeepPaymentRequest, _cloud_storage_pb2.KeepPaymentResponse]
     """Dismiss the alarm for a payment whose transaction was reversed or is missing from a statement."""
+    ExcludeTransaction: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ExcludeTransactionRequest, _cloud_storage_pb2.ExcludeTransactionResponse]
+    """Mark an unused incoming transaction as not for storage, so that no claim matches it."""
+    RemoveSmsLayout: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveSmsLayoutRequest, _cloud_storage_pb2.RemoveSmsLayoutResponse]
+    """Forget a learned SMS layout, so that its payments wait for an admin again."""
     GetForwarder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetForwarderRequest, _cloud_storage_pb2.GetForwarderResponse]
     """Return the SMS forwarder's settings and its most recent deliveries."""
     SetForwarder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetForwarderRequest, _cloud_storage_pb2.SetForwarderResponse]
@@ -2589,6 +2593,10 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """List incoming transactions that are unused, or that have been used but are in doubt."""
     KeepPayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.KeepPaymentRequest, _cloud_storage_pb2.KeepPaymentResponse]  # type: ignore[assignment]
     """Dismiss the alarm for a payment whose transaction was reversed or is missing from a statement."""
+    ExcludeTransaction: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ExcludeTransactionRequest, _cloud_storage_pb2.ExcludeTransactionResponse]  # type: ignore[assignment]
+    """Mark an unused incoming transaction as not for storage, so that no claim matches it."""
+    RemoveSmsLayout: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveSmsLayoutRequest, _cloud_storage_pb2.RemoveSmsLayoutResponse]  # type: ignore[assignment]
+    """Forget a learned SMS layout, so that its payments wait for an admin again."""
     GetForwarder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetForwarderRequest, _cloud_storage_pb2.GetForwarderResponse]  # type: ignore[assignment]
     """Return the SMS forwarder's settings and its most recent deliveries."""
     SetForwarder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetForwarderRequest, _cloud_storage_pb2.SetForwarderResponse]  # type: ignore[assignment]
@@ -2925,6 +2933,22 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.KeepPaymentResponse, _abc.Awaitable[_cloud_storage_pb2.KeepPaymentResponse]]:
         """Dismiss the alarm for a payment whose transaction was reversed or is missing from a statement."""
+
+    @_abc_1.abstractmethod
+    def ExcludeTransaction(
+        self,
+        request: _cloud_storage_pb2.ExcludeTransactionRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ExcludeTransactionResponse, _abc.Awaitable[_cloud_storage_pb2.ExcludeTransactionResponse]]:
+        """Mark an unused incoming transaction as not for storage, so that no claim matches it."""
+
+    @_abc_1.abstractmethod
+    def RemoveSmsLayout(
+        self,
+        request: _cloud_storage_pb2.RemoveSmsLayoutRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RemoveSmsLayoutResponse, _abc.Awaitable[_cloud_storage_pb2.RemoveSmsLayoutResponse]]:
+        """Forget a learned SMS layout, so that its payments wait for an admin again."""
 
     @_abc_1.abstractmethod
     def GetForwarder(

@@ -22,7 +22,7 @@ sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
-from support.clients.seller_phone import SENDER, FakeMpesaAccount, forward
+from support.clients.seller_phone import SENDER, UNKNOWN_DEBITS, UNKNOWN_RECEIPTS, FakeMpesaAccount, forward
 from support.cluster import LocalCluster
 
 if TYPE_CHECKING:
@@ -38,6 +38,8 @@ PERIODS_PER_DAY = 4
 PERIOD_S = 86_400 // PERIODS_PER_DAY
 SENDING_FEE = 33
 
+# The share of messages in layouts that the server has no template for.
+UNKNOWN_LAYOUT_RATE = 1 / 3
 OTHER_NETWORK_RATE = 0.2
 WRONG_AMOUNT_RATE = 0.02
 LOST_SMS_RATE = 0.01
@@ -113,6 +115,8 @@ class SellerMonthSimulation:
         self._cluster = cluster
         self._key = admin_key(cluster)
         self._dice = random.Random(SEED)  # noqa: S311 - a simulation
+        # Separate, so that changing the share of unknown layouts doesn't change what the customers do.
+        self._layout_rng = random.Random(SEED)  # noqa: S311
         self._passed_s = 0
         self._mpesa = FakeMpesaAccount(now_s=lambda: time.time() + self._passed_s)
         self._late_messages: list[tuple[str, float]] = []
@@ -131,7 +135,7 @@ class SellerMonthSimulation:
             for _ in range(payments[period]):
                 self._pay()
             if period % (7 * PERIODS_PER_DAY) == 0:
-                self._forward(self._mpesa.send(self._new_id(), int(self._mpesa.balance) // 2, SENDING_FEE))
+                self._forward(self._send(int(self._mpesa.balance) // 2))
             self._passed_s += PERIOD_S
             self._cluster.advance(PERIOD_S)
             while self._late_messages:
@@ -151,7 +155,7 @@ class SellerMonthSimulation:
         network = OTHER_NETWORK if self._chance(OTHER_NETWORK_RATE) else SAME_NETWORK
         amount = PRICE - 10 if self._chance(WRONG_AMOUNT_RATE) else PRICE
         transaction_id = self._new_id()
-        is_delivered = self._forward(self._mpesa.receive(transaction_id, amount, f"PAYER {number}"))
+        is_delivered = self._forward(self._receive(transaction_id, amount, f"PAYER {number}"))
 
         (method,) = self._dice.choices(list(CLAIM_METHODS[network]), list(CLAIM_METHODS[network].values()))
         text = self._claim_text(method, transaction_id)
@@ -160,6 +164,16 @@ class SellerMonthSimulation:
         causes = {method: transaction_id not in text, "wrong amount": amount != PRICE, "lost SMS": not is_delivered}
         cause = next((name for name, applies in causes.items() if applies), "")
         self._sales[payment_id] = SimulatedSale(network, transaction_id, amount, cause, is_served)
+
+    def _receive(self, transaction_id: str, amount: int, payer: str) -> str:
+        if self._layout_rng.random() < UNKNOWN_LAYOUT_RATE:
+            return self._mpesa.receive_in(self._layout_rng.choice(UNKNOWN_RECEIPTS), transaction_id, amount, payer)
+        return self._mpesa.receive(transaction_id, amount, payer)
+
+    def _send(self, amount: int) -> str:
+        if self._layout_rng.random() < UNKNOWN_LAYOUT_RATE:
+            return self._mpesa.send_in(self._layout_rng.choice(UNKNOWN_DEBITS), self._new_id(), amount, SENDING_FEE)
+        return self._mpesa.send(self._new_id(), amount, SENDING_FEE)
 
     def _claim_text(self, way: str, transaction_id: str) -> str:
         airtel_id = f"X{self._new_id()}"

@@ -79,6 +79,7 @@ _RULES = {
     ("OPERATE_ROLE", "READS"): "ExportChunks",
     ("OPERATE_ROLE", "MANAGES"): """ReconcilePayment SetPaymentReference RefundPayment ClosePayment CreateVouchers
         ConfirmPayment RefusePayment AnnounceExport ImportTransactions KeepPayment DisconnectForwarder
+        ExcludeTransaction RemoveSmsLayout
         RevokeVoucher SetQuota SetUserDisabled CreateUser RenameUser RemoveUser InviteUsers RevokeInvitation SetSite
         EndUserKey EndLinks DrainNode RemoveNode StartRepair StartScrub ReclaimSpace ConfirmClock BackupMetadata
         MoveDrive RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode Announce HandleReport
@@ -742,6 +743,8 @@ RPCS: dict[str, RpcCase] = {
     ),
     "AdminService/ListTransactions": _admin_rpc(lambda p: pb.ListTransactionsRequest()),
     "AdminService/KeepPayment": _admin_rpc(lambda p: pb.KeepPaymentRequest(payment_id=p.payment_id)),
+    "AdminService/ExcludeTransaction": _admin_rpc(lambda p: pb.ExcludeTransactionRequest(transaction_id="VGH7K2LM9P")),
+    "AdminService/RemoveSmsLayout": _admin_rpc(lambda p: pb.RemoveSmsLayoutRequest(layout_id=UNKNOWN_ID)),
     "AdminService/GetForwarder": _admin_rpc(lambda p: pb.GetForwarderRequest()),
     "AdminService/SetForwarder": _admin_rpc(lambda p: pb.SetForwarderRequest(senders=["MPESA"])),
     "AdminService/DisconnectForwarder": _admin_rpc(lambda p: pb.DisconnectForwarderRequest()),

@@ -97,14 +97,6 @@ RECEIPTS = (
         payer="254712000111",
     ),
     SampleSms(
-        "M-Pesa",
-        "Tanzania",
-        "DLS1MV31S06",
-        "{id} Imethibitishwa. Umepokea Tsh1,500.00 kutoka kwa {name} 0754000111 tarehe 28/12/26 saa 9:12 AM. "
-        "Salio jipya la M-Pesa ni Tsh9,500.00.",
-        payer="0754000111",
-    ),
-    SampleSms(
         "MTN MoMo",
         "Cameroon",
         "17650000307",
@@ -222,30 +214,6 @@ RECEIPTS = (
         payer="70000111",
     ),
     SampleSms(
-        "Orange Money",
-        "Senegal",
-        "PP261228.0912.B40517",
-        "Vous avez recu un transfert de 1500.00FCFA de 770000111 {name}. Ref:{id} .Votre solde 9500.00FCFA.Merci.OFMS",
-        payer="770000111",
-    ),
-    SampleSms(
-        "Orange Money",
-        "Madagascar",
-        "PP261228.0912.B40518",
-        "Vous avez recu un transfert de 1500Ar venant du 0320000111 Nouveau Solde: 9500Ar. Trans Id: {id}. "
-        "Orange Money vous remercie.",
-        payer="0320000111",
-    ),
-    SampleSms(
-        "Orange Money",
-        "Mali",
-        "PP261228.0912.B40519",
-        "Vous avez recu un transfert de 1500 FCFA du 79000111. ID: {id}. Consultez votre nouveau solde sur Max "
-        "it ou au #144#6#. OFM MALI",
-        payer="79000111",
-        has_balance=False,
-    ),
-    SampleSms(
         "Airtel Money",
         "Uganda",
         "176500003020",
@@ -259,14 +227,6 @@ RECEIPTS = (
         "176500003021",
         "RECEIVED. TID{id} UGX 1,500 from 750000111 reference{note}. BalUGX 9,500.",
         payer="750000111",
-        has_time=False,
-    ),
-    SampleSms(
-        "Airtel Money",
-        "Uganda",
-        "176500003022",
-        "RECEIVED UGX 1,500 from 256760000111,{name},storage. Balance UGX 9,500. TID:{id}.",
-        payer="256760000111",
         has_time=False,
     ),
     SampleSms(
@@ -286,26 +246,6 @@ RECEIPTS = (
         " 9500.00.",
         payer="254712000111",
         has_time=False,
-    ),
-    SampleSms(
-        "Airtel Money",
-        "Kenya",
-        "X4HEY21MH25",
-        "{id}. Ksh 1,500 received from {name} 0733000111 on 28/12/26 at 09:12 AM.Bal: Ksh 9500.0.",
-        payer="0733000111",
-    ),
-    SampleSms(
-        "Airtel Money",
-        "Kenya",
-        "X4HEY21MH26",
-        "{id}. You have received Ksh 1,500 from {name} on 28/12/26 09:12 AM. Bal: Ksh 9500.0.",
-    ),
-    SampleSms(
-        "Airtel Money",
-        "Tanzania",
-        "MI261228.0912.Q03227",
-        "Umepokea Tsh1,500.00, 780000111 {name}. Salio jipya ni Tsh9,500.00. Muamala No. {id}",
-        payer="780000111",
     ),
     SampleSms(
         "Telecel Cash",
@@ -343,6 +283,66 @@ RECEIPTS = (
 
 # Payment SMS messages that are truncated or in an unknown format, so they're parsed by their wording.
 OTHER_RECEIPTS = (
+    SampleSms(
+        "M-Pesa",
+        "Tanzania",
+        "DLS1MV31S06",
+        "{id} Imethibitishwa. Umepokea Tsh1,500.00 kutoka kwa {name} 0754000111 tarehe 28/12/26 saa 9:12 AM. "
+        "Salio jipya la M-Pesa ni Tsh9,500.00.",
+        payer="0754000111",
+    ),
+    SampleSms(
+        "Orange Money",
+        "Senegal",
+        "PP261228.0912.B40517",
+        "Vous avez recu un transfert de 1500.00FCFA de 770000111 {name}. Ref:{id} .Votre solde 9500.00FCFA.Merci.OFMS",
+        payer="770000111",
+    ),
+    SampleSms(
+        "Orange Money",
+        "Madagascar",
+        "PP261228.0912.B40518",
+        "Vous avez recu un transfert de 1500Ar venant du 0320000111 Nouveau Solde: 9500Ar. Trans Id: {id}. "
+        "Orange Money vous remercie.",
+        payer="0320000111",
+    ),
+    SampleSms(
+        "Orange Money",
+        "Mali",
+        "PP261228.0912.B40519",
+        "Vous avez recu un transfert de 1500 FCFA du 79000111. ID: {id}. Consultez votre nouveau solde sur Max "
+        "it ou au #144#6#. OFM MALI",
+        payer="79000111",
+        has_balance=False,
+    ),
+    SampleSms(
+        "Airtel Money",
+        "Uganda",
+        "176500003022",
+        "RECEIVED UGX 1,500 from 256760000111,{name},storage. Balance UGX 9,500. TID:{id}.",
+        payer="256760000111",
+        has_time=False,
+    ),
+    SampleSms(
+        "Airtel Money",
+        "Kenya",
+        "X4HEY21MH25",
+        "{id}. Ksh 1,500 received from {name} 0733000111 on 28/12/26 at 09:12 AM.Bal: Ksh 9500.0.",
+        payer="0733000111",
+    ),
+    SampleSms(
+        "Airtel Money",
+        "Kenya",
+        "X4HEY21MH26",
+        "{id}. You have received Ksh 1,500 from {name} on 28/12/26 09:12 AM. Bal: Ksh 9500.0.",
+    ),
+    SampleSms(
+        "Airtel Money",
+        "Tanzania",
+        "MI261228.0912.Q03227",
+        "Umepokea Tsh1,500.00, 780000111 {name}. Salio jipya ni Tsh9,500.00. Muamala No. {id}",
+        payer="780000111",
+    ),
     SampleSms(
         "Airtel Money",
         "Uganda",

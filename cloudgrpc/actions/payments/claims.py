@@ -152,12 +152,18 @@ class PaymentClaims:
         await self.save_changes()
 
     async def expire_orders(self) -> None:
-        """Cancel unclaimed orders that have expired or use a former currency, and delete old transactions."""
+        """Cancel unclaimed orders that have expired or use a former currency, and delete old transactions.
+
+        This also confirms the claims that were only waiting for the daily cap.
+        """
         settings = await self._db.read(site.get_current, self._configured_site)
         for payment_id in await self._db.read(claims.stale_orders, settings.currency, ORDER_BATCH_SIZE):
             await self._db.run(claims.cancel_order, payment_id)
         if await self._db.read(transactions.has_expired_rows):
             await self._db.run(transactions.expire)
+        if await self._db.read(auto_confirm.list_within_caps_again):
+            await self._db.run(auto_confirm.confirm_within_caps)
+            await self.save_changes()
 
     async def concerns(self) -> list[AdminWarning]:
         """Return the warnings about open claims and changed payment numbers, which are used to send alerts."""

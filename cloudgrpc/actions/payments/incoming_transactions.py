@@ -17,20 +17,21 @@ from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.payments.incoming import matching
 from cloudgrpc.core.payments.incoming.forwarder import DEFAULT_PAYMENTS_PER_DAY, PATH, hash_key
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
-from cloudgrpc.core.payments.statements import statement_parser
+from cloudgrpc.core.payments.statements import sms_readings, statement_parser
 from cloudgrpc.errors import ForwarderKeyWrong, ForwarderNeedsPage
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.payments import claim_lists, payment_numbers
-from cloudgrpc.meta.payments.incoming import forwarder, transactions
-from cloudgrpc.meta.payments.matching import alarms, intake
+from cloudgrpc.meta.payments import claim_lists, claims, payment_numbers
+from cloudgrpc.meta.payments.incoming import forwarder, learning, transactions, wallets
+from cloudgrpc.meta.payments.matching import alarms, deliveries, intake
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
+    from decimal import Decimal
 
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.core.accounts.site import SiteSettings
-    from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules, SmsEnvelope
+    from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules, LearnedLayout, SmsEnvelope
     from cloudgrpc.core.payments.incoming.matching import ClaimMatch
     from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
     from cloudgrpc.core.payments.statements.entries import Entry
@@ -47,6 +48,8 @@ class TransactionListing:
     unused: list[ReportedTransaction]
     alarms: list[tuple[ReportedTransaction, Payment]]
     unchecked: list[tuple[ReportedTransaction, Payment]]
+    # By transaction key.
+    balance_gaps: dict[str, Decimal]
 
 
 @dataclass(frozen=True)
@@ -55,6 +58,7 @@ class ForwarderState:
     has_key: bool
     is_silent: bool
     deliveries: list[LastDelivery]
+    layouts: tuple[LearnedLayout, ...]
 
 
 class IncomingTransactions:
@@ -98,6 +102,15 @@ class IncomingTransactions:
     async def dismiss_alarm(self, operator: AdminIdentity, payment_id: str) -> None:
         await self._db.run(alarms.dismiss, payment_id, VISITOR.get(), operator.name)
 
+    async def exclude(self, operator: AdminIdentity, transaction_id: str) -> None:
+        """Mark a transaction as not for storage. Raises: the same errors as `claims.exclude`."""
+        await self._db.run(claims.exclude, transaction_id, VISITOR.get(), operator.name)
+        await self._save_changes()
+
+    async def remove_layout(self, operator: AdminIdentity, layout_id: str) -> None:
+        await self._db.run(learning.remove_layout, layout_id, VISITOR.get(), operator.name)
+        await self._save_changes()
+
     async def check_key(self, key: str) -> None:
         """Reject an unauthorised caller before the SMS is read. Raises: ForwarderKeyWrong."""
         settings = await self._db.read(forwarder.load)
@@ -105,11 +118,11 @@ class IncomingTransactions:
             raise ForwarderKeyWrong
 
     async def deliver(self, key: str, envelope: SmsEnvelope, text: str) -> None:
-        """Process a forwarded SMS. Raises: the same errors as `intake.deliver`."""
-        entry = await asyncio.to_thread(
-            statement_parser.read_message, text, await self._get_currency(), await self._get_own_numbers()
+        """Process a forwarded SMS. Raises: the same errors as `deliveries.deliver`."""
+        sms = await asyncio.to_thread(
+            sms_readings.scan, text, await self._get_currency(), await self._get_own_numbers()
         )
-        await self._db.run(intake.deliver, key, envelope, entry)
+        await self._db.run(deliveries.deliver, key, envelope, sms)
         # Save the change to the nodes before responding, because the phone never resends an SMS once it has a response.
         await self._save_changes()
 
@@ -145,8 +158,9 @@ class IncomingTransactions:
 
 
 def _read_listing(search: str) -> TransactionListing:
+    unused = transactions.list_unused(search)
     return TransactionListing(
-        transactions.list_unused(search), transactions.list_with_alarms(), transactions.list_unchecked()
+        unused, transactions.list_with_alarms(), transactions.list_recent_unchecked(), wallets.measure_gaps(unused)
     )
 
 
@@ -156,8 +170,12 @@ def _read_forwarder_state(configured_site: SiteSettings) -> ForwarderState:
     rules = stored.rules
     # Caps set in a previous currency can't be used, so turn off automatic confirmation and use the default caps.
     if rules.currency != settings.currency:
-        rules = _with_default_caps(replace(rules, confirms=False, max_payment=0, max_day=0), settings)
-    return ForwarderState(rules, bool(stored.key_digest), alarms.is_forwarder_silent(), forwarder.get_last_deliveries())
+        rules = _with_default_caps(
+            replace(rules, confirms=False, max_payment=0, max_day=0, max_overpayment=0), settings
+        )
+    return ForwarderState(
+        rules, bool(stored.key_digest), alarms.is_forwarder_silent(), forwarder.get_last_deliveries(), stored.layouts
+    )
 
 
 def _with_default_caps(rules: ForwarderRules, settings: SiteSettings) -> ForwarderRules:

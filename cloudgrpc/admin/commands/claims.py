@@ -101,6 +101,10 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         titles = ("ID", "Claimed", "Transaction", "Amount", "To", "Customer", "Note")
         render.print_table(titles, [_row(claim) for claim in claims], right=["Amount"])
         print(f"\n{STATEMENT_WARNING}")
+        if any(claim.transaction.balance_gap for claim in claims):
+            print(
+                "An SMS may be missing. Confirm the oldest payment that is on hold for its balance to release the rest."
+            )
     else:
         print("There are no transfers to confirm.")
 
@@ -170,6 +174,8 @@ def _row(claim: pb.PaymentClaim) -> list[str]:
         notes.append("previously rejected")
     if claim.HasField("transaction"):
         notes.append(claim.verdict.replace("_", " "))
+    if claim.transaction.hold:
+        notes.append(describe_hold(claim.transaction))
     notes += [f"possible match: {match.transaction_id} from {match.payer or 'someone'}" for match in claim.proposals]
     cells = [
         short(payment),
@@ -181,6 +187,12 @@ def _row(claim: pb.PaymentClaim) -> list[str]:
         ", ".join(notes),
     ]
     return [render.printable(cell) for cell in cells]
+
+
+def describe_hold(transaction: pb.IncomingTransaction) -> str:
+    gap = transaction.balance_gap
+    difference = f" is {gap.lstrip('-')} {'lower' if gap.startswith('-') else 'higher'} than expected" if gap else ""
+    return f"on hold: {transaction.hold.replace('_', ' ')}{difference}"
 
 
 def _payment_to_json(payment: pb.PaymentRecord) -> dict[str, object]:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.commands.claims import parse_amount
 from cloudgrpc.core.payments.money import format_money
-from cloudgrpc.errors import UsageWrong
+from cloudgrpc.errors import SmsLayoutUnknown, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.flags import add_yes
@@ -60,8 +60,16 @@ def parser_of(_subcommand: str) -> CommandParser:
             metavar="N",
             help="maximum total confirmed by SMS in 24 hours (initially 20 times the highest price)",
         )
+        subparser.add_argument(
+            "--max-overpayment", metavar="N", help="also confirm payments up to this much over the price (initially 0)"
+        )
         add_yes(subparser)
         common.add_json(subparser)
+    description = "Forget a learned SMS format. Payments in that format will wait for you again."
+    forget = actions.add("forget", lambda _: None, description, f"{PROG} forget 5d41402abc4b")
+    forget.set_defaults(handler=_forget)
+    forget.add_argument("layout", metavar="ID", help=f"ID of the format, as shown by {PROG}")
+    common.add_json(forget)
     disconnect = actions.add("disconnect", lambda _: None, "Disable the phone's URL immediately.", f"{PROG} disconnect")
     disconnect.set_defaults(handler=_disconnect)
     return parser
@@ -75,6 +83,9 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
         max_payment=parse_amount(args.max_payment, before.currency) if args.max_payment else before.max_payment,
         max_day=parse_amount(args.max_day, before.currency) if args.max_day else before.max_day,
         new_key=args.new_key,
+        max_overpayment=parse_amount(args.max_overpayment, before.currency)
+        if args.max_overpayment
+        else before.max_overpayment,
     )
     if not request.senders:
         raise UsageWrong(reason="use --sender to specify who sends your payment SMS messages")
@@ -85,6 +96,13 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
         warnings.append("The phone's current URL will stop working.")
     if not warnings or common.confirm_unless_yes(args, warnings, "Continue?"):
         _show(client, args, client.set_forwarder(request))
+
+
+def _forget(client: AdminClient, args: argparse.Namespace) -> None:
+    if args.layout not in {layout.layout_id for layout in client.forwarder().layouts}:
+        raise SmsLayoutUnknown
+    client.remove_sms_layout(args.layout)
+    _show(client, args)
 
 
 def _disconnect(client: AdminClient, args: argparse.Namespace) -> None:
@@ -107,6 +125,9 @@ def _show(client: AdminClient, args: argparse.Namespace, url: str = "") -> None:
         max_payment = format_money(forwarder.max_payment, forwarder.currency)
         max_day = format_money(forwarder.max_day, forwarder.currency)
         print(f"Exact matches are confirmed automatically, up to {max_payment} per payment and {max_day} in 24 hours.")
+        if forwarder.max_overpayment:
+            excess = format_money(forwarder.max_overpayment, forwarder.currency)
+            print(f"Overpayments of up to {excess} are also confirmed.")
     else:
         print(f"You confirm each payment manually. To change this, run: {PROG} set --confirm yes")
     for entry in forwarder.deliveries:
@@ -117,6 +138,10 @@ def _show(client: AdminClient, args: argparse.Namespace, url: str = "") -> None:
         )
     if not forwarder.deliveries:
         print("Your phone hasn't forwarded any messages yet.")
+    if forwarder.layouts:
+        print("\nLearned SMS formats:")
+    for layout in forwarder.layouts:
+        print(render.printable(f"  {layout.layout_id}  {layout.sender}: {layout.pattern}"))
 
 
 def _to_json(forwarder: pb.Forwarder) -> dict[str, object]:
@@ -128,6 +153,16 @@ def _to_json(forwarder: pb.Forwarder) -> dict[str, object]:
         "max_day": forwarder.max_day,
         "currency": forwarder.currency,
         "is_silent": forwarder.is_silent,
+        "max_overpayment": forwarder.max_overpayment,
+        "layouts": [
+            {
+                "layout_id": layout.layout_id,
+                "sender": layout.sender,
+                "pattern": layout.pattern,
+                "learned_at": layout.learned_at,
+            }
+            for layout in forwarder.layouts
+        ],
         "deliveries": [
             {"outcome": delivery.outcome, "delivered_at": delivery.delivered_at, "sender": delivery.sender or None}
             for delivery in forwarder.deliveries

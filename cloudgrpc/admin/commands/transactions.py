@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
+from cloudgrpc.admin.commands.claims import describe_hold
 from cloudgrpc.client.payments import short
 from cloudgrpc.errors import LocalFile, StatementLocked
 from cloudgrpc.terminal import render, terminal
@@ -26,7 +27,7 @@ PROG = "cloudgrpc admin transactions"
 # Higher than the gateway's limit, so that the gateway rejects an oversized file and reports its own limit.
 MAX_READ_BYTES = 800 << 10
 
-TEXT_FIELDS = "transaction_id amount currency payer occurred_at source sender hold alarm payment_id email"
+TEXT_FIELDS = "transaction_id amount currency payer occurred_at source sender hold alarm payment_id email balance_gap"
 
 
 def parser_of(_subcommand: str) -> CommandParser:
@@ -56,6 +57,11 @@ def parser_of(_subcommand: str) -> CommandParser:
     keep = actions.add("keep", lambda _: None, "Keep a payment and dismiss its alert.", f"{PROG} keep 3f9c2a17")
     keep.set_defaults(handler=_keep)
     keep.add_argument("payment", metavar="ID", help="payment ID, or its first few characters")
+
+    description = "Mark an unused transaction as not for storage, so that no claim matches it."
+    exclude = actions.add("exclude", lambda _: None, description, f"{PROG} exclude SGH7K2LM9P")
+    exclude.set_defaults(handler=_exclude)
+    exclude.add_argument("transaction", metavar="TRANSACTION", help="transaction ID")
     return parser
 
 
@@ -115,9 +121,14 @@ def _keep(client: AdminClient, args: argparse.Namespace) -> None:
     common.print_status(f"Kept payment {short(payment)} from {payment.email} unchanged.")
 
 
+def _exclude(client: AdminClient, args: argparse.Namespace) -> None:
+    client.exclude_transaction(args.transaction)
+    common.print_status(render.printable(f"Marked transaction {args.transaction} as not for storage."))
+
+
 def _print_unverified(listing: pb.ListTransactionsResponse) -> None:
     if listing.unchecked:
-        print(f"\nPayments confirmed by SMS but not in a statement yet: {listing.unchecked_count}. The oldest are:")
+        print(f"\nRecent payments confirmed by SMS but not in a statement yet: {listing.unchecked_count}. The oldest:")
         _print_table(listing.unchecked)
     if listing.alarms:
         print("\nThese confirmed payments were reversed or are missing from your statement:")
@@ -134,7 +145,7 @@ def _row(transaction: pb.IncomingTransaction) -> list[str]:
     if transaction.payment_id:
         notes.append(f"payment {transaction.payment_id[:8]} from {transaction.email}")
     elif transaction.hold:
-        notes.append(f"on hold: {transaction.hold.replace('_', ' ')}")
+        notes.append(describe_hold(transaction))
     cells = [
         render.local_time(transaction.occurred_at),
         transaction.transaction_id,

@@ -708,6 +708,13 @@ class MoneyMissing(RecurringWarning):
     count: int
 
 
+class ReversalUnmatched(RecurringWarning):
+    code = "reversal_unmatched"
+    words = "A payment of {amounts} was reversed, but it isn't clear which one. You may have already confirmed it."
+    extra_hint = "Find the reversal in your mobile money account. If it was for storage, record a refund."
+    amounts: str
+
+
 class ForwarderSilent(AdminWarning):
     code = "forwarder_silent"
     words = "Customers are reporting payments, but your phone isn't forwarding the matching SMS messages."

@@ -48,7 +48,9 @@ def try_forwarder(dialogue: LiveTestDialogue) -> None:
         )
         return
     if delivery.outcome == ForwardedSmsOutcome.UNKNOWN_LAYOUT:
-        message = tr("the payment SMS is in an unknown format, so you'll need to confirm these payments manually")
+        message = tr(
+            "the payment SMS is in an unknown format, so you'll need to confirm the first few payments manually"
+        )
         dialogue.report_difference("unknown_layout", message, _bug_report_advice())
     else:
         dialogue.show_success(tr("the payment SMS arrived and its format was recognised"))

@@ -14,11 +14,12 @@ from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.payments.claims import IS_OPEN_CLAIM, LAST_CLAIMED_AT
-from cloudgrpc.meta.payments.incoming import transactions
+from cloudgrpc.meta.payments.incoming import transactions, wallets
 from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
     from collections.abc import Collection
+    from decimal import Decimal
 
 # The maximum number of open claims shown to the admin, oldest first.
 MAX_LISTED = 1000
@@ -40,6 +41,8 @@ class OpenClaim:
     # The incoming transaction with the claimed ID.
     transaction: ReportedTransaction | None
     proposals: list[ReportedTransaction] = field(default_factory=list)
+    # The unexplained change in the balance that is holding up the transaction.
+    balance_gap: Decimal | None = None
 
     @property
     def verdict(self) -> MatchVerdict:
@@ -89,6 +92,8 @@ def open_claims(currency: str, keys: Collection[str] | None = None) -> list[Open
 def open_claims_with_proposals(currency: str) -> list[OpenClaim]:
     """Return the open claims, suggesting unclaimed transactions for those that have no transaction."""
     results = open_claims(currency)
+    gaps = wallets.measure_gaps(claim.transaction for claim in results if claim.transaction)
+    results = [replace(claim, balance_gap=gaps.get(claim.claimed.key)) for claim in results]
     unmatched = [index for index, claim in enumerate(results) if claim.transaction is None]
     if not unmatched:
         return results

@@ -22,6 +22,7 @@ from cloudgrpc.core.accounts.notifications import ClaimRejected
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_day
 from cloudgrpc.core.monitoring.admin_warnings import ClaimsWaiting
 from cloudgrpc.core.payments import reasons, transaction_ids, transfers
+from cloudgrpc.core.payments.incoming.balances import PLACEHOLDER_PREFIX
 from cloudgrpc.core.payments.incoming.transactions import (
     PaymentAlarm,
     ReportedTransaction,
@@ -41,6 +42,7 @@ from cloudgrpc.errors import (
     TooManyClaims,
     TooManyPayments,
     TransactionClaimed,
+    TransactionUnknown,
     TransactionUsed,
 )
 from cloudgrpc.meta import prepared
@@ -49,6 +51,7 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.db import locked, now, rows
+from cloudgrpc.meta.events import events
 from cloudgrpc.meta.payments import crediting, payments, plans
 from cloudgrpc.meta.payments.incoming import reversals, transactions
 from cloudgrpc.meta.payments.models import LastClaim, Payment
@@ -242,6 +245,9 @@ def _mark_used(payment: Payment, confirmation: ClaimConfirmation) -> None:
     transactions.add_aliases(payment_id, keys)
 
     used = replace(transaction, payment_id=payment_id, auto_confirmed_at=now() if confirmation.is_automatic else None)
+    # A statement will list this money under its real ID, which we don't know.
+    if used.transaction_id.startswith(PLACEHOLDER_PREFIX):
+        used = replace(used, source=TransactionSource.TYPED, created_at=now())
     # An admin or script that only entered the ID won't have seen that the transaction was reversed.
     if used.is_reversed:
         used = used.with_alarm(PaymentAlarm.REVERSED)
@@ -296,8 +302,24 @@ def reject(
         # Put the forwarded SMS for this ID on hold. Otherwise, if the SMS was forged, the customer could override the
         # rejection by claiming it again and having it confirmed automatically.
         listed = transactions.get_by_keys([payment.transaction_key]).values()
-        transactions.save([replace(item, hold=TransactionHoldReason.REFUSED) for item in listed if item.sender])
+        transactions.hold([item for item in listed if item.sender], TransactionHoldReason.REFUSED)
     return payments.get_payment(payment_id)
+
+
+def exclude(transaction_id: str, visitor: PeerInfo, operator: str) -> None:
+    """Mark an unused transaction as not for storage, so that no claim matches it.
+
+    Raises: TransactionUnknown, TransactionUsed, DriveRestored.
+    """
+    lock_decisions()
+    transaction = transactions.find(key) if (key := transaction_ids.key(transaction_id)) else None
+    if transaction is None:
+        raise TransactionUnknown
+    _check_unused(transaction.transaction_key, transaction.transaction_id)
+    if transaction.hold != TransactionHoldReason.EXCLUDED:
+        transactions.save([replace(transaction, hold=TransactionHoldReason.EXCLUDED)])
+        event = kinds.TransactionExcluded(reference=transaction.transaction_id)
+        events.record(event, visitor=visitor, operator=operator)
 
 
 def stale_orders(currency: str, limit: int) -> list[str]:

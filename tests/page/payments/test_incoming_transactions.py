@@ -10,8 +10,8 @@ import pytest
 from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.admin_cli import admin
-from support.clients.seller_phone import FakeMpesaAccount, forward
+from support.clients.admin_cli import admin, admin_json
+from support.clients.seller_phone import UNKNOWN_RECEIPTS, FakeMpesaAccount, forward
 from support.program import free_port
 from support.settings import IDLE
 from support.statement_files import build_pdf
@@ -85,6 +85,39 @@ def test_seller_connects_phone_attaches_payment_and_sees_reversal(make_cluster, 
     tab.press("Take back storage")
     expect(tab.page.get_by_text("Confirmed, but the money may be missing")).to_have_count(0)
     assert john_payment().status == "refunded"
+
+
+def test_seller_sees_balance_gap_excludes_money_and_removes_learned_format(make_cluster, console, tmp_path):
+    cluster = open_shop(make_cluster, "KE", "KES")
+    url = admin_json(cluster, "forwarder", "connect", "--sender", "MPESA", "--confirm", "yes", "--yes")["url"]
+    mpesa = FakeMpesaAccount()
+    for number in range(3):
+        forward(url, mpesa.receive_in(UNKNOWN_RECEIPTS[0], f"ULTABCQZ0{number}", 900))
+    statement = tmp_path / "statement.csv"
+    statement.write_text(mpesa.statement)
+    admin(cluster, "transactions", "add", statement)
+    mpesa.send("ULTABCQZXA", 700, fee=13)
+    forward(url, mpesa.receive("ULTABCQZXB", 2000))
+    claim(cluster, "jane@example.org", "ULTABCQZXB")
+
+    tab = console(cluster, "/claims", "phone")
+    expect(tab.page.locator(".claims")).to_contain_text("713 KES lower than expected")
+    tab.expand("Money not linked to an order")
+    tab.expand("Learned SMS formats (1)")
+    tab.assert_accessible()
+    unused = tab.page.locator(".transactions > li", has_text="ULTABCQZ01")
+    unused.get_by_role("button", name="Not for storage").click()
+    tab.press("Mark as not for storage")
+    expect(unused).to_have_count(0)
+
+    tab.press("Senders and limits")
+    tab.field("Also confirm small overpayments").check()
+    tab.field("Largest overpayment").fill("60")
+    tab.press("Save")
+    expect(tab.page.get_by_text("Overpayments of up to")).to_contain_text("60")
+    tab.press("Remove format")
+    tab.press("Remove format")
+    expect(tab.page.get_by_text("Learned SMS formats")).to_have_count(0)
 
 
 def test_franc_amounts_parse_in_local_format_and_no_waiver_is_preselected(make_cluster, console):

@@ -4,7 +4,7 @@ import json
 
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin, admin_json, warning_codes
-from support.clients.seller_phone import FakeMpesaAccount, forward
+from support.clients.seller_phone import UNKNOWN_RECEIPTS, FakeMpesaAccount, forward
 from support.clients.shell_user import ShellUser
 
 MONTH = {"tier_id": "month", "name": "Month", "storage_mb": 10, "price_xaf": 1500, "days": 30}
@@ -41,10 +41,28 @@ def test_forwarder_confirms_claims_automatically_until_phone_is_disconnected(mak
     admin(cluster, "transactions", "keep", alarm["payment_id"])
     assert not admin_json(cluster, "transactions")["alarms"]
 
+    # A statement vouches for three payments in a new layout, and the fourth is then confirmed although it's too high.
+    statement = tmp_path / "statement.csv"
+    for transaction_id in ("ULTABCQZ01", "ULTABCQZ02", "ULTABCQZ03"):
+        forward(url, mpesa.receive_in(UNKNOWN_RECEIPTS[2], transaction_id, 900))
+    statement.write_text(mpesa.statement)
+    admin(cluster, "transactions", "add", statement)
+    assert admin_json(cluster, "forwarder", "set", "--max-overpayment", "60")["max_overpayment"] == 60
+    forward(url, mpesa.receive_in(UNKNOWN_RECEIPTS[2], "ULTABCQZ04", 1554))
+    assert claim("ULTABCQZ04") == []
+    (layout,) = admin_json(cluster, "forwarder")["layouts"]
+    assert layout["pattern"] in admin(cluster, "forwarder")
+    assert admin_json(cluster, "forwarder", "forget", layout["layout_id"])["layouts"] == []
+
+    admin(cluster, "transactions", "exclude", "ULTABCQZ01")
+    mpesa.send("ULTABCQZ05", 700, fee=13)
+    forward(url, mpesa.receive("ULTABCQZ06", 900))
+    gaps = {row["transaction_id"]: row["balance_gap"] for row in admin_json(cluster, "transactions")["unused"]}
+    assert gaps == {"ULTABCQZ02": None, "ULTABCQZ03": None, "ULTABCQZ06": "-713"}
+
     admin(cluster, "forwarder", "disconnect")
     assert forward(url, mpesa.receive("ULTABCQZXD", 1500, "JOHN OTIENO 0733000222")) == 401
     assert claim("ULTABCQZXD")
-    statement = tmp_path / "statement.csv"
     statement.write_text(mpesa.statement)
     assert "Claims confirmed: 1." in admin(cluster, "transactions", "add", statement, "--confirm")
     assert not admin_json(cluster, "payment", "claims")

@@ -4,26 +4,23 @@ from __future__ import annotations
 
 import io
 import time
-from dataclasses import replace
 from functools import partial
 
 import pytest
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules, SmsEnvelope, hash_key
-from cloudgrpc.core.payments.statements import statement_parser
 from cloudgrpc.errors import ClaimChanged, ForwarderKeyWrong, TransactionUsed
 from cloudgrpc.meta.accounts import closed_accounts
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.database import money_replay, restore_mode, revocation_replay
-from cloudgrpc.meta.payments import claim_lists, claims, payment_admin, payments
+from cloudgrpc.meta.payments import claims, payment_admin
 from cloudgrpc.meta.payments.claims import ClaimConfirmation
 from cloudgrpc.meta.payments.incoming import forwarder, transactions
-from cloudgrpc.meta.payments.matching import alarms, auto_confirm, intake
-from support.clients.seller_phone import SENDER, FakeMpesaAccount
+from cloudgrpc.meta.payments.matching import alarms, auto_confirm
+from support.clients.seller_phone import FakeMpesaAccount
 from support.metadata.backups import another_database, back_up, read_records, restore
 from support.metadata.meta_database import visitor
-from support.metadata.purchases import MONTH, order_transfer
+from support.metadata.seller import PRICE, SellerHarness
 
 pytestmark = pytest.mark.quick
 
@@ -31,61 +28,7 @@ A, B, C = "ULTAB7Q2XA", "ULTAB7Q2XB", "ULTAB7Q2XC"
 D = "ULTAB7Q2XD"
 AIRTEL_ID = "X4HEY21MH7L"
 JOHN = "JOHN OTIENO 0733000222"
-KEY = "the phone's key"
-PRICE = 500
 DAY_S = 86_400
-
-
-class SellerHarness:
-    """A seller whose phone is connected and whose balance has been verified by a statement."""
-
-    def __init__(self, database):
-        self.database = database
-        self.mpesa = FakeMpesaAccount()
-        self.configure(hash_key(KEY))
-        self.forward(self.mpesa.receive("UAA0000001", 7, "HER SISTER 0700000333"))
-        self.paste(self.mpesa.statement)
-
-    def configure(self, key_digest="", **changes):
-        rules = {"senders": (SENDER,), "confirms": True, "max_payment": 500, "max_day": 5000, "currency": "KES"}
-        self.database.run(forwarder.configure, ForwarderRules(**rules | changes), key_digest, visitor(), "boss")
-
-    def forward(self, text, sender=SENDER):
-        self.database.run(intake.deliver, KEY, SmsEnvelope(sender), statement_parser.read_message(text, "KES"))
-
-    def paste(self, text):
-        return self.database.run(intake.import_entries, statement_parser.read_statement(text, "KES"), visitor(), "boss")
-
-    def order(self, customer):
-        return order_transfer(self.database, customer, replace(MONTH, currency="KES"))
-
-    def claim(self, transaction_id, customer=None, payer="", payment_id="", **more):
-        customer = customer or self.database.enroll(100)
-        claiming = partial(
-            claims.claim, customer, payment_id or self.order(customer), transaction_id, payer, visitor(), **more
-        )
-        return self.database.run(auto_confirm.claim, claiming).payment_id
-
-    def confirm(self, payment_id, transaction_id, claimed_id=None):
-        confirmation = ClaimConfirmation(payment_id, transaction_id, PRICE, claimed_id=claimed_id)
-        self.database.run(auto_confirm.confirm, confirmation, visitor(), "boss")
-
-    def open_claims(self):
-        return {
-            claim.payment.payment_id: claim
-            for claim in self.database.read(claim_lists.open_claims_with_proposals, "KES")
-        }
-
-    def outcome(self, payment_id):
-        """Return the claim's verdict if it's still open, or else the payment's state."""
-        claim = self.open_claims().get(payment_id)
-        return claim.verdict if claim else self.database.read(payments.get_payment, payment_id).state
-
-    def alarms(self):
-        return {row.transaction_id: row.alarm for row, _ in self.database.read(transactions.list_with_alarms)}
-
-    def warnings(self):
-        return [warning.code for warning in self.database.read(alarms.get_warnings)]
 
 
 @pytest.fixture

@@ -10,13 +10,13 @@ import pytest
 from cloudgrpc.config import Tier
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import payment_ids
-from cloudgrpc.core.payments.incoming.balances import REORDERING_US, BalanceChange, RunningBalance, step_from_entry
+from cloudgrpc.core.payments.incoming.balances import REORDERING_US, BalanceChange, RunningBalance, list_steps
 from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules
 from cloudgrpc.core.payments.incoming.matching import ClaimedPayment, UnlistedConfirmation, evaluate_claim, propose
 from cloudgrpc.core.payments.incoming.transactions import ReportedReversal, ReportedTransaction, merge
 from cloudgrpc.core.payments.offers import build_offer
 from cloudgrpc.core.payments.payment_states import CampayRecord, ExpectedCampayRecord, find_mismatch
-from cloudgrpc.core.payments.statements.entries import Entry, StatementEntryKind
+from cloudgrpc.core.payments.statements.sms_readings import scan
 from cloudgrpc.core.payments.transfers import AmountDifferenceAction, SaleTerms, calculate_sale
 from cloudgrpc.errors import CannotProrate, InvalidField
 from support.metadata.purchases import MONTH
@@ -157,28 +157,32 @@ def step(key, before, after, sent_at):
     return BalanceChange(frozenset([Decimal(before)]), Decimal(after), sent_at, key)
 
 
-def test_balance_step_needs_amount_and_balance_and_allows_fee_on_either_side():
-    sms = Entry(1, "", "ID", StatementEntryKind.RECEIVED, Decimal(100), balance=Decimal(500), fee=Decimal(5))
-    assert step_from_entry(sms, NOW).before == {400, 405}
-    assert step_from_entry(replace(sms, amount=None), NOW) is None
-    assert step_from_entry(replace(sms, balance=None), NOW) is None
+def keys(steps):
+    return [item.transaction_key for item in steps]
+
+
+def test_balance_step_needs_balance_and_allows_fee_on_either_side():
+    sms = "You have received UGX 100 from JANE. Fee: 5. ID: 17650000001."
+    (with_balance,) = list_steps(scan(f"{sms} Balance: 500", "UGX"), NOW)
+    assert with_balance.before == {400, 405}
+    assert not list_steps(scan(sms, "UGX"), NOW)
 
 
 def test_statement_verifies_all_its_steps_and_duplicate_sms_is_not_held():
     steps = [step("first", 0, 100, NOW), step("after a gap", 300, 400, NOW + 1)]
     balance = RunningBalance(waiting=list(steps))
-    assert balance.vouch_for(["first", "after a gap"]) == ["first", "after a gap"]
-    balance.add(steps[-1])
+    assert keys(balance.vouch_for(["first", "after a gap"])) == ["first", "after a gap"]
+    balance.add(steps[-1:])
     assert not balance.waiting
 
 
 def test_early_guess_or_old_confirmation_does_not_change_trusted_balance():
     balance = RunningBalance(trusted=step("first", 0, 100, NOW))
-    assert balance.add(step("guess", 100, 600, NOW - REORDERING_US - 1)) == []
-    assert balance.add(step("old", 40, 50, NOW - DAY_US)) == []
-    assert balance.vouch_for(["old"]) == ["old"]
-    assert balance.add(step("reordered", 100, 200, NOW - REORDERING_US)) == ["reordered"]
-    assert balance.add(step("next", 200, 300, NOW)) == ["next"]
+    assert keys(balance.add([step("guess", 100, 600, NOW - REORDERING_US - 1)])) == []
+    assert keys(balance.add([step("old", 40, 50, NOW - DAY_US)])) == []
+    assert keys(balance.vouch_for(["old"])) == ["old"]
+    assert keys(balance.add([step("reordered", 100, 200, NOW - REORDERING_US)])) == ["reordered"]
+    assert keys(balance.add([step("next", 200, 300, NOW)])) == ["next"]
 
 
 @pytest.mark.parametrize(

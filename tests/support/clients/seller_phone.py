@@ -18,7 +18,24 @@ if TYPE_CHECKING:
 
 SENDER = "MPESA"
 JANE = "JANE WANJIKU 0712345111"
+LANDLORD = "LANDLORD 0722000999"
 HEADINGS = "Receipt No.,Completion Time,Details,Transaction Status,Paid In,Withdrawn,Balance"
+
+# Invented payment SMS layouts that the server has no template for: an advertisement first, a rewording, and a language
+# in which it doesn't know the words for "received" or "balance".
+UNKNOWN_RECEIPTS = (
+    (
+        "Win 1GB with the new M-PESA app! {id} Confirmed. You have received Ksh{amount:,.2f} from {payer} {when} New "
+        "M-PESA balance is Ksh{balance:,.2f}."
+    ),
+    "Transfer Ksh{amount:,.0f} by {payer} {when} Note:{note} Bal:Ksh{balance:,.0f} ID:{id}",
+    "{id} Nigwitikirika. Niwamukira Ksh{amount:,.2f} kuuma {payer} {when}. Matigari ni Ksh{balance:,.2f}.",
+)
+# These don't name their fee.
+UNKNOWN_DEBITS = (
+    "{id} Confirmed.Ksh{amount:,.2f} moved to wallet {payer} {when}. M-PESA balance is Ksh{balance:,.2f}.",
+    "{id} Nigwitikirika. Niwatuma Ksh{amount:,.2f} kuri {payer} {when}. Matigari ni Ksh{balance:,.2f}.",
+)
 
 
 class FakeMpesaAccount:
@@ -37,10 +54,20 @@ class FakeMpesaAccount:
         when = self._record_transaction(transaction_id, f"Funds received from - {_mask_payer(payer)}", amount)
         return f"{transaction_id} Confirmed.You have received Ksh{amount:,.2f} from {payer} {when} {self._balance()}"
 
-    def send(self, transaction_id: str, amount: int, fee: int) -> str:
-        when = self._record_transaction(transaction_id, "Customer Transfer to - 254722***999 LANDLORD", -amount - fee)
-        sent = f"Ksh{amount:,.2f} sent to LANDLORD 0722000999 {when}"
+    def send(self, transaction_id: str, amount: int, fee: int, payee: str = LANDLORD) -> str:
+        when = self._record_transaction(transaction_id, f"Customer Transfer to - {_mask_payer(payee)}", -amount - fee)
+        sent = f"Ksh{amount:,.2f} sent to {payee} {when}"
         return f"{transaction_id} Confirmed. {sent}. {self._balance()} Transaction cost, Ksh{fee:.2f}."
+
+    def receive_in(self, layout: str, transaction_id: str, amount: int, payer: str = JANE, note: str = "drive") -> str:
+        """Receive money, and word its SMS using one of `UNKNOWN_RECEIPTS`."""
+        when = self._record_transaction(transaction_id, f"Funds received from - {_mask_payer(payer)}", amount)
+        return layout.format(id=transaction_id, amount=amount, payer=payer, when=when, note=note, balance=self.balance)
+
+    def send_in(self, layout: str, transaction_id: str, amount: int, fee: int = 0, payee: str = LANDLORD) -> str:
+        """Send money, and word its SMS using one of `UNKNOWN_DEBITS`."""
+        when = self._record_transaction(transaction_id, f"Customer Transfer to - {_mask_payer(payee)}", -amount - fee)
+        return layout.format(id=transaction_id, amount=amount, payer=payee, when=when, balance=self.balance)
 
     def reverse(self, transaction_id: str, original_id: str, amount: int, payer: str = JANE) -> str:
         """Reverse a payment. Only the SMS names the original transaction; the statement names its payer."""

@@ -68,7 +68,9 @@ def claim_message(claim: OpenClaim) -> pb.PaymentClaim:
         was_refused=claim.was_refused,
         resembled_id=claim.resembled_id,
         verdict=claim.verdict,
-        transaction=transaction_message(claim.transaction) if claim.transaction else None,
+        transaction=transaction_message(claim.transaction, balance_gap=claim.balance_gap)
+        if claim.transaction
+        else None,
         proposals=map(transaction_message, claim.proposals),
         are_proposals_of_payer=any(matching.is_from_payer(claim.claimed, proposal) for proposal in claim.proposals),
     )

@@ -12,6 +12,8 @@ from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
+    from decimal import Decimal
+
     from cloudgrpc.actions.payments.incoming_transactions import IncomingTransactions
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.core.payments.incoming.matching import ClaimMatch
@@ -57,7 +59,10 @@ class AdminTransactions:
         listing = await self.incoming.list_transactions(request.search)
         return pb.ListTransactionsResponse(
             success=True,
-            transactions=map(transaction_message, listing.unused[:MAX_LISTED]),
+            transactions=[
+                transaction_message(item, balance_gap=listing.balance_gaps.get(item.transaction_key))
+                for item in listing.unused[:MAX_LISTED]
+            ],
             has_more=len(listing.unused) > MAX_LISTED,
             alarms=[transaction_message(*used) for used in listing.alarms[:MAX_LISTED]],
             unchecked=[transaction_message(*used) for used in listing.unchecked[-MAX_LISTED:]],
@@ -67,6 +72,18 @@ class AdminTransactions:
     async def KeepPayment(self, request: pb.KeepPaymentRequest, operator: AdminIdentity) -> pb.KeepPaymentResponse:
         await self.incoming.dismiss_alarm(operator, views.parse_payment_id(request.payment_id))
         return pb.KeepPaymentResponse(success=True)
+
+    async def ExcludeTransaction(
+        self, request: pb.ExcludeTransactionRequest, operator: AdminIdentity
+    ) -> pb.ExcludeTransactionResponse:
+        await self.incoming.exclude(operator, request.transaction_id)
+        return pb.ExcludeTransactionResponse(success=True)
+
+    async def RemoveSmsLayout(
+        self, request: pb.RemoveSmsLayoutRequest, operator: AdminIdentity
+    ) -> pb.RemoveSmsLayoutResponse:
+        await self.incoming.remove_layout(operator, request.layout_id)
+        return pb.RemoveSmsLayoutResponse(success=True)
 
     async def GetForwarder(self, _request: pb.GetForwarderRequest, _admin: AdminIdentity) -> pb.GetForwarderResponse:
         state = await self.incoming.get_forwarder_state()
@@ -78,7 +95,15 @@ class AdminTransactions:
             max_day=state.rules.max_day,
             currency=state.rules.currency,
             is_silent=state.is_silent,
+            max_overpayment=state.rules.max_overpayment,
         )
+        for layout in state.layouts:
+            forwarder.layouts.add(
+                layout_id=layout.layout_id,
+                sender=layout.sender,
+                pattern=layout.pattern,
+                learned_at=rfc3339(layout.learned_at),
+            )
         for delivery in state.deliveries:
             forwarder.deliveries.add(
                 outcome=delivery.outcome, delivered_at=rfc3339(delivery.delivered_at), sender=delivery.sender
@@ -87,7 +112,9 @@ class AdminTransactions:
 
     async def SetForwarder(self, request: pb.SetForwarderRequest, operator: AdminIdentity) -> pb.SetForwarderResponse:
         senders = tuple(sender.strip() for sender in request.senders)
-        rules = ForwarderRules(senders, request.confirms, request.max_payment, request.max_day)
+        rules = ForwarderRules(
+            senders, request.confirms, request.max_payment, request.max_day, max_overpayment=request.max_overpayment
+        )
         url = await self.incoming.set_forwarder(operator, rules, new_key=request.new_key)
         return pb.SetForwarderResponse(success=True, url=url)
 
@@ -98,7 +125,9 @@ class AdminTransactions:
         return pb.DisconnectForwarderResponse(success=True)
 
 
-def transaction_message(transaction: ReportedTransaction, payment: Payment | None = None) -> pb.IncomingTransaction:
+def transaction_message(
+    transaction: ReportedTransaction, payment: Payment | None = None, balance_gap: Decimal | None = None
+) -> pb.IncomingTransaction:
     return pb.IncomingTransaction(
         transaction_id=transaction.transaction_id,
         amount="" if transaction.amount is None else f"{transaction.amount.normalize():f}",
@@ -112,6 +141,7 @@ def transaction_message(transaction: ReportedTransaction, payment: Payment | Non
         alarm=transaction.alarm,
         payment_id=transaction.payment_id,
         email=payment.email if payment else "",
+        balance_gap=f"{balance_gap.normalize():f}" if balance_gap else "",
     )
 
 

@@ -4,40 +4,56 @@ Each SMS is a step from one balance to the next. A step is verified if it starts
 closing balance then becomes the trusted balance. A step that doesn't match changes nothing, so one forged SMS can't set
 up a second. It's kept waiting instead, because the previous SMS may just be late. The chain of trust starts, or resumes
 after a lost SMS, at a step that the admin or their statement vouches for.
+
+An SMS in an unknown layout gives several alternative steps, such as a credit and a debit. The first one that fits is
+what happened, and the others are dropped.
 """
 
 from __future__ import annotations
 
-from decimal import Decimal  # noqa: TC003  # msgspec reads the annotation at run time
+from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from msgspec import Struct, field
+from msgspec.structs import replace
 
 from cloudgrpc.core.clock import SECOND_US
+from cloudgrpc.core.payments import transaction_ids
+from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction, TransactionHoldReason, TransactionSource
+from cloudgrpc.core.payments.statements import sms_readings
 from cloudgrpc.core.payments.statements.entries import StatementEntryKind
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Sequence
 
-    from cloudgrpc.core.payments.statements.entries import Entry
+    from cloudgrpc.core.payments.statements.sms_readings import ScannedSms, SmsReading
 
 MAX_WAITING_STEPS = 200
+
+# The verified steps are kept to recognise an SMS that is delivered again, and to learn layouts.
+MAX_VERIFIED_STEPS = 100
+
+# After this many messages that didn't fit, someone may be guessing the balance. Nothing more is verified until the
+# admin vouches for a step.
+MAX_MISFITS = 40
 
 # The window within which a mobile network may send two SMS messages out of order. A step never matches if it was sent
 # more than this long before the step it would follow, so a forger can't guess a balance and wait for it to come true.
 REORDERING_US = 300 * SECOND_US
 
-# The directions in which each kind of SMS can move the balance: 1 for up and -1 for down. A reversal can undo a payment
-# in either direction. An unclear SMS could be about a deposit or a purchase.
-SIGNS = {
-    StatementEntryKind.RECEIVED: (1,),
-    StatementEntryKind.PAID_OUT: (-1,),
-    StatementEntryKind.REVERSAL: (-1, 1),
-    StatementEntryKind.UNCLEAR: (-1, 1),
-}
+# The largest fee that a debit may leave unnamed, as shares of its amount and of the balance. The second limit is also
+# roughly the chance that a forger who knows the size of the balance gets it right with their one guess.
+MAX_FEE_OF_AMOUNT = Decimal("0.1")
+MAX_FEE_OF_BALANCE = Decimal("0.01")
+
+# The prefix of the ID that we make up for a payment whose SMS doesn't clearly give one.
+PLACEHOLDER_PREFIX = "SMS-"
+
+# The `layout_id` of a step whose layout can't be learned.
+UNLEARNABLE = "-"
 
 
-class BalanceChange(Struct, frozen=True):
+class BalanceChange(Struct, frozen=True, omit_defaults=True):
     """A change in the balance. `before` has each possible opening balance, as an SMS doesn't say who paid the fee."""
 
     before: frozenset[Decimal]
@@ -45,53 +61,219 @@ class BalanceChange(Struct, frozen=True):
     sent_at: int
     # Empty unless money was received.
     transaction_key: str
+    # Shared by the alternative steps of one SMS. This and the later fields are missing from steps stored by 0.6.0.
+    sms_id: str = ""
+    # The details of money received, so that it can be listed once the step fits.
+    transaction_id: str = ""
+    amount: Decimal | None = None
+    currency: str = ""
+    # The amount, if this SMS could be about the admin sending money. Even a step that fits as a credit may have it,
+    # because a debit fits that way too if two payments of its amount are late.
+    spent: Decimal | None = None
+    # Empty for a built-in layout.
+    layout_id: str = ""
+    # Only kept if another SMS had the same layout, which shows that it doesn't contain a payer's text.
+    layout: str = ""
+    # Whether the admin has restarted the chain since this step failed to fit.
+    is_excused: bool = False
+
+    def has_known_layout(self, learned_ids: Collection[str]) -> bool:
+        return not self.layout_id or self.layout_id in learned_ids
+
+    def to_transaction(self, sender: str, learned_ids: Collection[str], now: int) -> ReportedTransaction:
+        """Return the money received, on hold until the step is verified."""
+        is_known = self.has_known_layout(learned_ids) and bool(self.currency)
+        return ReportedTransaction(
+            self.transaction_key,
+            self.transaction_id,
+            TransactionSource.SMS,
+            self.amount,
+            self.currency,
+            occurred_at=self.sent_at,
+            sender=sender,
+            hold=TransactionHoldReason.BALANCE if is_known else TransactionHoldReason.UNKNOWN_LAYOUT,
+            created_at=now,
+        )
+
+    def follows(self, last: BalanceChange) -> bool:
+        is_same_sms = self == last or (bool(self.sms_id) and self.sms_id == last.sms_id)
+        return last.after in self.before and self.sent_at >= last.sent_at - REORDERING_US and not is_same_sms
 
 
-def step_from_entry(entry: Entry, sent_at: int) -> BalanceChange | None:
-    """Return the balance change that an SMS reports, or None if it doesn't report one."""
-    if entry.amount is None or entry.balance is None or entry.kind not in SIGNS:
-        return None
-    before = {entry.balance - sign * entry.amount + fee for sign in SIGNS[entry.kind] for fee in (0, entry.fee)}
-    return BalanceChange(
-        frozenset(before), entry.balance, sent_at, entry.key if entry.kind == StatementEntryKind.RECEIVED else ""
+def list_steps(sms: ScannedSms, sent_at: int, learned_ids: Collection[str] = ()) -> list[BalanceChange]:
+    """Return the alternative balance changes that an SMS may report, most likely first."""
+    kind = sms.entry.kind
+    is_learned = any(sms_readings.digest(reading.layout) in learned_ids for reading in sms.readings)
+    is_credit = kind == StatementEntryKind.RECEIVED or is_learned
+    # A reversal can undo a payment in either direction, and `reports` finds the payment that it undoes.
+    may_be_spending = kind not in {StatementEntryKind.RECEIVED, StatementEntryKind.REVERSAL}
+    steps = []
+    for reading in sms.readings:
+        if reading.balance is None:
+            continue
+        balance = reading.balance
+        spent = reading.amount if may_be_spending else None
+        if kind != StatementEntryKind.PAID_OUT:
+            before = frozenset(balance - reading.amount + fee for fee in (0, sms.fee))
+            step = BalanceChange(before, balance, sent_at, "", sms.sms_id, spent=spent)
+            # A reversal that was listed as a payment would match itself, and no longer hold the real one.
+            steps.append(step if kind == StatementEntryKind.REVERSAL else _as_credit(step, sms, reading))
+        if not is_credit and not sms.says_received:
+            before = frozenset(balance + reading.amount + fee for fee in (0, sms.fee))
+            steps.append(BalanceChange(before, balance, sent_at, "", sms.sms_id, spent=spent))
+    return steps
+
+
+def choose_transaction_id(sms: ScannedSms) -> str:
+    return sms.transaction_id or f"{PLACEHOLDER_PREFIX}{sms.sms_id.upper()}"
+
+
+def _as_credit(step: BalanceChange, sms: ScannedSms, reading: SmsReading) -> BalanceChange:
+    layout_id = sms_readings.digest(reading.layout) if reading.layout else UNLEARNABLE
+    transaction_id = choose_transaction_id(sms)
+    return replace(
+        step,
+        transaction_key=transaction_ids.key(transaction_id),
+        transaction_id=transaction_id,
+        amount=reading.amount,
+        currency=reading.currency,
+        layout_id="" if sms.entry.is_known_layout else layout_id,
+        layout=reading.layout,
     )
 
 
 class RunningBalance(Struct):
-    """An account's last trusted step, and the steps that don't match it yet.
+    """An account's last trusted step, its recent verified steps, and the steps that don't match yet.
 
-    Both public methods return the keys of the newly verified transactions.
+    `add` and `vouch_for` return the newly verified steps, in order.
     """
 
     trusted: BalanceChange | None = None
+    # In order of arrival.
     waiting: list[BalanceChange] = field(default_factory=list)
+    verified: list[BalanceChange] = field(default_factory=list)
+    # When the forwarder last delivered a payment SMS for this account, or 0 if the row is from 0.6.0.
+    delivered_at: int = 0
 
-    def add(self, step: BalanceChange) -> list[str]:
-        if step != self.trusted and step not in self.waiting:
-            self.waiting = sorted([*self.waiting, step], key=lambda item: item.sent_at)[-MAX_WAITING_STEPS:]
-        return self._extend_chain(self.trusted) if self.trusted else []
+    @property
+    def steps(self) -> list[BalanceChange]:
+        is_unlisted = self.trusted is not None and self.trusted not in self.verified
+        return [*([self.trusted] if self.trusted and is_unlisted else []), *self.verified, *self.waiting]
 
-    def vouch_for(self, transaction_keys: Collection[str]) -> list[str]:
-        verified_keys = []
-        for step in list(self.waiting):
-            if step.transaction_key in transaction_keys and step in self.waiting:
-                self.waiting.remove(step)
-                verified_keys += [step.transaction_key, *self._extend_chain(step)]
-        return verified_keys
+    def has_seen(self, sms_id: str) -> bool:
+        return any(step.sms_id == sms_id for step in self.steps)
 
-    def _extend_chain(self, start: BalanceChange) -> list[str]:
-        """Remove the waiting steps that form a chain from `start`, and return their transaction keys.
+    def add(self, alternatives: Sequence[BalanceChange]) -> list[BalanceChange]:
+        """Add the alternative steps of one SMS."""
+        known = self.steps
+        layout_ids = {step.layout_id for step in known}
+        new = [step if step.layout_id in layout_ids else replace(step, layout="") for step in alternatives]
+        new = [step for step in new if step not in known]
+        misfits = {step.sms_id for step in self.waiting if not step.is_excused}
+        if not misfits:
+            new = self._allow_unnamed_fee(new)
+        self.waiting = [*self.waiting, *new][-MAX_WAITING_STEPS:]
+        return self._extend_chain(self.trusted) if self.trusted and len(misfits) < MAX_MISFITS else []
+
+    def _allow_unnamed_fee(self, alternatives: list[BalanceChange]) -> list[BalanceChange]:
+        """Make the most likely debit fit the trusted balance, if only a small fee is missing.
+
+        A range is far easier to guess than an exact balance, so this must only be tried while every message has fitted.
+        """
+        trusted = self.trusted
+        debit = next((step for step in alternatives if not step.transaction_key), None)
+        if trusted is None or debit is None or not debit.spent or any(step.follows(trusted) for step in alternatives):
+            return alternatives
+        fee = trusted.after - max(debit.before)
+        if 0 < fee <= min(debit.spent * MAX_FEE_OF_AMOUNT, trusted.after * MAX_FEE_OF_BALANCE):
+            return [replace(debit, before=frozenset([trusted.after]))]
+        return alternatives
+
+    def vouch_for(self, transaction_keys: Collection[str], learned_ids: Collection[str] = ()) -> list[BalanceChange]:
+        """Trust the balances that these transactions' messages reported.
+
+        In an unknown layout, what looks like the balance could be the payer's note, so it isn't trusted.
+        """
+        verified = []
+        remaining_keys = set(transaction_keys)
+        for step in sorted(self.waiting, key=lambda item: item.sent_at):
+            if step.transaction_key in remaining_keys and step.has_known_layout(learned_ids) and step in self.waiting:
+                self._accept(step)
+                chain = [step, *self._extend_chain(step)]
+                remaining_keys -= {item.transaction_key for item in chain}
+                verified += chain
+        if verified:
+            self.waiting = [replace(step, is_excused=True) for step in self.waiting]
+        return verified
+
+    def _extend_chain(self, start: BalanceChange) -> list[BalanceChange]:
+        """Accept and return the waiting steps that form a chain from `start`.
 
         The last step in the chain becomes the trusted step, unless a later step is already trusted.
         """
         chain = [start]
-        while following := self._next_after(chain[-1]):
-            self.waiting.remove(following)
-            chain.append(following)
+        while following := [step for step in self.waiting if step.follows(chain[-1])]:
+            chain.append(min(following, key=lambda step: step.sent_at))
+            self._accept(chain[-1])
         if self.trusted is None or self.trusted == start or self.trusted.sent_at <= chain[-1].sent_at:
             self.trusted = chain[-1]
-        return [step.transaction_key for step in chain[1:] if step.transaction_key]
+        return chain[1:]
 
-    def _next_after(self, last: BalanceChange) -> BalanceChange | None:
-        earliest_at = last.sent_at - REORDERING_US
-        return next((step for step in self.waiting if last.after in step.before and step.sent_at >= earliest_at), None)
+    def _accept(self, step: BalanceChange) -> None:
+        self.waiting.remove(step)
+        self.waiting = [other for other in self.waiting if not step.sms_id or other.sms_id != step.sms_id]
+        self.verified = [*self.verified, step][-MAX_VERIFIED_STEPS:]
+
+    def is_linked(self, step: BalanceChange) -> bool:
+        """Return whether a step is verified, or at least starts at the balance in the SMS before it."""
+        return step in self.verified or any(step.follows(other) for other in self._list_previous(step))
+
+    def _list_previous(self, step: BalanceChange) -> list[BalanceChange]:
+        """Return the trusted step and the waiting steps that may come directly before a waiting step."""
+        earlier = [other for other in self.waiting if other.sms_id != step.sms_id and other.sent_at <= step.sent_at]
+        latest = max(reversed(earlier), key=lambda other: other.sent_at, default=None)
+        previous = [other for other in earlier if latest and other.sms_id == latest.sms_id]
+        return [*previous, self.trusted] if self.trusted else previous
+
+    def measure_gap(self, step: BalanceChange) -> Decimal | None:
+        """Return the unexplained change in the balance before a waiting step, or None if there's nothing to compare."""
+        seen = [step]
+        while linked := [item for item in self.waiting if seen[-1].follows(item) and item not in seen]:
+            seen.append(linked[-1])
+        first = seen[-1]
+        earlier = [item for item in self.steps if item not in self.waiting and item.sent_at <= first.sent_at]
+        return min(first.before) - earlier[-1].after if earlier else None
+
+    def may_be_spending(self, step: BalanceChange, learned_ids: Collection[str]) -> bool:
+        """Even a learned layout may be used in both directions, so it only rules this out if its balance fits."""
+        return step.spent is not None and not (step.layout_id in learned_ids and self.is_linked(step))
+
+    def may_have_returned(
+        self, credit: BalanceChange, chain: Sequence[BalanceChange], learned_ids: Collection[str]
+    ) -> bool:
+        """Return whether an SMS that overtook this payment's SMS may say that the same amount was sent back.
+
+        `chain` has the steps that were verified when the payment's SMS arrived.
+        """
+        for step in self.steps:
+            if (
+                step.sms_id == credit.sms_id
+                or step.spent != credit.amount
+                or not self.may_be_spending(step, learned_ids)
+            ):
+                continue
+            is_close = step.sent_at >= credit.sent_at - REORDERING_US
+            is_unexplained = is_close and credit in chain and step in self.waiting and not step.is_excused
+            if step.sent_at > credit.sent_at or step in chain or is_unexplained:
+                return True
+        return False
+
+    def forget_layout(self, layout_id: str) -> None:
+        """Stop the existing steps from counting towards learning a layout."""
+
+        def forget(step: BalanceChange) -> BalanceChange:
+            return replace(step, layout_id=UNLEARNABLE, layout="") if step.layout_id == layout_id else step
+
+        self.trusted = self.trusted and forget(self.trusted)
+        self.waiting = list(map(forget, self.waiting))
+        self.verified = list(map(forget, self.verified))

@@ -29,6 +29,10 @@ DELIVERIES_PER_DAY = 2000
 # between them.
 DEFAULT_PAYMENTS_PER_DAY = 20
 
+# How many different customers' payments the admin must confirm before their SMS layout counts as known.
+CONFIRMATIONS_TO_LEARN = 3
+MAX_LEARNED_LAYOUTS = 50
+
 # How long a claim can wait for its SMS before the forwarder is considered silent.
 SILENCE_US = 1800 * SECOND_US
 
@@ -61,6 +65,8 @@ class ForwarderRules(Struct, frozen=True):
     max_payment: int = 0
     max_day: int = 0
     currency: str = ""
+    # How much more than the price a customer may send and still be confirmed automatically.
+    max_overpayment: int = 0
 
     def check(self) -> None:
         """Validate new rules. Raises: InvalidField."""
@@ -72,6 +78,10 @@ class ForwarderRules(Struct, frozen=True):
         for name, cap in (("max_payment", self.max_payment), ("max_day", self.max_day)):
             if not minimum <= cap <= MAX_PRICE_XAF:
                 raise InvalidField(field=name, reason=field_errors.NotInRange(minimum=1, maximum=MAX_PRICE_XAF))
+        if not 0 <= self.max_overpayment <= self.max_payment:
+            raise InvalidField(
+                field="max_overpayment", reason=field_errors.NotInRange(minimum=0, maximum=self.max_payment)
+            )
 
     def exceeded_cap(self, amount: int, currency: str, confirmed_today: int) -> TransactionHoldReason | None:
         """Return the cap that one more payment would exceed, if any. A payment in another currency always does."""
@@ -80,11 +90,24 @@ class ForwarderRules(Struct, frozen=True):
         return TransactionHoldReason.DAILY_CAP if confirmed_today + amount > self.max_day else None
 
 
+class LearnedLayout(Struct, frozen=True):
+    """An SMS layout that counts as known for one sender. See `statements.sms_readings`."""
+
+    layout_id: str
+    sender: str
+    pattern: str
+    learned_at: int
+
+
 class ForwarderSettings(Struct, frozen=True):
     """The stored forwarder settings. `key_digest` is empty while no phone is connected."""
 
     rules: ForwarderRules = ForwarderRules()
     key_digest: str = ""
+    layouts: tuple[LearnedLayout, ...] = ()
+
+    def list_layout_ids(self, sender: str) -> set[str]:
+        return {layout.layout_id for layout in self.layouts if layout.sender == sender}
 
     def accepts(self, key: str) -> bool:
         return hmac.compare_digest(self.key_digest, hash_key(key))

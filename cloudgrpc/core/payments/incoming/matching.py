@@ -11,8 +11,10 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.payments.incoming import reports
+from cloudgrpc.core.payments.incoming import reports, returns
 from cloudgrpc.core.payments.incoming.transactions import TransactionHoldReason, TransactionSource, is_same_name
 from cloudgrpc.core.payments.statements.entries import StatementEntryKind
 from cloudgrpc.core.payments.statements.parties import is_same_number
@@ -44,6 +46,10 @@ class MatchVerdict(StrEnum):
     PAID_OUT = "paid_out"
     FAILED = "failed"
     REVERSED = "reversed"
+    # The admin may have sent the money back.
+    RETURNED = "returned"
+    # The admin marked the money as not for storage.
+    EXCLUDED = "excluded"
     UNCLEAR = "unclear"
     NOT_FOUND = "not_found"
 
@@ -98,7 +104,9 @@ class ClaimMatch:
     entry: Entry | None = None
 
 
-def evaluate_claim(claim: ClaimedPayment, transaction: ReportedTransaction | None) -> MatchVerdict:
+def evaluate_claim(
+    claim: ClaimedPayment, transaction: ReportedTransaction | None, max_overpayment: int = 0
+) -> MatchVerdict:
     """Compare a claim with the transaction that has the claimed ID."""
     if transaction is None:
         return MatchVerdict.NOT_FOUND
@@ -111,11 +119,13 @@ def evaluate_claim(claim: ClaimedPayment, transaction: ReportedTransaction | Non
         TransactionHoldReason.REFUSED,
     }
     doubts = {
-        MatchVerdict.REVERSED: transaction.is_reversed,
+        MatchVerdict.REVERSED: transaction.is_reversed or transaction.hold == TransactionHoldReason.REVERSAL,
+        MatchVerdict.RETURNED: transaction.hold == TransactionHoldReason.RETURNED,
+        MatchVerdict.EXCLUDED: transaction.hold == TransactionHoldReason.EXCLUDED,
         MatchVerdict.OTHER_CURRENCY: transaction.currency not in {"", claim.currency},
         MatchVerdict.AMBIGUOUS_AMOUNT: transaction.amount is None or lacks_currency,
         MatchVerdict.TOO_OLD: _is_too_old(claim, transaction),
-        MatchVerdict.OTHER_AMOUNT: transaction.amount != claim.amount,
+        MatchVerdict.OTHER_AMOUNT: not 0 <= (transaction.amount or 0) - claim.amount <= max_overpayment,
         MatchVerdict.MAYBE_COUNTED: claim.resembles_used_id or may_be_counted or bool(transaction.payment_id),
         MatchVerdict.CONTESTED: claim.has_rivals,
         MatchVerdict.UNVERIFIED: has_failed_check and transaction.source != TransactionSource.STATEMENT,
@@ -178,6 +188,12 @@ def reconcile(entries: Sequence[Entry], claims: Sequence[ClaimedPayment], now: i
     for reversal in report.reversals:
         for undone in reversal.find_reversed(report.transactions):
             received[undone.transaction_key] = undone.as_reversed()
+
+    for reversal in report.reversals:
+        for suspect in reversal.find_suspects(received.values()):
+            received[suspect.transaction_key] = replace(suspect, hold=TransactionHoldReason.REVERSAL)
+    for returned in returns.find_returned(report.transfers, received.values()):
+        received[returned.transaction_key] = replace(returned, hold=TransactionHoldReason.RETURNED)
 
     claimed_keys = {claim.key for claim in claims}
     mentions: dict[str, list[Entry]] = defaultdict(list)

@@ -1,30 +1,33 @@
 """Reduce statement or SMS entries to what the server stores: incoming transactions and their reversals.
 
-The admin's own spending and the text of the entries are discarded.
+The admin's own spending is only used to find money that they sent back. The text of the entries is discarded.
 """
 
 from __future__ import annotations
 
 import hashlib
 from collections import defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import DAY_US, SECOND_US
 from cloudgrpc.core.payments import transaction_ids
+from cloudgrpc.core.payments.incoming.returns import OutgoingTransfer
 from cloudgrpc.core.payments.incoming.transactions import (
     MINUTE_US,
     ReportedReversal,
     ReportedTransaction,
     TransactionSource,
 )
+from cloudgrpc.core.payments.statements import parties
 from cloudgrpc.core.payments.statements.entries import PENDING, REVERSAL, StatementEntryKind, normalise_words
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
     from cloudgrpc.core.payments.statements.entries import Entry
+    from cloudgrpc.core.payments.statements.sms_readings import ScannedSms
 
 MAX_FIELD_LENGTH = 60
 MAX_NAMED_KEYS = 30
@@ -41,6 +44,7 @@ class TransactionReport:
     period: range = range(0)
     # Keys that the statement lists as failed or cancelled, regardless of what an earlier report said.
     failed_keys: frozenset[str] = frozenset()
+    transfers: list[OutgoingTransfer] = field(default_factory=list)
 
     def find_missing(
         self, unchecked: Collection[ReportedTransaction], senders: Collection[str]
@@ -80,7 +84,40 @@ def from_entries(entries: Sequence[Entry], now: int, utc_offset_s: int = 0) -> T
     ]
     reversals = [_build_reversal(entry, now, offset_us) for entry in reversing]
     failed_keys = frozenset(key for key, group in by_key.items() if any(map(_has_failed_permanently, group)))
-    return TransactionReport(list(received.values()), reversals, _covered_period(entries, offset_us), failed_keys)
+    debits = [entry for entry in entries if entry.kind == StatementEntryKind.PAID_OUT]
+    transfers = [_build_transfer(entry, now, offset_us) for entry in debits]
+    period = _covered_period(entries, offset_us)
+    return TransactionReport(list(received.values()), reversals, period, failed_keys, transfers)
+
+
+def _build_transfer(entry: Entry, now: int, offset_us: int) -> OutgoingTransfer:
+    numbers = [number for number in parties.find_numbers(entry.text) if transaction_ids.key(number) != entry.key]
+    return OutgoingTransfer(
+        frozenset() if entry.amount is None else frozenset([entry.amount, entry.amount + entry.fee]),
+        _latest_time(entry, now, offset_us),
+        tuple(numbers),
+        frozenset(normalise_words(entry.text).split()),
+        is_spending=True,
+    )
+
+
+def transfer_from_sms(sms: ScannedSms, sent_at: int, utc_offset_s: int) -> OutgoingTransfer:
+    """Read a forwarded SMS that isn't a payment as money that the admin sent."""
+    return OutgoingTransfer(
+        frozenset(reading.amount + fee for reading in sms.readings for fee in (0, sms.fee)),
+        max(sent_at, min(find_timestamp(sms.entry, utc_offset_s) or 0, sent_at + DAY_US)) + MINUTE_US,
+        (sms.party_number,) if sms.party_number else (),
+        frozenset(normalise_words(sms.entry.text).split()),
+        is_spending=sms.entry.kind == StatementEntryKind.PAID_OUT,
+    )
+
+
+def find_timestamp(entry: Entry, utc_offset_s: int) -> int | None:
+    return _timestamp(entry, utc_offset_s * SECOND_US)
+
+
+def find_other_key(entry: Entry) -> str:
+    return next(filter(_is_key, map(transaction_ids.key, entry.other_ids)), "")
 
 
 def _has_failed_permanently(entry: Entry) -> bool:
@@ -100,13 +137,13 @@ def _build_transaction(receipts: list[Entry], now: int, offset_us: int) -> Repor
     amounts_agree = len({entry.amount for entry in receipts}) == 1
     return ReportedTransaction(
         transaction_key=first.key,
-        transaction_id=_clean_field(first.transaction_id),
+        transaction_id=clean_field(first.transaction_id),
         source=TransactionSource.STATEMENT if first.is_row else TransactionSource.SMS,
         amount=first.amount if amounts_agree else None,
-        currency=_clean_field(first.currency),
-        other_key=next(filter(_is_key, map(transaction_ids.key, first.other_ids)), ""),
-        payer_number=_clean_field(first.party_number),
-        payer_name=_clean_field(first.party_name),
+        currency=clean_field(first.currency),
+        other_key=find_other_key(first),
+        payer_number=clean_field(first.party_number),
+        payer_name=clean_field(first.party_name),
         network=first.network,
         occurred_at=_timestamp(first, offset_us),
         created_at=now,
@@ -128,14 +165,15 @@ def _build_reversal(entry: Entry, now: int, offset_us: int) -> ReportedReversal:
     facts = f"{named_keys} {entry.amount} {entry.local_time}"
     reversal_id = hashlib.sha256(facts.encode()).hexdigest()
 
+    latest_at = _latest_time(entry, now, offset_us)
+    # The payer is only needed to find a transaction that the entry doesn't name.
+    payer = ("", "") if entry.other_ids else (clean_field(entry.party_number), clean_field(entry.party_name))
+    return ReportedReversal(reversal_id, named_keys, latest_at, entry.amount, *payer, created_at=now)
+
+
+def _latest_time(entry: Entry, now: int, offset_us: int) -> int:
     has_time_of_day = entry.local_time is not None and entry.local_time.time() != time.min
-    latest_at = (_timestamp(entry, offset_us) or now) + (MINUTE_US if has_time_of_day else DAY_US)
-    if entry.other_ids:
-        return ReportedReversal(reversal_id, named_keys, latest_at)
-    payer_number = _clean_field(entry.party_number)
-    return ReportedReversal(
-        reversal_id, named_keys, latest_at, entry.amount, payer_number, _clean_field(entry.party_name)
-    )
+    return (_timestamp(entry, offset_us) or now) + (MINUTE_US if has_time_of_day else DAY_US)
 
 
 def _covered_period(entries: Sequence[Entry], offset_us: int) -> range:
@@ -159,5 +197,5 @@ def _is_key(key: str) -> bool:
     return transaction_ids.MIN_KEY_LENGTH <= len(key) <= transaction_ids.MAX_ID_LENGTH
 
 
-def _clean_field(text: str) -> str:
+def clean_field(text: str) -> str:
     return "".join(filter(str.isprintable, text[:MAX_FIELD_LENGTH]))

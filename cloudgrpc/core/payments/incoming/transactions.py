@@ -25,6 +25,9 @@ RETENTION_US = 60 * DAY_US
 # How long a used transaction is kept if it has an alarm or is still waiting for its statement.
 UNRESOLVED_RETENTION_US = 365 * DAY_US
 
+# How long a payment is listed as waiting for its statement. A personal wallet may never have one.
+UNCHECKED_LISTING_US = 35 * DAY_US
+
 # How far back to look for the transaction that a reversal undoes, if the reversal gives no ID. It may apply to every
 # transaction with the same payer and amount in the shorter window. If there are none, it applies only to the latest one
 # in the longer window. This leaves the previous month's renewal alone.
@@ -42,7 +45,7 @@ class TransactionSource(StrEnum):
 
 
 class TransactionHoldReason(StrEnum):
-    """Why a forwarded transaction is held for the admin to review."""
+    """Why a transaction is held for the admin to review."""
 
     UNKNOWN_LAYOUT = "unknown_layout"
     BALANCE = "balance"
@@ -50,6 +53,17 @@ class TransactionHoldReason(StrEnum):
     REFUSED = "refused"
     PAYMENT_CAP = "payment_cap"
     DAILY_CAP = "daily_cap"
+    # A reversal of this amount couldn't be matched to its transaction.
+    REVERSAL = "reversal"
+    # The admin may have sent this money back.
+    RETURNED = "returned"
+    # The admin marked this money as not for storage.
+    EXCLUDED = "excluded"
+
+
+# These holds are about the money itself, so neither a statement nor a fitting balance lifts them.
+OVERRIDING_HOLDS = (TransactionHoldReason.REVERSAL, TransactionHoldReason.RETURNED, TransactionHoldReason.EXCLUDED)
+CAP_HOLDS = (TransactionHoldReason.PAYMENT_CAP, TransactionHoldReason.DAILY_CAP)
 
 
 class PaymentAlarm(StrEnum):
@@ -114,10 +128,11 @@ class ReportedReversal(Struct, frozen=True):
     named_keys: str
     # The latest time at which the reversal could have happened.
     latest_at: int
-    # These three fields are empty if the report gives the ID of the reversed transaction.
     amount: Decimal | None = None
+    # These two fields are empty if the report gives the ID of the reversed transaction.
     payer_number: str = ""
     payer_name: str = ""
+    created_at: int = 0
 
     def names(self, transaction: ReportedTransaction) -> bool:
         return f" {transaction.transaction_key} " in f" {self.named_keys} "
@@ -140,6 +155,24 @@ class ReportedReversal(Struct, frozen=True):
         similar = sorted(filter(self.resembles, transactions), key=lambda item: item.moment)
         recent = [item for item in similar if item.moment >= self.latest_at - USUAL_REVERSAL_WINDOW_US]
         return recent or similar[-1:]
+
+    def find_suspects(self, transactions: Collection[ReportedTransaction]) -> list[ReportedTransaction]:
+        """Return the earlier transactions of this amount that can't be ruled out, unless the reversal names one.
+
+        If the payer's transaction was found, that rules out those that are known to be from someone else.
+        """
+        if self.amount is None or any(map(self.names, transactions)):
+            return []
+        period = range(self.latest_at - MAX_REVERSAL_WINDOW_US, min(self.latest_at, self.created_at) + 1)
+        earlier = [
+            item for item in transactions if item.amount == self.amount and min(item.moment, item.created_at) in period
+        ]
+        if not any(map(self.resembles, transactions)):
+            return earlier
+        return [item for item in earlier if not self._can_compare_payers(item)]
+
+    def _can_compare_payers(self, transaction: ReportedTransaction) -> bool:
+        return bool((self.payer_number and transaction.payer_number) or (self.payer_name and transaction.payer_name))
 
 
 def is_same_name(first: str, second: str) -> bool:

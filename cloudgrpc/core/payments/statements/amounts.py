@@ -63,6 +63,7 @@ _LOCAL_NAMES: dict[str, tuple[str, ...]] = {
     "RS": ("INR", "LKR", "MUR", "NPR", "PKR"),
     "TK": ("BDT",),
 }
+CURRENCY_NAMES = frozenset(_LOCAL_NAMES).union(*_LOCAL_NAMES.values())
 _ISO_CODE_LETTERS = 3
 _GROUP_DIGITS = 3
 
@@ -71,9 +72,9 @@ _GROUP_DIGITS = 3
 _COMMON_WORDS = "and|bal|est|fee|for|has|new|now|par|ref|sur|tax|tid|via|was"
 _NAMES = "|".join(re.escape(name.lower()) for name in sorted(_LOCAL_NAMES, key=len, reverse=True))
 _CURRENCY = rf"(?:f cfa|{_NAMES}|(?!{_COMMON_WORDS})[a-z]{{3}})(?![a-z'])"
-_DIGITS = r"(?>\d{1,12}(?: \d{3}(?!\d)){0,3}(?:[.,]\d{1,4}(?!\d)){0,4})(?!\d)"
-MONEY_WITH_CURRENCY = rf"(?:{_CURRENCY}\.? ?{_DIGITS}|{_DIGITS} ?{_CURRENCY})"
-MONEY = rf"(?:{MONEY_WITH_CURRENCY}|{_DIGITS})"
+DIGITS = r"(?>\d{1,12}(?: \d{3}(?!\d)){0,3}(?:[.,]\d{1,4}(?!\d)){0,4})(?!\d)"
+MONEY_WITH_CURRENCY = rf"(?:{_CURRENCY}\.? ?{DIGITS}|{DIGITS} ?{_CURRENCY})"
+MONEY = rf"(?:{MONEY_WITH_CURRENCY}|{DIGITS})"
 
 # The longest currency names are "F CFA" and "francs". A cell with more letters is just text that contains a number.
 _MAX_CURRENCY_LETTERS = 6

@@ -1,7 +1,8 @@
 """List each mobile network's payment SMS layouts, and match whole messages against them.
 
 A layout fixes the position of each field, so text typed by the payer is never mistaken for the ID, amount or balance.
-To add a layout, add its template here and a sample to `tests/support/network_messages.py`.
+These layouts are trusted from the first payment. The server learns any other from the admin's confirmations (see
+`sms_readings`), so a new wording doesn't need a template.
 
 In a template, `{field}` is one of `_FIELDS`, `[text]` is optional, and `(one|other)` is a choice. Case, spaces, full
 stops, commas and colons are ignored, because the networks aren't consistent about them. The message may end with an
@@ -31,10 +32,6 @@ TEMPLATES = {
         (
             "{id} Confirmed. {amount} received from {payer} [for account {note}] on {time}. "
             "New (Account|Utility) balance is {balance}. [Transaction cost, {fee}]"
-        ),
-        (
-            "{id} Imethibitishwa. Umepokea {amount} kutoka [kwa] {payer} tarehe {time}. "
-            "Salio (jipya|lako) la M-Pesa ni {balance}"
         ),
     ),
     "MTN MoMo": (
@@ -82,18 +79,11 @@ TEMPLATES = {
             "Vous avez recu {amount} [Frais: (FCFA|{fee}), Taxe: (FCFA|{money})] du {payer}. Le solde de votre compte "
             "est de {balance} Trans ID: {id}"
         ),
-        "Vous avez recu un transfert de {amount} de {payer}. Ref: {id}. Votre solde [est de] {balance}",
-        "Vous avez recu un transfert de {amount} venant du {payer} Nouveau Solde: {balance}. Trans Id: {id}",
-        "Vous avez recu un transfert de {amount} du {payer}. ID: {id}. Consultez votre nouveau solde",
     ),
     "Airtel Money": (
         "RECEIVED. TID {id}. {amount} from {payer} [reference {note}]. Bal {balance}. [Date {time}]",
-        "RECEIVED {amount} from {payer}. Balance {balance}. TID: {id}",
         "TID: {id}. Received {amount} from {payer} on {time}. Bal: {balance} [Sender TID: {other_id}]",
         "You have received {amount} from [MPESA] {payer}. (TID|Txn ID): {id}. Fee: {fee}. Bal: {balance}",
-        "{id}. {amount} received from {payer} on {time}. Bal: {balance}",
-        "{id}. You have received {amount} from {payer} on {time}. Bal: {balance}",
-        "Umepokea {amount}, {payer}. Salio jipya ni {balance}. Muamala No. {id}",
     ),
     "Telecel Cash": (
         (
@@ -147,6 +137,11 @@ def find(message: str) -> PaymentSms | None:
             receipt = PaymentSms(network, **match.groupdict(""))
             return None if _is_suspicious(receipt) else receipt
     return None
+
+
+def is_imitated(message: str) -> bool:
+    """Return whether a simplified message has a built-in layout, but text in it that `find` doesn't trust."""
+    return find(message) is None and any(pattern.match(message) for _, pattern in _patterns())
 
 
 def _is_suspicious(receipt: PaymentSms) -> bool:

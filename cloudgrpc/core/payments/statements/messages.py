@@ -11,7 +11,7 @@ from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.payments import transaction_ids
-from cloudgrpc.core.payments.statements import amounts, dates, entries, layouts, parties, wording
+from cloudgrpc.core.payments.statements import amounts, dates, entries, layouts, parties, sms_tokens, wording
 from cloudgrpc.core.payments.statements.entries import Entry, StatementEntryKind, normalise_words, simplify
 
 if TYPE_CHECKING:
@@ -86,6 +86,9 @@ def _parse_by_wording(unparsed: Entry, message: str, direction: StatementEntryKi
 
     fees = [amounts.parse_sms(fee, currency) for fee in wording.FEE.findall(body)]
     amount, party = _extract_amount_and_party(body)
+    name = parties.find_name(party) if direction == StatementEntryKind.RECEIVED else ""
+    if kind == StatementEntryKind.REVERSAL:
+        name = sms_tokens.read_name(unparsed.text, currency)
     return replace(
         unparsed,
         transaction_id=transaction_id,
@@ -94,7 +97,7 @@ def _parse_by_wording(unparsed: Entry, message: str, direction: StatementEntryKi
         currency=amounts.parse_currency(amount, currency),
         other_ids=tuple(original.upper() for original in originals),
         party_number=parties.find_number(party),
-        party_name=parties.find_name(party) if direction == StatementEntryKind.RECEIVED else "",
+        party_name=name,
         local_time=dates.from_transaction_id(transaction_id) or dates.find(message),
         balance=balances.pop() if len(balances) == 1 else None,
         fee=sum(filter(None, fees), Decimal(0)),

@@ -29,6 +29,11 @@ def find_number(text: str) -> str:
     return match[0].replace(" ", "").lower().replace("x", MASK) if match else ""
 
 
+def find_numbers(text: str) -> list[str]:
+    """Return everything in the text that could be a phone number."""
+    return list(map(find_number, _NUMBER.findall(text)))
+
+
 def find_name(text: str) -> str:
     """Return the name that comes before or after a number, in upper case, or ""."""
     match = _NAME.search(_NUMBER.sub("|", text))

@@ -1,7 +1,7 @@
 """Store the SMS forwarder's settings (a single row in the site settings) and its latest deliveries.
 
-Every change is recorded as a revocation, so that a restore can't bring back a revoked key, a removed sender or a higher
-cap. The revocation uses the access key kind, because release 0.5.0 rejects a journal that contains an unknown kind.
+An admin's change is recorded as a revocation, so that a restore can't bring back a revoked key, a removed sender or
+layout, or a higher cap. It uses the access key kind, because 0.5.0 rejects a journal that contains an unknown kind.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import msgspec
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.core.payments.incoming.forwarder import ForwardedSmsOutcome, ForwarderRules, ForwarderSettings
-from cloudgrpc.core.payments.incoming.transactions import TransactionHoldReason, TransactionSource
+from cloudgrpc.core.payments.incoming.transactions import OVERRIDING_HOLDS, TransactionHoldReason, TransactionSource
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import SiteSetting
 from cloudgrpc.meta.database import revocations
@@ -23,6 +23,7 @@ from cloudgrpc.meta.payments.models import IncomingTransaction, LastDelivery, Wa
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.core.payments.incoming.forwarder import LearnedLayout
 
 # The row's name, also used as the subject of its revocations.
 SETTING = "forwarder"
@@ -37,14 +38,24 @@ def load() -> ForwarderSettings:
 
 
 def configure(rules: ForwarderRules, new_key_digest: str, visitor: PeerInfo, operator: str) -> None:
-    """Replace the rules, and also the key if `new_key_digest` isn't empty."""
+    """Replace the rules, and also the key if `new_key_digest` isn't empty. A new key forgets the learned layouts."""
     overcommit.lock_quotas()
-    _store(ForwarderSettings(rules, new_key_digest or load().key_digest))
+    _store(ForwarderSettings(rules, new_key_digest) if new_key_digest else msgspec.structs.replace(load(), rules=rules))
     revocations.record(RevocationKind.ACCESS_KEY, SETTING)
     event = kinds.ForwarderChanged(
         senders=", ".join(rules.senders), has_new_key=bool(new_key_digest), confirms=rules.confirms
     )
     events.record(event, visitor=visitor, operator=operator)
+
+
+def set_layouts(layouts: tuple[LearnedLayout, ...]) -> None:
+    """Replace the learned layouts. The caller must hold the quota lock."""
+    _store(msgspec.structs.replace(load(), layouts=layouts))
+
+
+def revoke_layout(layout_id: str) -> None:
+    set_layouts(tuple(layout for layout in load().layouts if layout.layout_id != layout_id))
+    revocations.record(RevocationKind.ACCESS_KEY, SETTING)
 
 
 def disconnect(visitor: PeerInfo, operator: str) -> None:
@@ -78,6 +89,7 @@ def _distrust_deliveries() -> None:
         IncomingTransaction.payment_id == "",
         IncomingTransaction.sender != "",
         IncomingTransaction.source == TransactionSource.SMS,
+        IncomingTransaction.hold.not_in([reason.value for reason in OVERRIDING_HOLDS]),
     ).execute()
 
 

@@ -14,10 +14,13 @@ from peewee import chunked, fn
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.incoming.transactions import (
+    OVERRIDING_HOLDS,
     RETENTION_US,
+    UNCHECKED_LISTING_US,
     UNRESOLVED_RETENTION_US,
     PaymentAlarm,
     ReportedTransaction,
+    TransactionHoldReason,
     TransactionSource,
 )
 from cloudgrpc.core.payments.payment_states import PaymentState
@@ -78,8 +81,17 @@ def save(changed: Collection[ReportedTransaction]) -> None:
         IncomingTransaction.insert_many(msgspec.to_builtins(stamped)).execute()
 
 
+def hold(listed: Iterable[ReportedTransaction], reason: TransactionHoldReason) -> None:
+    """Hold the unused ones among these transactions, unless their money is already in doubt."""
+    unused = [transaction for transaction in listed if not transaction.payment_id]
+    save([replace(transaction, hold=reason) for transaction in unused if transaction.hold not in OVERRIDING_HOLDS])
+
+
 def list_unused(search: str = "") -> list[ReportedTransaction]:
-    """Return the newest unused transactions. `search` matches part of an ID, payer name or payer number."""
+    """Return the newest unused transactions. `search` matches part of an ID, payer name or payer number.
+
+    Money that isn't for storage is only found by a search.
+    """
     condition = IncomingTransaction.payment_id == ""
     if search:
         text = replace_nul(search)
@@ -89,6 +101,8 @@ def list_unused(search: str = "") -> list[ReportedTransaction]:
             | IncomingTransaction.payer_number.contains(key)
             | IncomingTransaction.payer_name.contains(text)
         )
+    else:
+        condition &= IncomingTransaction.hold != TransactionHoldReason.EXCLUDED
     return select(condition, MAX_LISTED)
 
 
@@ -100,6 +114,11 @@ def list_with_alarms() -> list[tuple[ReportedTransaction, Payment]]:
 def list_unchecked() -> list[tuple[ReportedTransaction, Payment]]:
     """Return the payments that are backed only by a forwarded SMS and have no alarm."""
     return _with_completed_payments(select(_IS_UNCHECKED & ~_HAS_ALARM))
+
+
+def list_recent_unchecked() -> list[tuple[ReportedTransaction, Payment]]:
+    is_recent = IncomingTransaction.created_at > now() - UNCHECKED_LISTING_US
+    return _with_completed_payments(select(_IS_UNCHECKED & ~_HAS_ALARM & is_recent))
 
 
 def _with_completed_payments(used: list[ReportedTransaction]) -> list[tuple[ReportedTransaction, Payment]]:

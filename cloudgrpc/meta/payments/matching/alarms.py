@@ -2,20 +2,26 @@
 
 from __future__ import annotations
 
+from decimal import Decimal
+from statistics import mode
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, ForwarderSilent, MoneyMissing
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, ForwarderSilent, MoneyMissing, ReversalUnmatched
 from cloudgrpc.core.payments.incoming.forwarder import SILENCE_US, ForwardedSmsOutcome
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import claims, payment_changes, payments
-from cloudgrpc.meta.payments.incoming import forwarder, transactions
+from cloudgrpc.meta.payments.incoming import forwarder, reversals, transactions, wallets
 from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
+
+# The warning can't be dismissed, because it isn't about a particular payment.
+UNMATCHED_REVERSAL_WARNING_US = 2 * DAY_US
 
 
 def get_warnings() -> list[AdminWarning]:
@@ -23,24 +29,48 @@ def get_warnings() -> list[AdminWarning]:
     if alarms := transactions.list_with_alarms():
         latest_at = max(transaction.changed_at for transaction, _ in alarms)
         warnings.append(MoneyMissing(count=len(alarms), latest_at=latest_at))
+    if unmatched := reversals.list_unmatched(since=now() - UNMATCHED_REVERSAL_WARNING_US):
+        amounts = ", ".join(sorted({f"{(item.amount or Decimal(0)).normalize():f}" for item in unmatched}))
+        warnings.append(ReversalUnmatched(amounts=amounts, latest_at=max(item.created_at for item in unmatched)))
     if is_forwarder_silent():
         warnings.append(ForwarderSilent())
     return warnings
 
 
 def is_forwarder_silent() -> bool:
-    """Return whether a claim's payment SMS is overdue and none at all has arrived since its order."""
+    """Return whether a claim's payment SMS is overdue and none has arrived for its payment number since its order."""
     if not forwarder.load().key_digest:
         return False
-    deliveries = [
-        row
-        for row in forwarder.get_last_deliveries()
-        if row.outcome in {ForwardedSmsOutcome.RECEIPT, ForwardedSmsOutcome.UNKNOWN_LAYOUT}
-    ]
-    last_sms_at = deliveries[0].delivered_at if deliveries else 0
-    is_overdue = (Payment.created_at > last_sms_at) & (Payment.claimed_at < now() - SILENCE_US)
-    keys = {row.transaction_key or "" for row in Payment.select().where(claims.IS_OPEN_CLAIM & is_overdue)}
-    return len(transactions.get_by_keys(keys)) < len(keys)
+    overdue = list(Payment.select().where(claims.IS_OPEN_CLAIM & (Payment.claimed_at < now() - SILENCE_US)))
+    listed = transactions.get_by_keys({payment.transaction_key or "" for payment in overdue})
+    unlisted = [payment for payment in overdue if payment.transaction_key not in listed]
+    if not unlisted:
+        return False
+    last_sms_at, fallback_at = _find_last_sms_times()
+    return any(payment.created_at > last_sms_at.get(payment.place_number, fallback_at) for payment in unlisted)
+
+
+def _find_last_sms_times() -> tuple[dict[str, int], int]:
+    """Return the time of the last payment SMS for each payment number, and the time to assume for any other number.
+
+    An SMS doesn't say which number it was sent to, so a wallet belongs to the number that most of its payments chose.
+    """
+    by_number: dict[str, int] = {}
+    unassigned = [0]
+    for wallet in wallets.load_all():
+        steps = wallet.balance.steps
+        last_at = wallet.balance.delivered_at or max((step.sent_at for step in steps), default=0)
+        is_paid = Payment.transaction_key.in_([step.transaction_key for step in steps if step.transaction_key])
+        paid = Payment.select(Payment.place_number).where(is_paid, Payment.received_amount.is_null(False))
+        if numbers := [payment.place_number for payment in paid]:
+            number = mode(numbers)
+            by_number[number] = max(last_at, by_number.get(number, 0))
+        else:
+            unassigned.append(last_at)
+    if by_number:
+        return by_number, max(unassigned)
+    outcomes = {ForwardedSmsOutcome.RECEIPT, ForwardedSmsOutcome.UNKNOWN_LAYOUT}
+    return {}, max((row.delivered_at for row in forwarder.get_last_deliveries() if row.outcome in outcomes), default=0)
 
 
 def dismiss(payment_id: str, visitor: PeerInfo, operator: str) -> None:

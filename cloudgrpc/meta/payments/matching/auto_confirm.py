@@ -1,8 +1,8 @@
-"""Automatically confirm claims that exactly match a forwarded SMS, if the admin has enabled this.
+"""Automatically confirm claims that match a forwarded SMS, if the admin has enabled this.
 
 The confirmation happens in whichever database transaction completes the match: the one for the claim, for the SMS, or
-for the confirmation that makes the running balance consistent again. This way a crash can't leave a match unprocessed,
-and nothing has to poll.
+for the confirmation that makes the running balance consistent again. This way a crash can't leave a match unprocessed.
+Only claims that were over a cap are left for maintenance.
 """
 
 from __future__ import annotations
@@ -12,18 +12,24 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from cloudgrpc.core.payments.incoming.matching import MatchVerdict
+from cloudgrpc.core.payments.incoming.matching import MatchVerdict, evaluate_claim
+from cloudgrpc.core.payments.incoming.transactions import CAP_HOLDS
+from cloudgrpc.core.payments.transfers import AmountDifferenceAction
 from cloudgrpc.errors import BuyerGone
+from cloudgrpc.meta.accounts import overcommit
+from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.payments import claim_lists, claims, payments
 from cloudgrpc.meta.payments.claims import ClaimConfirmation
-from cloudgrpc.meta.payments.incoming import forwarder, transactions, wallets
+from cloudgrpc.meta.payments.incoming import forwarder, learning, reversals, transactions
+from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.payments.models import Payment
+    from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules
+    from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
 
 
 def claim(record_claim: Callable[[], Payment]) -> Payment:
@@ -43,7 +49,7 @@ def confirm(confirmation: ClaimConfirmation, visitor: PeerInfo, operator: str) -
     for transaction in transactions.get_by_keys([payment.transaction_key or ""]).values():
         # If the admin found a different amount from the one in the SMS, they aren't vouching for that SMS.
         if transaction.sender and int(transaction.amount or 0) == payment.received_amount:
-            confirm_matches(wallets.vouch_for([transaction.transaction_key]))
+            confirm_matches(learning.vouch_for([transaction.transaction_key]))
     return payment
 
 
@@ -56,19 +62,58 @@ def confirm_matches(keys: Collection[str]) -> None:
     rules = settings.rules
     if not (keys and settings.key_digest and rules.confirms):
         return
-    for open_claim in claim_lists.open_claims(rules.currency, keys):
-        payment = open_claim.payment
-        transaction = open_claim.transaction
-        if transaction is None or open_claim.verdict != MatchVerdict.MATCHED:
-            continue
-        if transaction.hold or transaction.sender not in rules.senders:
-            continue
+    # Release 0.6.0 stored the reversals that it couldn't match, but held nothing for them.
+    reversals.apply([], transactions.get_by_keys(keys).values())
+    for payment, transaction in _list_confirmable(rules, keys):
         if cap := rules.exceeded_cap(payment.amount_xaf, payment.currency, transactions.sum_auto_confirmed_today()):
-            transactions.save([replace(transaction, hold=cap)])
+            if cap != transaction.hold:
+                transactions.hold([transaction], cap)
             continue
+        if transaction.hold:
+            transactions.save([replace(transaction, hold="")])
         confirmation = ClaimConfirmation(
-            payment.payment_id, payment.operator_reference, payment.amount_xaf, is_automatic=True
+            payment.payment_id,
+            payment.operator_reference,
+            int(transaction.amount or 0),
+            AmountDifferenceAction.AS_ORDERED,
+            is_automatic=True,
         )
         # A removed account's claim stays open so that the admin returns the money.
         with suppress(BuyerGone), DATABASE.atomic():
             claims.confirm(confirmation, visitor=None, operator="")
+
+
+def _list_confirmable(rules: ForwarderRules, keys: Collection[str]) -> list[tuple[Payment, ReportedTransaction]]:
+    """Return the open claims for these transactions that pass every check except the caps."""
+    return [
+        (open_claim.payment, transaction)
+        for open_claim in claim_lists.open_claims(rules.currency, keys)
+        if (transaction := open_claim.transaction)
+        and transaction.hold in {"", *CAP_HOLDS}
+        and transaction.sender in rules.senders
+        and evaluate_claim(open_claim.claimed, transaction, rules.max_overpayment) == MatchVerdict.MATCHED
+    ]
+
+
+def list_within_caps_again() -> list[str]:
+    """Return the keys of the claims that were over a cap, and now fit because time has passed or it was raised."""
+    claimed = Payment.select(Payment.transaction_key).where(claims.IS_OPEN_CLAIM)
+    is_capped = IncomingTransaction.hold.in_([reason.value for reason in CAP_HOLDS])
+    capped = transactions.select(IncomingTransaction.transaction_key.in_(claimed) & is_capped)
+    if not capped:
+        return []
+    settings = forwarder.load()
+    rules = settings.rules
+    if not (settings.key_digest and rules.confirms) or restore_mode.is_restored():
+        return []
+    confirmed_today = transactions.sum_auto_confirmed_today()
+    return [
+        transaction.transaction_key
+        for payment, transaction in _list_confirmable(rules, [item.transaction_key for item in capped])
+        if not rules.exceeded_cap(payment.amount_xaf, payment.currency, confirmed_today)
+    ]
+
+
+def confirm_within_caps() -> None:
+    overcommit.lock_quotas()
+    confirm_matches(list_within_caps_again())

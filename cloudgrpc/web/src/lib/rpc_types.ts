@@ -2342,6 +2342,7 @@ export interface IncomingTransaction {
   alarm?: string;
   paymentId?: string;
   email?: string;
+  balanceGap?: string;
 }
 
 export interface MatchStatementRequest {
@@ -2421,6 +2422,22 @@ export interface KeepPaymentResponse {
   success?: boolean;
 }
 
+export interface ExcludeTransactionRequest {
+  transactionId?: string;
+}
+
+export interface ExcludeTransactionResponse {
+  success?: boolean;
+}
+
+export interface RemoveSmsLayoutRequest {
+  layoutId?: string;
+}
+
+export interface RemoveSmsLayoutResponse {
+  success?: boolean;
+}
+
 export type GetForwarderRequest = object;
 
 export interface GetForwarderResponse {
@@ -2437,6 +2454,8 @@ export interface Forwarder {
   currency?: string;
   deliveries?: ForwarderDelivery[];
   isSilent?: boolean;
+  maxOverpayment?: number;
+  layouts?: SmsLayout[];
 }
 
 export interface ForwarderDelivery {
@@ -2445,12 +2464,20 @@ export interface ForwarderDelivery {
   sender?: string;
 }
 
+export interface SmsLayout {
+  layoutId?: string;
+  sender?: string;
+  pattern?: string;
+  learnedAt?: string;
+}
+
 export interface SetForwarderRequest {
   senders?: string[];
   confirms?: boolean;
   maxPayment?: number;
   maxDay?: number;
   newKey?: boolean;
+  maxOverpayment?: number;
 }
 
 export interface SetForwarderResponse {
@@ -3510,6 +3537,8 @@ export interface AdminCalls {
   ImportTransactions: [ImportTransactionsRequest, ImportTransactionsResponse];
   ListTransactions: [ListTransactionsRequest, ListTransactionsResponse];
   KeepPayment: [KeepPaymentRequest, KeepPaymentResponse];
+  ExcludeTransaction: [ExcludeTransactionRequest, ExcludeTransactionResponse];
+  RemoveSmsLayout: [RemoveSmsLayoutRequest, RemoveSmsLayoutResponse];
   GetForwarder: [GetForwarderRequest, GetForwarderResponse];
   SetForwarder: [SetForwarderRequest, SetForwarderResponse];
   DisconnectForwarder: [DisconnectForwarderRequest, DisconnectForwarderResponse];
@@ -3734,6 +3763,7 @@ export interface Concerns {
   "payments": { node_id: string; count: number };
   "claims": { node_id: string; latest_at: number; count: number; amounts: string; url: string };
   "money_missing": { node_id: string; latest_at: number; count: number };
+  "reversal_unmatched": { node_id: string; latest_at: number; amounts: string };
   "places_changed": { node_id: string; latest_at: number; operator: string; places: string };
   "forwarder_silent": { node_id: string };
   "reports": { node_id: string; count: number };
@@ -4174,6 +4204,9 @@ export interface Events {
   "transactions.imported": { count: number };
   "forwarder.changed": { senders: string; has_new_key: boolean; confirms: boolean };
   "forwarder.disconnected": object;
+  "forwarder.layout_learned": { sender: string };
+  "forwarder.layout_removed": { sender: string };
+  "transactions.excluded": { reference: string };
   "site.announced": { count: number; text: string };
   "voucher.made": { tier_name: string; count: number };
   "voucher.revoked": { voucher_id: string };

@@ -6,7 +6,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { money } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
-import type { Forwarder } from "../../../lib/rpc_types.ts";
+import type { Forwarder, SmsLayout } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
 import { useLive } from "../../lib/live_updates.ts";
 import { formatTimestamp } from "../../lib/texts.ts";
@@ -47,7 +47,8 @@ export function SmsForwarding(): JSX.Element {
 }
 
 function ForwarderStatus(forwarder: Forwarder): JSX.Element {
-  const { senders = [], confirms, maxPayment, maxDay, currency, deliveries, isSilent } = forwarder;
+  const { senders = [], confirms, maxPayment, maxDay, maxOverpayment, currency, deliveries, isSilent, layouts } =
+    forwarder;
   const caps = { payment: money(maxPayment, currency), day: money(maxDay, currency) };
   return (
     <>
@@ -61,6 +62,9 @@ function ForwarderStatus(forwarder: Forwarder): JSX.Element {
           ? t("Exact matches are confirmed automatically, up to {payment} per payment and {day} per 24 hours.", caps)
           : t("You confirm each payment yourself.")}
       </p>
+      {confirms && !!maxOverpayment && (
+        <p>{t("Overpayments of up to {amount} are also confirmed.", { amount: money(maxOverpayment, currency) })}</p>
+      )}
       <ul class="small quiet">
         <li>{t("Senders: {senders}", { senders: senders.join(", ") })}</li>
         {deliveries?.map(({ outcome = "", deliveredAt, sender = "" }) => (
@@ -72,8 +76,41 @@ function ForwarderStatus(forwarder: Forwarder): JSX.Element {
         <ActionButton needs="own" name={t("Senders and limits")} run={() => editForwarder(forwarder)} />
         <ActionButton name={t("Disconnect phone")} run={askToDisconnect} />
       </p>
+      {layouts && <LearnedLayouts layouts={layouts} />}
     </>
   );
+}
+
+function LearnedLayouts({ layouts }: { layouts: SmsLayout[] }): JSX.Element {
+  return (
+    <details>
+      <summary>{t("Learned SMS formats ({n})", { n: layouts.length })}</summary>
+      <ul class="transactions">
+        {layouts.map((layout) => (
+          <li key={`${layout.sender} ${layout.layoutId}`}>
+            <div class="small">
+              <p class="mono">{layout.pattern}</p>
+              <p class="quiet">{layout.sender} · {formatTimestamp(layout.learnedAt)}</p>
+            </div>
+            <ActionButton name={t("Remove format")} run={() => askToRemoveLayout(layout)} />
+          </li>
+        ))}
+      </ul>
+    </details>
+  );
+}
+
+function askToRemoveLayout({ layoutId, pattern }: SmsLayout): void {
+  confirmAction({
+    title: t("Remove format"),
+    lines: [
+      pattern,
+      t("Payments in this format will wait for you, until you've confirmed it for three customers again."),
+    ],
+    button: t("Remove format"),
+    isLoss: true,
+    submit: () => call("RemoveSmsLayout", { layoutId }),
+  });
 }
 
 function editForwarder(old: Forwarder): void {
@@ -87,6 +124,7 @@ function editForwarder(old: Forwarder): void {
         confirms: !!fields.confirms,
         maxPayment: parseWholeAmount(fields.maxPayment, old.currency) || old.maxPayment,
         maxDay: parseWholeAmount(fields.maxDay, old.currency) || old.maxDay,
+        maxOverpayment: parseWholeAmount(fields.maxOverpayment, old.currency),
         newKey: !old.hasKey,
       });
       if (url) return () => showWebhookUrl(url);
@@ -94,8 +132,11 @@ function editForwarder(old: Forwarder): void {
   });
 }
 
-function ForwarderFields({ senders = [], confirms, maxPayment, maxDay, currency }: Forwarder): JSX.Element {
+function ForwarderFields(
+  { senders = [], confirms, maxPayment, maxDay, maxOverpayment, currency }: Forwarder,
+): JSX.Element {
   const [isAutomatic, setAutomatic] = useState(confirms);
+  const [allowsMore, setAllowsMore] = useState(!!maxOverpayment);
   return (
     <>
       <div>
@@ -123,6 +164,17 @@ function ForwarderFields({ senders = [], confirms, maxPayment, maxDay, currency 
             first={maxPayment?.toString()}
           />
           <AmountField label={t("Limit per 24 hours")} name="maxDay" currency={currency} first={maxDay?.toString()} />
+          <div onInput={(event) => setAllowsMore((event.target as HTMLInputElement).checked)}>
+            <Check label={t("Also confirm small overpayments")} name="allowsMore" isOn={allowsMore} />
+          </div>
+          {allowsMore && (
+            <AmountField
+              label={t("Largest overpayment")}
+              name="maxOverpayment"
+              currency={currency}
+              first={maxOverpayment?.toString()}
+            />
+          )}
         </>
       )}
     </>

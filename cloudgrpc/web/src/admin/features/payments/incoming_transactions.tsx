@@ -77,7 +77,15 @@ export function IncomingTransactions(
             {transactions?.map((transaction) => (
               <li key={transaction.transactionId}>
                 <Transaction of={transaction} />
-                <ActionButton name={t("Link to order")} run={() => askForCustomer(transaction)} />
+                <p class="buttons">
+                  <ActionButton name={t("Link to order")} run={() => askForCustomer(transaction)} />
+                  {transaction.hold !== "excluded" && (
+                    <ActionButton
+                      name={t("Not for storage")}
+                      run={() => askToExclude(transaction)}
+                    />
+                  )}
+                </p>
               </li>
             ))}
           </ul>
@@ -88,6 +96,7 @@ export function IncomingTransactions(
       {unchecked && (
         <details>
           <summary>{t("Confirmed by SMS but not yet on a statement ({n})", { n: uncheckedCount })}</summary>
+          <p class="small quiet">{t("Payments stay in this list for 35 days.")}</p>
           <ul class="transactions">
             {unchecked.map((transaction) => (
               <li key={transaction.transactionId}>
@@ -99,6 +108,18 @@ export function IncomingTransactions(
       )}
     </>
   );
+}
+
+function askToExclude(transaction: IncomingTransaction): void {
+  confirmAction({
+    title: t("Not for storage"),
+    lines: [
+      t("No claim will match this money, and it will be hidden from this list. You can still search for it and link it to an order."),
+    ],
+    fields: <Transaction of={transaction} />,
+    button: t("Mark as not for storage"),
+    submit: () => call("ExcludeTransaction", { transactionId: transaction.transactionId }),
+  });
 }
 
 /** The admin can enter any account. Accounts with an open claim are offered as suggestions. */

@@ -7,21 +7,43 @@ import { formatTimestamp } from "../../lib/texts.ts";
 
 /** Reasons why a forwarded SMS may be fake, keyed by the transaction's `hold` value. */
 const SMS_WARNINGS: Record<string, Message> = {
-  unknown_layout: msg("This SMS is in an unknown format. Check your mobile money account."),
+  unknown_layout: msg(
+    "This SMS is in an unknown format. Check your mobile money account. A format is usually learned once you've confirmed it for three customers.",
+  ),
   balance: msg(
     "The balance in this SMS is inconsistent with your last known balance. Check your mobile money account.",
   ),
   refused: msg("You've already rejected a claim for this transaction."),
 };
 
+/** Reasons why the money may not pay for storage, even if it's on a statement. */
+const MONEY_WARNINGS: Record<string, Message> = {
+  reversal: msg("A payment of this amount was reversed, and it may be this one. Check your mobile money account."),
+  returned: msg("The same amount may have left your account afterwards. Check whether you sent this payment back."),
+  excluded: msg("You marked this money as not for storage."),
+};
+
 /** Return the reason why the admin shouldn't trust a transaction, or "" if there isn't one. */
-export function transactionWarning({ isReversed, source, hold = "", paymentId }: IncomingTransaction): string {
+export function transactionWarning(transaction: IncomingTransaction): string {
+  const { isReversed, source, hold = "", paymentId, balanceGap } = transaction;
   if (isReversed) {
     return t(
       "This transaction may have been reversed. A reversal matches either this transaction or another with the same payer and amount.",
     );
   }
-  return source !== "statement" && !paymentId && SMS_WARNINGS[hold] ? translate(SMS_WARNINGS[hold]) : "";
+  if (paymentId) return "";
+  if (MONEY_WARNINGS[hold]) return translate(MONEY_WARNINGS[hold]);
+  if (source === "statement") return "";
+  if (balanceGap) return describeGap(balanceGap, transaction.currency);
+  return SMS_WARNINGS[hold] ? translate(SMS_WARNINGS[hold]) : "";
+}
+
+function describeGap(gap: string, currency?: string): string {
+  const values = { amount: amountText({ amount: gap.replace("-", ""), currency }) };
+  const difference = gap.startsWith("-")
+    ? t("Your balance is {amount} lower than expected, so an SMS is missing or this one is fake.", values)
+    : t("Your balance is {amount} higher than expected, so an SMS is missing or this one is fake.", values);
+  return `${difference} ${t("Check the oldest waiting payment in your account. Confirming it releases the rest.")}`;
 }
 
 export function amountText({ amount, currency }: IncomingTransaction): string {

@@ -1,0 +1,120 @@
+"""Act on the admin's word that payments are real: learn their SMS layouts, and trust their balances."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.payments.incoming.balances import UNLEARNABLE
+from cloudgrpc.core.payments.incoming.forwarder import CONFIRMATIONS_TO_LEARN, MAX_LEARNED_LAYOUTS, LearnedLayout
+from cloudgrpc.core.payments.incoming.transactions import (
+    OVERRIDING_HOLDS,
+    TransactionHoldReason,
+    TransactionSource,
+)
+from cloudgrpc.core.payments.payment_states import PaymentState
+from cloudgrpc.meta.accounts import overcommit
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.payments.incoming import forwarder, transactions, wallets
+from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.core.payments.incoming.balances import BalanceChange, RunningBalance
+    from cloudgrpc.meta.payments.incoming.wallets import LoadedWallet
+
+
+def vouch_for(keys: Collection[str]) -> list[str]:
+    """Accept that these transactions' SMS messages are real, and return the keys that this has verified."""
+    released = []
+    for wallet in wallets.load_all():
+        balance = wallet.balance
+        vouched_keys = set(keys)
+        verified = []
+        for layout_id in {step.layout_id for step in balance.steps if step.transaction_key in keys}:
+            if confirmed := _learn(wallet, layout_id):
+                vouched_keys.update(step.transaction_key for step in confirmed)
+                verified += [step for step in balance.verified if step.layout_id == layout_id]
+                _hold_for_balance([step for step in balance.waiting if step.layout_id == layout_id])
+        learned_ids = forwarder.load().list_layout_ids(wallet.sender)
+        chain = balance.vouch_for(vouched_keys, learned_ids)
+        wallet.save()
+        wallet.list_payments(chain, learned_ids)
+        released += wallets.release([*verified, *chain], learned_ids)
+    return released
+
+
+def _learn(wallet: LoadedWallet, layout_id: str) -> list[BalanceChange]:
+    """Learn a layout if enough of its payments are confirmed, and return their steps. Otherwise, return []."""
+    settings = forwarder.load()
+    is_full = len(settings.layouts) >= MAX_LEARNED_LAYOUTS
+    if is_full or layout_id in {"", UNLEARNABLE, *settings.list_layout_ids(wallet.sender)}:
+        return []
+    by_witness = _group_confirmed(wallet.balance, layout_id)
+    confirmed = [step for steps in by_witness.values() for step in steps]
+    layout = max((step.layout for step in confirmed), default="")
+    if len(by_witness) < CONFIRMATIONS_TO_LEARN or not layout:
+        return []
+    forwarder.set_layouts((*settings.layouts, LearnedLayout(layout_id, wallet.sender, layout, now())))
+    events.record(kinds.SmsLayoutLearned(sender=wallet.sender))
+    return confirmed
+
+
+def _group_confirmed(balance: RunningBalance, layout_id: str) -> dict[str, list[BalanceChange]]:
+    """Return a layout's confirmed steps, grouped by customer so that one customer can't teach us a layout.
+
+    A transaction in a statement doesn't depend on any customer's word, so it forms its own group.
+    """
+    readings = Counter(step.sms_id for step in balance.steps if step.transaction_key)
+    steps = {
+        step.transaction_key: step
+        for step in balance.steps
+        if step.layout_id == layout_id and (readings[step.sms_id] == 1 or balance.is_linked(step))
+    }
+    groups = defaultdict(list)
+    for key, transaction in transactions.get_by_keys(steps).items():
+        if transaction.amount is None or transaction.amount != steps[key].amount or transaction.is_reversed:
+            continue
+        if transaction.source == TransactionSource.STATEMENT:
+            groups[key].append(steps[key])
+        elif transaction.payment_id and transaction.auto_confirmed_at is None:
+            payment = Payment.get_by_id(transaction.payment_id)
+            if payment.state == PaymentState.COMPLETED and payment.received_amount == int(transaction.amount):
+                groups[payment.account_id].append(steps[key])
+    return groups
+
+
+def _hold_for_balance(waiting: list[BalanceChange]) -> None:
+    listed = transactions.get_by_keys(step.transaction_key for step in waiting).values()
+    unknown = [item for item in listed if item.hold == TransactionHoldReason.UNKNOWN_LAYOUT]
+    transactions.save([replace(item, hold=TransactionHoldReason.BALANCE) for item in unknown])
+
+
+def remove_layout(layout_id: str, visitor: PeerInfo, operator: str) -> None:
+    """Forget a learned layout, and hold the unused payments that may have had it."""
+    overcommit.lock_quotas()
+    layouts = forwarder.load().layouts
+    senders = [layout.sender for layout in layouts if layout.layout_id == layout_id]
+    if not senders:
+        return
+    forwarder.revoke_layout(layout_id)
+    for wallet in wallets.load_all():
+        wallet.balance.forget_layout(layout_id)
+        wallet.save()
+    # Only a built-in layout names its network.
+    unused = transactions.select(
+        (IncomingTransaction.payment_id == "")
+        & IncomingTransaction.sender.in_(senders)
+        & (IncomingTransaction.network == "")
+    )
+    kept_holds = {*OVERRIDING_HOLDS, TransactionHoldReason.REFUSED}
+    transactions.save(
+        [replace(item, hold=TransactionHoldReason.UNKNOWN_LAYOUT) for item in unused if item.hold not in kept_holds]
+    )
+    events.record(kinds.SmsLayoutRemoved(sender=", ".join(senders)), visitor=visitor, operator=operator)

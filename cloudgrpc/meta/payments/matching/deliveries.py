@@ -1,0 +1,184 @@
+"""Process an SMS from the forwarder: follow the balance, list the money received, and hold the money that went back."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_day
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.payments import transaction_ids
+from cloudgrpc.core.payments.incoming import balances, reports
+from cloudgrpc.core.payments.incoming.forwarder import DELIVERIES_PER_DAY, ForwardedSmsOutcome
+from cloudgrpc.core.payments.incoming.reports import TransactionReport
+from cloudgrpc.core.payments.incoming.returns import OutgoingTransfer
+from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction, TransactionHoldReason, TransactionSource
+from cloudgrpc.core.payments.statements.entries import StatementEntryKind
+from cloudgrpc.errors import ForwarderKeyWrong, TooManyDeliveries
+from cloudgrpc.meta.accounts import rate_limits
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.models import Cluster
+from cloudgrpc.meta.payments import claims
+from cloudgrpc.meta.payments.incoming import forwarder, recording, reversals, transactions, wallets
+from cloudgrpc.meta.payments.matching import auto_confirm
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.payments.incoming.balances import BalanceChange
+    from cloudgrpc.core.payments.incoming.forwarder import SmsEnvelope
+    from cloudgrpc.core.payments.statements.sms_readings import ScannedSms
+    from cloudgrpc.meta.payments.incoming.wallets import LoadedWallet
+
+
+def deliver(key: str, envelope: SmsEnvelope, sms: ScannedSms) -> None:
+    """Store the financial details from a forwarded SMS, and confirm the claims that it settles.
+
+    Raises: ForwarderKeyWrong, TooManyDeliveries, DriveRestored.
+    """
+    claims.lock_decisions()
+    settings = forwarder.load()
+    if not settings.accepts(key):
+        raise ForwarderKeyWrong
+    if envelope.sender not in settings.rules.senders:
+        outcome = ForwardedSmsOutcome.UNLISTED_SENDER if sms.entry.is_known_layout else ForwardedSmsOutcome.OTHER
+        forwarder.record_delivery(outcome, envelope.sender)
+        return
+    if wait_us := rate_limits.take([per_day("forwarded SMS", DELIVERIES_PER_DAY)]):
+        raise TooManyDeliveries(seconds=ceil_seconds(wait_us))
+
+    current_time = now()
+    sent_at = envelope.sent_at if 0 < envelope.sent_at < current_time else current_time
+    wallet = wallets.load(envelope.sender, envelope.sim)
+    delivery = _Delivery(sms, wallet, settings.list_layout_ids(envelope.sender), sent_at, Cluster.get().utc_offset_s)
+    forwarder.record_delivery(delivery.process(), envelope.sender)
+
+
+@dataclass(frozen=True)
+class _Delivery:
+    sms: ScannedSms
+    wallet: LoadedWallet
+    learned_ids: set[str]
+    sent_at: int
+    utc_offset_s: int
+
+    def process(self) -> ForwardedSmsOutcome:
+        balance = self.wallet.balance
+        is_repeated = balance.has_seen(self.sms.sms_id)
+        steps = balances.list_steps(self.sms, self.sent_at, self.learned_ids)
+        new_steps = [] if is_repeated else self._drop_known_credits(steps)
+        chain = balance.add(new_steps) if new_steps else []
+
+        # A repeated SMS is stored again, because a restore may have kept its step and lost its transaction.
+        own_steps = [step for step in balance.steps if step.sms_id == self.sms.sms_id]
+        credit = self._choose_credit(own_steps or steps)
+        payment = self._build_payment(credit, has_steps=bool(steps))
+        report = reports.from_entries([self.sms.entry], now(), self.utc_offset_s)
+        recording.store(TransactionReport([payment] if payment else [], report.reversals))
+        self.wallet.list_payments([*self._list_following(), *chain], self.learned_ids)
+        if credit and not is_repeated:
+            self._hold_after_payment(credit, chain)
+        if not is_repeated:
+            self._hold_after_possible_debit(own_steps or steps, chain, payment)
+
+        if payment:
+            balance.delivered_at = now()
+        if payment or new_steps:
+            self.wallet.save()
+        auto_confirm.confirm_matches(wallets.release(chain, self.learned_ids))
+        if payment is None:
+            return ForwardedSmsOutcome.OTHER
+        is_unknown = payment.hold == TransactionHoldReason.UNKNOWN_LAYOUT
+        return ForwardedSmsOutcome.UNKNOWN_LAYOUT if is_unknown else ForwardedSmsOutcome.RECEIPT
+
+    def _drop_known_credits(self, steps: list[BalanceChange]) -> list[BalanceChange]:
+        """Only take the balance from the first SMS for a transaction ID.
+
+        Confirming a payment makes its SMS balance trusted, so a second SMS with the same ID must not introduce another.
+        """
+        known = transactions.get_by_keys({step.transaction_key for step in steps} - {""})
+        forwarded_keys = {key for key, transaction in known.items() if transaction.sender}
+        return [step for step in steps if step.transaction_key not in forwarded_keys]
+
+    def _choose_credit(self, steps: list[BalanceChange]) -> BalanceChange | None:
+        """Return the step that shows this SMS to be a payment, going by the balance, its layout or else its wording."""
+        balance = self.wallet.balance
+        linked = [step for step in steps if balance.is_linked(step)]
+        credit_steps = [step for step in linked or steps if step.transaction_key]
+        known = [step for step in credit_steps if step.has_known_layout(self.learned_ids)]
+        likely = credit_steps if linked or self.sms.seems_incoming else []
+        return next(iter(known or likely), None)
+
+    def _build_payment(self, credit: BalanceChange | None, *, has_steps: bool) -> ReportedTransaction | None:
+        sms = self.sms
+        entry = sms.entry
+        if credit:
+            transaction = credit.to_transaction(self.wallet.sender, self.learned_ids, now())
+        elif sms.seems_incoming and (sms.transaction_id or entry.transaction_id) and sms.readings and not has_steps:
+            transaction_id = balances.choose_transaction_id(sms)
+            transaction = ReportedTransaction(
+                transaction_ids.key(transaction_id),
+                transaction_id,
+                TransactionSource.SMS,
+                sms.readings[0].amount,
+                sms.readings[0].currency,
+                sender=self.wallet.sender,
+                hold=TransactionHoldReason.BALANCE if entry.is_known_layout else TransactionHoldReason.UNKNOWN_LAYOUT,
+                created_at=now(),
+            )
+        else:
+            return None
+        occurred_at = reports.find_timestamp(entry, self.utc_offset_s)
+        # A future date would keep a forged SMS outside the period covered by any statement.
+        has_valid_date = occurred_at is not None and occurred_at < self.sent_at + DAY_US
+        return replace(
+            transaction,
+            other_key=reports.find_other_key(entry) if entry.is_known_layout else "",
+            payer_number=reports.clean_field(sms.party_number),
+            payer_name=reports.clean_field(sms.party_name),
+            network=entry.network,
+            occurred_at=occurred_at if has_valid_date else self.sent_at,
+        )
+
+    def _list_following(self) -> list[BalanceChange]:
+        """Return the waiting steps that overtook this SMS and start at its balance."""
+        waiting = self.wallet.balance.waiting
+        own_steps = [step for step in waiting if step.sms_id == self.sms.sms_id and not step.is_excused]
+        return [step for step in waiting if any(map(step.follows, own_steps)) and step.sent_at >= self.sent_at]
+
+    def _hold_after_payment(self, credit: BalanceChange, chain: list[BalanceChange]) -> None:
+        """Hold the payments whose return is reported by an SMS that came too early, or was lost."""
+        balance = self.wallet.balance
+        if balance.may_have_returned(credit, chain, self.learned_ids):
+            listed = transactions.get_by_keys([credit.transaction_key]).values()
+            transactions.hold(listed, TransactionHoldReason.RETURNED)
+        trusted = balance.trusted
+        is_after_gap = credit in balance.waiting and not balance.is_linked(credit)
+        if trusted and is_after_gap and credit.sent_at >= trusted.sent_at:
+            lost = OutgoingTransfer(frozenset(trusted.after - before for before in credit.before), now())
+            reversals.hold_returned([lost], except_key=credit.transaction_key)
+
+    def _hold_after_possible_debit(
+        self, steps: list[BalanceChange], chain: list[BalanceChange], payment: ReportedTransaction | None
+    ) -> None:
+        """Hold the payments that this SMS may be returning, unless its layout or wording rules that out."""
+        sms = self.sms
+        kind = sms.entry.kind
+        transfer = reports.transfer_from_sms(sms, self.sent_at, self.utc_offset_s)
+        is_verified = any(step.sms_id == sms.sms_id and not step.transaction_key for step in chain)
+        # Without a balance, only an ID or a number tells a transaction from an advertisement that mentions the price.
+        is_unclear_transaction = kind == StatementEntryKind.UNCLEAR and not sms.seems_incoming and sms.has_code
+        if steps:
+            may_be_debit = any(self.wallet.balance.may_be_spending(step, self.learned_ids) for step in steps)
+        else:
+            may_be_debit = transfer.is_spending or is_unclear_transaction
+        if not may_be_debit:
+            return
+        own_key = payment.transaction_key if payment else ""
+        named = transactions.get_by_keys(sms.entry.named_keys - {own_key}).values()
+        undone = [item for item in named if not item.is_reversed and item.amount in transfer.amounts]
+        if is_verified:
+            transactions.save([item.as_reversed() for item in undone])
+        else:
+            transactions.hold(undone, TransactionHoldReason.REVERSAL)
+        reversals.hold_returned([transfer], except_key=own_key)
