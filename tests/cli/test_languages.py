@@ -54,6 +54,10 @@ PROSE = re.compile(r"(?<![-\w])[A-Za-z][a-z]+,? [a-z]{2,}\b|^[A-Za-z][a-z]+ \{\}
 # Commands and lines in machine-readable files are the same in every language.
 MACHINE_READABLE = re.compile(r"\s*(sudo |cloudgrpc |import |CREATE |GRANT |#|\[Unit\]|\[Service\])")
 UNTRANSLATED = {
+    "cat {} > cloudgrpc-report.json",
+    "docker compose exec cloudgrpc cloudgrpc {}",
+    "{} joined",
+    "OTP code for ",
     # Check names. Their labels are translated instead.
     *findings.LABELS,
     # The text that `setup node` waits for in a node's output.
