@@ -11,6 +11,7 @@ PACKAGE = ROOT / "cloudgrpc"
 MAX_FOLDER_SHARE = 1 / 3  # maximum share of the code in one folder; we aim for a fifth
 TOP_LEVEL = {
     ".ci",
+    ".dockerignore",
     ".gitattributes",
     ".github",
     ".gitignore",
