@@ -32,7 +32,6 @@ class PhoneHistory:
         self.messages = []
         # Maps each ID that someone will claim to whether the seller has that money.
         self.is_kept = {}
-        self.automatic = 0
 
     def play_round(self):
         steps = [self.pay, self.spend, self.advertise, self.pay_and_reverse, self.pay_and_return, self.forge, self.note]
@@ -52,9 +51,7 @@ class PhoneHistory:
         outcome = self.shop.outcome(payment_id)
         if not self.is_kept[transaction_id]:
             assert outcome not in {"completed", "matched"}, "\n".join([transaction_id, *map(str, self.messages)])
-        elif outcome == "completed":
-            self.automatic += 1
-        else:
+        elif outcome != "completed":
             self.shop.confirm(payment_id, transaction_id)
 
     def new_id(self):
@@ -118,7 +115,9 @@ class PhoneHistory:
 def test_random_history_never_confirms_money_that_seller_does_not_have(database, rounds):
     shop = SellerHarness(database)
     shop.configure(max_day=1_000_000)
+    # Automatic confirmation must be working, or the history would prove nothing.
+    shop.forward(shop.mpesa.receive("ULTAB7Q2XA", PRICE))
+    assert shop.outcome(shop.claim("ULTAB7Q2XA")) == "completed"
     history = PhoneHistory(shop, seeded_rng())
     for _ in range(rounds):
         history.play_round()
-    assert history.automatic >= rounds // 10
