@@ -209,6 +209,26 @@ def read_date(database, person, file):
     return dates.text(database.read(files.find_file, person, file.file_id).media.taken_at)
 
 
+def test_upgrade_rereads_undated_camcorder_videos_and_likely_motion_photos(database, alice):
+    reread = {
+        "00001.MTS": 100,
+        "tape.avi": 100,
+        "PXL_1.MP.jpg": 100,
+        "MVIMG_1.jpg": 100,
+        "20240315_183012.heic": 6_000_000,
+    }
+    others = {"a.mp4": 100, "a.jpg": 6_000_000, "20240315_183013.jpg": 100}
+    names = {}
+    for name, size_bytes in (reread | others).items():
+        version_id = database.read(files.find_file, alice, database.put(alice, name, size_bytes)).version_id
+        claimed = database.run(backlog.claim, version_id)
+        database.run(backlog.finish, claimed, DecodedMetadata(640, 480, 0, []), plan_previews(database), HOUR)
+        names[version_id] = name
+    database.run(schema.fill_restored, [step for step in schema.list_applied_migrations() if step < "0023"])
+    database.run(schema.fill_derived)
+    assert {names[subject] for (subject,) in database.rows("SELECT subject FROM job")} == set(reread)
+
+
 def test_failed_preview_is_retried_once_per_new_decoder(database, alice):
     version_id = add_photo(database, alice).version_id
     for fingerprint, expected in (("one", "waiting"), ("two", "waiting"), ("one", "failed")):

@@ -1,4 +1,7 @@
-"""Add the links between accounts and their identities at an OpenID Connect provider."""
+"""Add the links between accounts and their identities at an OpenID Connect provider.
+
+Also queue the camcorder videos and Motion Photos that earlier releases couldn't fully read.
+"""
 
 from peewee import Database
 from playhouse.migrate import SchemaMigrator
@@ -14,7 +17,23 @@ STATEMENTS = [
     "ALTER TABLE session ADD COLUMN oidc_link_id TEXT NOT NULL DEFAULT ''",
 ]
 
+# Reading every photo again would download the whole drive, so Motion Photos are chosen by name. Pixel phones mark
+# theirs. Samsung names all its photos like 20240315_183012.jpg, but those with a video are larger.
+REREAD_MEDIA = """UPDATE media SET state = 'waiting', needs = '' WHERE version_id IN (
+    SELECT media.version_id FROM media
+    JOIN version ON version.version_id = media.version_id JOIN entry ON entry.entry_id = version.entry_id
+    WHERE (media.kind = 'video' AND NOT is_dated AND (LOWER(name) LIKE {0} OR LOWER(name) LIKE {0}))
+        OR (media.kind = 'picture' AND (LOWER(name) LIKE {0} OR LOWER(name) LIKE {0}
+            OR (name LIKE {0} ESCAPE '!' AND version.size_bytes > 5000000))))"""
+REREAD_NAMES = ["%.m%ts", "%.avi", "mvimg%", "%.mp.%", "20______!_______.%"]
+
 
 def up(_migrator: SchemaMigrator, db: Database) -> None:
     for statement in STATEMENTS:
         db.execute_sql(statement)  # type: ignore[no-untyped-call]
+    fill(db)
+
+
+def fill(db: Database) -> None:
+    """Mark the files to read again, also after restoring an earlier backup. `schema.fill_derived` adds their jobs."""
+    db.execute_sql(REREAD_MEDIA.format(db.param), REREAD_NAMES)  # type: ignore[no-untyped-call]
