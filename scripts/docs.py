@@ -216,8 +216,15 @@ def errors() -> str:
         # Quota advice depends on the server. The table shows the advice for a server that sells storage.
         return kind().advice if issubclass(kind, Limit) and kind.is_of_quota else kind.hint
 
+    def for_setup(template: str) -> str:
+        # The table shows the wording for a server that `setup` installed.
+        return re.sub(r"\[\{no_systemd:(?:if\}[^]]*|unless\}([^]]*))\]", r"\1", template)
+
     kinds = sorted(CATALOGUE.values(), key=lambda kind: (kind.status, kind.code))
-    rows = [(f"`{kind.code}`", kind.status, str(kind.exit_code), kind.words, hint_of(kind)) for kind in kinds]
+    rows = [
+        (f"`{kind.code}`", kind.status, str(kind.exit_code), for_setup(kind.words), for_setup(hint_of(kind)))
+        for kind in kinds
+    ]
     return _format_table(("code", "status", "exit", "words", "what to do"), rows)
 
 
