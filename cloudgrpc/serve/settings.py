@@ -99,10 +99,12 @@ def _put_address(settings: SettingsFile, url: str) -> None:
         change("web", port=config.Web().port if is_container else parts.port or 80)
     # A recovery kit from `setup` has settings for Caddy, and would believe anyone's X-Forwarded-For without it.
     change("gateway", behind_proxy=False, processes=1)
-    if is_container and not is_home_url(url):
-        settings.put_missing("gateway", trusted_proxies=PRIVATE_NETWORKS)
-    elif not is_direct:
-        settings.put_missing("gateway", trusted_proxies=LOOPBACK_NETWORKS)
+    # Replace the previous address's default, but keep a list that the admin wrote.
+    if list(before.gateway.trusted_proxies) in ([], PRIVATE_NETWORKS, LOOPBACK_NETWORKS):
+        if is_container:
+            change("gateway", trusted_proxies=[] if is_home_url(url) else PRIVATE_NETWORKS)
+        else:
+            change("gateway", trusted_proxies=[] if is_direct else LOOPBACK_NETWORKS)
     # Remote nodes join on the gateway's own ports, because the proxy may not forward gRPC.
     if before.cluster.gateway_host in {"", _host(before.web.public_url)}:
         change("cluster", gateway_host=parts.hostname)

@@ -103,6 +103,16 @@ def test_home_url_is_served_directly_and_does_not_trust_every_sender(tmp_path: P
     assert config.cluster.gateway_host == "192.168.1.20"
 
 
+def test_default_trusted_proxies_follow_address_but_admins_own_list_is_kept(tmp_path: Path) -> None:
+    state = ServerState()
+    configure(tmp_path, state, "https://drive.example.org")
+    os.environ[deployment.CONTAINER_VARIABLE] = "1"
+    assert "172.16.0.0/12" in configure(tmp_path, state).gateway.trusted_proxies
+    assert configure(tmp_path, state, "http://192.168.1.20:8080").gateway.trusted_proxies == ()
+    configure(tmp_path, state, "", 'gateway.trusted_proxies=["10.0.0.5"]')
+    assert configure(tmp_path, state, "https://drive.example.org").gateway.trusted_proxies == ("10.0.0.5",)
+
+
 @pytest.mark.usefixtures("container")
 def test_container_listens_on_its_fixed_port(tmp_path: Path) -> None:
     config = configure(tmp_path, ServerState(), "http://192.168.1.20:9000")
