@@ -93,6 +93,17 @@ def test_snippet_forwards_webdav_and_grpc_and_returns_503_during_restart(request
         cluster.wait(lambda: call("PUT", "/remote.php/webdav/a.jpg", data=b"photo", headers=ANDROID).ok)
 
 
+@pytest.mark.parametrize("name", PROXY_NAMES)
+def test_snippet_discards_address_forged_by_client_on_trusted_network(plain_cluster, name):
+    user = new_user(plain_cluster)
+    auth, forged = ("", user.add_key().key), {"X-Forwarded-For": "203.0.113.9"}
+    with run_proxy(name, plain_cluster) as proxy:
+        requests.get(f"{proxy.url}/dav/a", auth=auth, headers=forged, verify=proxy.ca, timeout=60)
+    query = f"SELECT peer FROM access_key WHERE account_id = '{user.user_id}' AND peer != ''"
+    plain_cluster.wait(lambda: plain_cluster.rows(query))
+    assert plain_cluster.rows(query) == [(HOST,)]
+
+
 def test_web_port_still_serves_tls_next_to_plain_http(tls_cluster):
     address = f"{HOST}:{tls_cluster.settings['web_port']}"
     assert requests.get(f"https://{address}/", verify=str(tls_cluster.ca)).ok

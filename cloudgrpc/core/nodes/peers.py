@@ -94,7 +94,8 @@ def identify_visitor(
     program = "".join(char for char in client[:MAX_CLIENT_CHARS] if char.isprintable())
     kind, _, rest = unquote(peer).partition(":")
     host = (rest.rpartition(":")[0] if kind in {"ipv4", "ipv6"} else rest).strip("[]")
-    if proxies.trusts(host):
+    # A listed network may also contain clients that connect directly, and they need an address for rate limits.
+    if proxies.trusts_any_sender or (forwarded and proxies.is_listed(host)):
         return PeerInfo("", _rate_limit_address(proxies.find_client(forwarded)), program)
     # Even an untrusted proxy sends many people's requests over one connection, so that mustn't identify anyone.
     return PeerInfo("" if forwarded else peer, _rate_limit_address(host), program)
