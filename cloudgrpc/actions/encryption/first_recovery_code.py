@@ -11,6 +11,7 @@ import logging
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.encryption import recovery_code
+from cloudgrpc.errors import RecoveryCodeExists
 from cloudgrpc.trust import secrets_backup
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secrets import secrets_folder
@@ -18,19 +19,25 @@ from cloudgrpc.trust.secrets import secrets_folder
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
     from cloudgrpc.config import Config
 
 log = logging.getLogger(__name__)
 
 
 class FirstRecoveryCode:
-    def __init__(self, config: Config, config_file: Path | None) -> None:
+    def __init__(self, config: Config, config_file: Path | None, kits: RecoveryKitDelivery) -> None:
+        self._kits = kits
         self._config = config
         self._config_file = config_file
         self._keys = SealingKeys(secrets_folder(config))
 
     async def create(self) -> str:
         """Raises: RecoveryCodeExists, SettingsWrong, LocalFile."""
+        # The code may have been created on another gateway, or in a data folder that has since been replaced. Even an
+        # unconfirmed code would overwrite the kits that it opens.
+        if self._kits.has_seen_kit and not await asyncio.to_thread(self._keys.active_key):
+            raise RecoveryCodeExists
         # A code would be useless if there were no kit to seal with it.
         await asyncio.to_thread(secrets_backup.build_kit, self._config, self._config_file)
         code = await asyncio.to_thread(self._keys.create_code, only_first=True)

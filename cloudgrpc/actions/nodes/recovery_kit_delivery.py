@@ -48,12 +48,15 @@ class RecoveryKitDelivery:
         )
         self._recorded: secrets_backup.DeliveredRecoveryKit | None = None
         self._logged = ""
+        # True once a node has reported that it stores a kit.
+        self.has_seen_kit = False
 
     async def get_update(self, kit_id: bytes, code_made_at: int) -> bytes:
         """Return the encrypted recovery kit that a node should store in place of `kit_id`, or b"" if none.
 
         Errors are logged rather than raised, so they don't fail the heartbeat.
         """
+        self.has_seen_kit |= bool(kit_id)
         try:
             return await self._get_update(kit_id, code_made_at)
         except CloudError as error:

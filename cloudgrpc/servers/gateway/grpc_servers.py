@@ -172,7 +172,7 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
         links=components.public.links,
         access_keys=components.people.access_keys,
         master_keys=components.database.master_keys,
-        first_code=FirstRecoveryCode(components.base.config, components.base.config_file),
+        first_code=FirstRecoveryCode(components.base.config, components.base.config_file, components.kits),
     )
     return _build_guard(components).wrap_servicers(service)
 
