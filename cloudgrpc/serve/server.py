@@ -17,7 +17,7 @@ from cloudgrpc.network import home_address, rpc
 from cloudgrpc.serve import disks, health, lost_data, nightly_export, settings, welcome
 from cloudgrpc.serve.nodes import LocalNodes, needs_admin
 from cloudgrpc.serve.options import format_command, report
-from cloudgrpc.serve.state import RUNNING_LOCK, edit_state, is_locked, read_state
+from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, edit_state, is_locked, read_state
 from cloudgrpc.servers.child_process import ChildProcess
 from cloudgrpc.servers.data_folder import LOCK_FILE
 from cloudgrpc.servers.supervisor import (
@@ -155,6 +155,9 @@ class Server:
                     self._report_once(translate(error))
                     wait_s = RETRY_S
                 if state.is_recovering:
+                    if is_locked(self._folder / RECOVERY_LOCK):
+                        # `--recover` reports its own progress.
+                        self._problem_since = time.monotonic()
                     self._set_problem(_describe_unfinished_recovery())
                 elif not nodes.are_joining:
                     file_test.update(nodes.change_count + self._gateway_start_count)

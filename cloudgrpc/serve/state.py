@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
 # Locked for as long as the server is running.
 RUNNING_LOCK = "serve.lock"
+# Locked for as long as `--recover` is running.
+RECOVERY_LOCK = "recovery.lock"
 STORE_PREFIX = "node_storage_"
 
 
