@@ -2,21 +2,26 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import os
 import re
 import shutil
+import sys
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc import cli, deployment, errors
+from cloudgrpc import __version__, cli, deployment, errors
+from cloudgrpc.actions.encryption.first_recovery_code import FirstRecoveryCode
+from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
 from cloudgrpc.serve import disks, lost_data, nightly_export, settings
 from cloudgrpc.serve.options import ServeOptions, check_persistent, parse_url
 from cloudgrpc.serve.state import KnownDisk, ServerState
+from cloudgrpc.servers.gateway import offered_release
 from cloudgrpc.setup.disks import ROOT
 from cloudgrpc.system import container_user
 from cloudgrpc.terminal import recovery_sheet
@@ -220,3 +225,34 @@ def test_first_code_cannot_replace_or_confirm_a_later_one(tmp_path: Path) -> Non
         keys.confirm(second, only_first=True)
     keys.confirm(first, only_first=True)
     assert keys.confirmed_key() == confirmed
+
+
+def test_first_code_is_refused_if_a_node_has_a_kit_for_an_unknown_code(tmp_path: Path) -> None:
+    config = settings.load(tmp_path)
+    (tmp_path / "secrets").mkdir(mode=0o700)
+    (tmp_path / "secrets/master.key").touch(mode=0o600)
+
+    async def create_after_heartbeat() -> None:
+        kits = RecoveryKitDelivery(config, None, lambda: asyncio.sleep(0, result=False))
+        await kits.get_update(b"another gateway's kit", 1)
+        await FirstRecoveryCode(config, None, kits).create()
+
+    with pytest.raises(errors.RecoveryCodeExists):
+        asyncio.run(create_after_heartbeat())
+    assert SealingKeys(tmp_path / "secrets").active_key() is None
+
+
+@pytest.mark.parametrize("program", ["cloudgrpc", "unpacked/cloudgrpc"])
+def test_executable_offers_the_release_files_beside_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, program: str
+) -> None:
+    (tmp_path / "unpacked/_internal").mkdir(parents=True)
+    offered = [f"cloudgrpc-{__version__}-linux-x86_64.tar.gz", f"cloudgrpc-{__version__}-py3-none-any.whl"]
+    for name in (program, *offered, "cloudgrpc-0.1.0-linux-x86_64.tar.gz", f"cloudgrpc-{__version__}-notes.txt"):
+        (tmp_path / name).touch()
+    deployment.select_served_folder(str(tmp_path / "data"), may_be_new=True)
+    config = settings.load(tmp_path / "data")
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "frozen", True, raising=False)
+        patch.setattr(sys, "executable", str(tmp_path / program))
+        assert [path.name for path in offered_release.files(config)] == offered

@@ -11,11 +11,13 @@ import hashlib
 import importlib.metadata
 import io
 import shlex
+import sys
 import zipfile
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import __version__
+from cloudgrpc import __version__, deployment
 from cloudgrpc.core.nodes.offered_release import PATH, SCRIPT, OfferedRelease
 from cloudgrpc.servers.gateway.web_url import web_app_url
 from cloudgrpc.trust import private_files
@@ -33,10 +35,25 @@ TEMPLATE = PACKAGE / "setup/files" / SCRIPT
 
 def files(config: Config) -> list[Path]:
     """Return the release files. If there's no wheel among them, add one built from this installation."""
-    installed = sorted(INSTALLED.glob("cloudgrpc-*-*"))
+    # `serve` installs nothing, and anything in `INSTALLED` would belong to a different installation.
+    installed = _find_beside_executable() if deployment.served_folder() else sorted(INSTALLED.glob("cloudgrpc-*-*"))
     if any(path.suffix == ".whl" for path in installed):
         return installed
     return [*installed, *_build_wheel(config.data_folder)]
+
+
+def _find_beside_executable() -> list[Path]:
+    """Return this version's archives and wheel from the folder that `setup` would copy them from."""
+    if not getattr(sys, "frozen", False):
+        return []
+    with suppress(OSError):
+        program = Path(sys.executable).resolve()
+        release = program.parent if program.with_name("_internal").is_dir() else program
+        paths = sorted(release.parent.glob(f"cloudgrpc-{__version__}-*"))
+        # Nodes install these files as root, and other users may be able to add files to the folder.
+        owners = {0, release.stat().st_uid}
+        return [path for path in paths if path.name.endswith((".tar.gz", ".whl")) and path.lstat().st_uid in owners]
+    return []
 
 
 def build_offer(config: Config, trust: GatewayCertificates | None) -> OfferedRelease:
