@@ -64,6 +64,8 @@ def test_rollback_restores_files_and_keeps_keys_and_revocations(make_cluster, po
     file_id = alice.upload("before", b"kept", folder=alice.mkdir("folder")).file_id
     link_id = alice.link(file_id).link_id
     switch_gateway(cluster, next_version)
+    # This leaves a change log on the node that the older version can't read.
+    admin(cluster, "backups", "--now")
     alice.upload("after", b"lost")
     alice.end_link(link_id)
     phone = replace(alice, token=alice.add_key().key)

@@ -18,6 +18,7 @@ from cloudgrpc.meta.database import (
     database_reset,
     journal,
     money_replay,
+    restore_mode,
     restoring,
     revocation_replay,
     snapshots,
@@ -71,7 +72,7 @@ def verify(file: BinaryIO) -> BackupHeader:
     return next(part for part in restoring.read_parts(file) if isinstance(part, BackupHeader))
 
 
-def roll_back(file: BinaryIO, operator: str, newer_tables: Collection[str]) -> restoring.BackupRestoreResult:
+def roll_back(file: BinaryIO, newer_tables: Collection[str]) -> restoring.BackupRestoreResult:
     """Replace a newer version's database with a backup, in one transaction, and leave it read-only.
 
     The current access keys, passkeys, payments and revocations are kept. `newer_tables` lists that version's tables.
@@ -87,7 +88,7 @@ def roll_back(file: BinaryIO, operator: str, newer_tables: Collection[str]) -> r
 
     schema.migrate()
     schema.cluster_id()
-    restored = restoring.restore(file, operator)
+    restored = restoring.restore(file, restore_mode.DOWNGRADE_ADMIN)
     change_log.adopt_history(None, restored.made_at)
     if later:
         # Replay revocations first, because customers are looked up by email address, which a revocation may change.

@@ -25,7 +25,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-ADMIN_NAME = "rollback-database"
 DONE_MESSAGE = """The database has been rolled back. Start the server, which will be read-only at first.
 To allow changes again, run: cloudgrpc admin reconcile --open"""
 
@@ -86,4 +85,4 @@ def _roll_back(config: Config, path: Path) -> None:
     sealing.bind(lambda: keys)
     newer_tables = upgrade_backups.read_table_names(config)
     with path.open("rb") as file, closing(db.open_database(config.database, config.data_folder)) as database:
-        database.call(upgrade_backup.roll_back, file, ADMIN_NAME, newer_tables)
+        database.call(upgrade_backup.roll_back, file, newer_tables)
