@@ -82,6 +82,8 @@ services:
     restart: unless-stopped
     logging: *logging
     shm_size: 256mb
+    # When the engine shuts down, this makes PostgreSQL wait for the gateway, which needs it to save its last changes.
+    stop_signal: SIGTERM
     networks: [inner]
     secrets: [database.password]
     environment:
