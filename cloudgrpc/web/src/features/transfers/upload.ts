@@ -3,7 +3,8 @@ import { randomId } from "../../lib/random.ts";
 import type { Folders } from "./folders.ts";
 import { basename } from "./names.ts";
 import { fileFingerprint } from "./resuming/fingerprint.ts";
-import type { StoredFile, Transmit } from "./sending/tus.ts";
+import type { Transmit } from "./sending/transmit.ts";
+import type { StoredFile } from "./sending/tus.ts";
 
 export interface UploadItem {
   file: File;

@@ -4,8 +4,8 @@ import { askBeforeLeaving } from "../../lib/unload_warning.ts";
 import { installPolyfills } from "../../lib/old_browsers.ts";
 import { fileFingerprint } from "./resuming/fingerprint.ts";
 import { chooseRecovery } from "./sending/recovery.ts";
-import { createTransmit } from "./sending/transmit.ts";
-import { type Progress, sendFile, type Transmit, TUS_HEADERS } from "./sending/tus.ts";
+import { createTransmit, type Transmit } from "./sending/transmit.ts";
+import { type Progress, sendFile, TUS_HEADERS } from "./sending/tus.ts";
 
 const form = document.querySelector("form")!;
 const [list, button] = [form.querySelector("ul")!, form.querySelector("button")!];

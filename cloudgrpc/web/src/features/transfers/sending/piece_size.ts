@@ -4,7 +4,7 @@
  * Proxies limit a request's duration and size. By default, Traefik allows 60 seconds and nginx allows 1 MiB.
  */
 import { ApiError, isError } from "../../../lib/api.ts";
-import type { Transmit } from "./tus.ts";
+import type { Transmit } from "./transmit.ts";
 
 export const CHUNK_BYTES = 4 << 20; // the server stores whole chunks most efficiently
 const MIN_PIECE_BYTES = 64 << 10;

@@ -1,7 +1,8 @@
 import { ApiError, connectionError } from "../../../lib/api.ts";
 import { assertEquals } from "../../../lib/testing.ts";
 import { CHUNK_BYTES, PieceSizer } from "./piece_size.ts";
-import { sendFile, type Transmit } from "./tus.ts";
+import type { Transmit } from "./transmit.ts";
+import { sendFile } from "./tus.ts";
 
 const MIB = 1 << 20;
 

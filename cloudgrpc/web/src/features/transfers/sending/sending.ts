@@ -7,8 +7,8 @@ import { loadRecord, saveRecords, TAB_ID, type UploadRecord, withTabLock } from 
 import { FILE_COST } from "../summary.ts";
 import type { Upload } from "../upload.ts";
 import { getModifiedNs } from "./file_time.ts";
-import { createTransmit } from "./transmit.ts";
-import { sendFile, type StoredFile, type Transmit } from "./tus.ts";
+import { createTransmit, type Transmit } from "./transmit.ts";
+import { sendFile, type StoredFile } from "./tus.ts";
 
 /**
  * Upload a file and return the stored result.

@@ -1,6 +1,16 @@
 /** Requests that report upload progress, which `fetch` can't do. */
 import { ApiError, connectionError, isOnline, readError, send, signInAgain } from "../../../lib/api.ts";
-import type { Transmit } from "./tus.ts";
+
+/**
+ * Send one request. `onSent` is called with the number of body bytes sent so far.
+ *
+ * Raises: ApiError.
+ */
+export type Transmit = (
+  method: string,
+  url: string,
+  options: { headers: Record<string, string>; body?: Blob; onSent?: (bytes: number) => void },
+) => Promise<Response>;
 
 const STALL_TIMEOUT_MS = 60_000; // a connection that stalls for this long is dead
 const RESPONSE_TIMEOUT_MS = 300_000; // after the last byte, the server may re-read a large file before confirming

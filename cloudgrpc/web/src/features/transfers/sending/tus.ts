@@ -4,17 +4,7 @@
  */
 import { isError } from "../../../lib/api.ts";
 import { CHUNK_BYTES, type PieceSizer, pieceSizer, PieceTooLargeError } from "./piece_size.ts";
-
-/**
- * Send one request. `onSent` is called with the number of body bytes sent so far.
- *
- * Raises: ApiError.
- */
-export type Transmit = (
-  method: string,
-  url: string,
-  options: { headers: Record<string, string>; body?: Blob; onSent?: (bytes: number) => void },
-) => Promise<Response>;
+import type { Transmit } from "./transmit.ts";
 
 export interface StoredFile {
   fileId: string;

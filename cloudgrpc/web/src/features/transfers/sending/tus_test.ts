@@ -1,7 +1,8 @@
 import { ApiError } from "../../../lib/api.ts";
 import { assertEquals } from "../../../lib/testing.ts";
 import { CHUNK_BYTES, PieceSizer } from "./piece_size.ts";
-import { type Progress, sendFile, type Transmit, type TusFile } from "./tus.ts";
+import type { Transmit } from "./transmit.ts";
+import { type Progress, sendFile, type TusFile } from "./tus.ts";
 
 const MB = 1 << 20;
 const file = (url?: string): TusFile => ({
