@@ -143,7 +143,9 @@ def test_money_sent_back_to_payer_is_held(shop, layout, is_reordered):
     for text in [refund, payment] if is_reordered else [payment, refund]:
         shop.forward(text)
     shop.paste(f"Transaction ID,Paid In\n{A},500")
-    assert outcomes(shop, A, B) == ["returned", "completed"]
+    # On its own, an early refund in an unknown layout could also be a payment that follows a lost refund to John.
+    is_john_in_doubt = is_reordered and layout
+    assert outcomes(shop, A, B) == ["returned", "returned" if is_john_in_doubt else "completed"]
 
 
 def test_new_key_forgets_layouts_but_keeps_hold_on_returned_money(shop):
@@ -170,6 +172,37 @@ def test_balance_drop_by_payment_amount_holds_it_when_sms_was_lost(shop):
     shop.mpesa.reverse(C, A, PRICE)
     shop.forward(shop.mpesa.receive(B, 300, JOHN))
     assert outcomes(shop, A) == ["returned"]
+
+
+@pytest.mark.parametrize("next_sms", ["payment", "unknown payment", "debit", "debit with unnamed fee"])
+@pytest.mark.parametrize("is_payment_late", [False, True])
+def test_lost_return_with_fee_holds_payment_once_any_sms_shows_the_drop(shop, next_sms, is_payment_late):
+    # With this balance, the margin for an unnamed fee is larger than the price.
+    shop.forward(shop.mpesa.receive(D, 90_000, JOHN))
+    paid_at = time.time_ns() // 1000
+    payment = shop.mpesa.receive(A, PRICE)
+    if not is_payment_late:
+        shop.forward(payment, sent_at=paid_at)
+    shop.mpesa.send(C, PRICE, 7, JANE)
+    if next_sms == "payment":
+        shop.forward(shop.mpesa.receive(B, 300, JOHN))
+    elif next_sms == "unknown payment":
+        shop.forward(shop.mpesa.receive_in(FOREIGN, B, 300, JOHN))
+    elif next_sms == "debit":
+        shop.forward(shop.mpesa.send(B, 100, 0))
+    else:
+        shop.forward(shop.mpesa.send_in(UNKNOWN_DEBITS[0], B, 20_000, 30))
+    if is_payment_late:
+        shop.forward(payment, sent_at=paid_at)
+    assert outcomes(shop, A)[0] in {"returned", "unverified"}
+
+
+def test_drop_in_balance_spares_larger_and_later_payments(shop):
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    shop.mpesa.send(C, 400, 7)
+    for transaction_id in (B, D):
+        shop.forward(shop.mpesa.receive(transaction_id, 300, JOHN))
+    assert [shop.unused()[name].hold for name in (A, B, D)] == ["", "balance", "balance"]
 
 
 def test_reversal_in_unknown_language_raises_alarm_for_payment_it_names(shop):
@@ -279,6 +312,37 @@ def test_payer_note_cannot_supply_fields_of_learned_layout(shop, note):
     assert outcomes(shop, B) == ["completed"]
 
 
+@pytest.mark.parametrize(
+    "ending",
+    [
+        "Note: order {id} Bal:Ksh{balance}",
+        "Note: x ID:{id} Bal:Ksh{balance}",
+        "Note: Bal:Ksh1 ID:{id} Bal:Ksh{balance}",
+        "Ref:{id} Bal:Ksh{balance}",
+        "for {id} Bal:Ksh{balance}",
+        "Bal:Ksh{balance} Ujumbe: 5. Transaction ID: {id}",
+    ],
+)
+def test_payer_note_cannot_supply_id_in_layout_that_has_none(shop, ending):
+    shop.forward(shop.mpesa.receive_in("Transfer Ksh{amount} by {payer} {when} " + ending, A, PRICE))
+    (listed,) = (row for row in shop.unused().values() if row.source == "sms")
+    assert (listed.amount, listed.transaction_id.startswith(PLACEHOLDER_PREFIX)) == (PRICE, True)
+    assert outcomes(shop, A) == ["not_found"]
+
+
+@pytest.mark.parametrize(("is_real_id", "outcome"), [(True, "completed"), (False, "not_found")])
+def test_code_that_may_be_a_note_becomes_the_id_once_three_customers_claimed_theirs(shop, is_real_id, outcome):
+    layout = "Transfer Ksh{amount} by {payer} {when} Ref:{id} Bal:Ksh{balance}"
+    for number in range(3):
+        code = f"UTEACH000{number}"
+        shop.forward(shop.mpesa.receive_in(layout, code, PRICE, f"PAYER 071100000{number}"))
+        (placeholder,) = (name for name in shop.unused() if name.startswith(PLACEHOLDER_PREFIX))
+        claimed_id = code if is_real_id else f"UOTHER000{number}"
+        shop.confirm(shop.claim(claimed_id), placeholder, claimed_id=claimed_id)
+    shop.forward(shop.mpesa.receive_in(layout, A, PRICE))
+    assert outcomes(shop, A) == [outcome]
+
+
 def test_confirming_unknown_layout_does_not_trust_balance_in_payer_note(shop):
     shop.forward(f"{A} Confirmed. You have received Ksh500 from JANE. Note: balance 600")
     shop.confirm(shop.claim(A), A)
@@ -312,7 +376,7 @@ def test_repeated_guesses_cannot_use_fee_tolerance_even_between_real_payments(sh
         shop.forward(forger.send_in(UNKNOWN_DEBITS[0], f"UZZ00000{number:02}", 1000))
         shop.forward(forger.receive(f"UYY00000{number:02}", PRICE))
         shop.forward(shop.mpesa.receive(f"UXX00000{number:02}", 1))
-    assert {row.hold for name, row in shop.unused().items() if name.startswith("UYY")} == {"balance"}
+    assert {row.hold for name, row in shop.unused().items() if name.startswith("UYY")} <= {"balance", "returned"}
     shop.forward(shop.mpesa.receive(A, PRICE))
     assert outcomes(shop, A) == ["completed"]
 

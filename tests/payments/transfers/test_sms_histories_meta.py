@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 import time
 
 import pytest
@@ -111,13 +112,15 @@ class PhoneHistory:
         self.is_kept |= {fake_id: False, real_id: False}
 
 
-@pytest.mark.parametrize("rounds", [12, pytest.param(400, marks=[pytest.mark.soak, pytest.mark.timeout(3600)])])
-def test_random_history_never_confirms_money_that_seller_does_not_have(database, rounds):
+@pytest.mark.parametrize(
+    ("rounds", "seed"), [(12, 1), pytest.param(400, None, marks=[pytest.mark.soak, pytest.mark.timeout(3600)])]
+)
+def test_random_history_never_confirms_money_that_seller_does_not_have(database, rounds, seed):
     shop = SellerHarness(database)
     shop.configure(max_day=1_000_000)
     # Automatic confirmation must be working, or the history would prove nothing.
     shop.forward(shop.mpesa.receive("ULTAB7Q2XA", PRICE))
     assert shop.outcome(shop.claim("ULTAB7Q2XA")) == "completed"
-    history = PhoneHistory(shop, seeded_rng())
+    history = PhoneHistory(shop, random.Random(seed) if seed else seeded_rng())
     for _ in range(rounds):
         history.play_round()

@@ -19,7 +19,13 @@ from msgspec.structs import replace
 
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.payments import transaction_ids
-from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction, TransactionHoldReason, TransactionSource
+from cloudgrpc.core.payments.incoming.transactions import (
+    MAX_REVERSAL_WINDOW_US,
+    MINUTE_US,
+    ReportedTransaction,
+    TransactionHoldReason,
+    TransactionSource,
+)
 from cloudgrpc.core.payments.statements import sms_readings
 from cloudgrpc.core.payments.statements.entries import StatementEntryKind
 
@@ -76,6 +82,10 @@ class BalanceChange(Struct, frozen=True, omit_defaults=True):
     layout: str = ""
     # Whether the admin has restarted the chain since this step failed to fit.
     is_excused: bool = False
+    # The key of a code that is either the transaction ID or part of the payer's note.
+    possible_key: str = ""
+    # What had to be added to a debit to make it fit.
+    unnamed_fee: Decimal | None = None
 
     def has_known_layout(self, learned_ids: Collection[str]) -> bool:
         return not self.layout_id or self.layout_id in learned_ids
@@ -139,7 +149,24 @@ def _as_credit(step: BalanceChange, sms: ScannedSms, reading: SmsReading) -> Bal
         currency=reading.currency,
         layout_id="" if sms.entry.is_known_layout else layout_id,
         layout=reading.layout,
+        possible_key=transaction_ids.key(sms.possible_id) if reading.layout else "",
     )
+
+
+class BalanceDrop(Struct, frozen=True):
+    """Money that left the account without an SMS. It may include any earlier payment of up to this amount."""
+
+    amount: Decimal
+    latest_at: int
+    # The payments that were reported after it.
+    later_keys: frozenset[str] = frozenset()
+
+    def may_include(self, transaction: ReportedTransaction) -> bool:
+        if transaction.amount is None or transaction.transaction_key in self.later_keys:
+            return False
+        arrived_at = min(transaction.moment, transaction.created_at)
+        is_earlier = self.latest_at - MAX_REVERSAL_WINDOW_US <= arrived_at <= self.latest_at + MINUTE_US
+        return is_earlier and transaction.amount <= self.amount
 
 
 class RunningBalance(Struct):
@@ -186,7 +213,7 @@ class RunningBalance(Struct):
             return alternatives
         fee = trusted.after - max(debit.before)
         if 0 < fee <= min(debit.spent * MAX_FEE_OF_AMOUNT, trusted.after * MAX_FEE_OF_BALANCE):
-            return [replace(debit, before=frozenset([trusted.after]))]
+            return [replace(debit, before=frozenset([trusted.after]), unnamed_fee=fee)]
         return alternatives
 
     def vouch_for(self, transaction_keys: Collection[str], learned_ids: Collection[str] = ()) -> list[BalanceChange]:
@@ -243,6 +270,22 @@ class RunningBalance(Struct):
         first = seen[-1]
         earlier = [item for item in self.steps if item not in self.waiting and item.sent_at <= first.sent_at]
         return min(first.before) - earlier[-1].after if earlier else None
+
+    def list_drops(self, sms_id: str, chain: Sequence[BalanceChange]) -> list[BalanceDrop]:
+        """Return the unexplained drops in the balance on either side of a new SMS, which verified `chain`."""
+        drops = [BalanceDrop(step.unnamed_fee, step.sent_at) for step in chain if step.unnamed_fee]
+        trusted_at = self.trusted.sent_at if self.trusted else 0
+        recent = [step for step in self.waiting if step.sent_at >= trusted_at]
+        linked_ids = {step.sms_id for step in recent if self.is_linked(step)}
+        for step in recent:
+            for previous in [] if step.sms_id in linked_ids else self._list_previous(step):
+                is_new = sms_id in {step.sms_id, previous.sms_id} or previous in chain
+                amount = previous.after - min(step.before)
+                if is_new and amount > 0 and previous.sent_at >= trusted_at and not previous.follows(step):
+                    later = [item for item in recent if item.sent_at >= previous.sent_at]
+                    later_keys = frozenset(item.transaction_key for item in later if item.sms_id != previous.sms_id)
+                    drops.append(BalanceDrop(amount, step.sent_at, later_keys))
+        return drops
 
     def may_be_spending(self, step: BalanceChange, learned_ids: Collection[str]) -> bool:
         """Even a learned layout may be used in both directions, so it only rules this out if its balance fits."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import hashlib
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from itertools import takewhile
 from typing import TYPE_CHECKING
@@ -30,7 +30,7 @@ from cloudgrpc.core.payments.statements.entries import StatementEntryKind
 from cloudgrpc.core.payments.statements.sms_tokens import TokenKind
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Sequence
 
     from cloudgrpc.core.payments.statements.entries import Entry
     from cloudgrpc.core.payments.statements.sms_tokens import SmsToken
@@ -47,6 +47,10 @@ DIGEST_LENGTH = 12
 _BALANCE_WORDS = frozenset({"bal", "balance", "solde", "saldo", "salio"})
 _FEE_WORDS = frozenset({"fee", "fees", "cost", "charge", "charges", "tax", "frais", "taxe", "taxa", "ada"})
 _AMOUNT_WORDS = frozenset({"amount", "montant", "valor", "kiasi"})
+# "Ref" is missing because some networks use it for the payer's note.
+_ID_WORDS = frozenset({"id", "tid", "txid", "transaction", "no"})
+# Any other word before a colon may introduce the payer's note.
+_FIELD_WORDS = _BALANCE_WORDS | _FEE_WORDS | _AMOUNT_WORDS | _ID_WORDS | {"date", "details", "detaillees"}
 _BEFORE_PAYER = frozenset({"par", "by", "from"})
 _RECEIVED_WORDS = re.compile(r"\b(?:received|recu|recebeste|recebeu|umepokea)\b")
 
@@ -80,6 +84,15 @@ class ScannedSms:
     seems_incoming: bool = False
     # Whether it says so before the amount, where a payer can't type.
     says_received: bool = False
+    # The only code in the message, if the payer could have typed it.
+    possible_id: str = ""
+
+    def apply_layouts(self, learned_ids: Collection[str]) -> ScannedSms:
+        """Accept `possible_id` if the message has a learned layout, since such a layout always has a real ID."""
+        is_learned = any(digest(reading.layout) in learned_ids for reading in self.readings)
+        return (
+            replace(self, transaction_id=self.possible_id, possible_id="") if is_learned and self.possible_id else self
+        )
 
 
 def scan(text: str, currency: str, own_numbers: Sequence[str] = ()) -> ScannedSms:
@@ -135,11 +148,13 @@ class _UnknownSms:
         name = " ".join(self._tokens[position].text for position in self._name)
         found_id = "" if self._id is None else self._tokens[self._id].text.upper()
         leading_id = wording.leading_id(entries.simplify(entry.text)) and entry.transaction_id
+        is_doubtful = not leading_id and self._may_have_typed_id(min(candidates, default=0))
         return ScannedSms(
             entry,
             [reading for amount in candidates for reading in self._list_readings(amount)],
             sms_id,
-            transaction_id=leading_id or found_id,
+            transaction_id="" if is_doubtful else leading_id or found_id,
+            possible_id=found_id if is_doubtful else "",
             party_number=self._read_party_number(),
             party_name=name or (entry.party_name if is_received else ""),
             fee=sum((self._values[position] for position in self._list_labelled(_FEE_WORDS)), Decimal(0)),
@@ -147,6 +162,29 @@ class _UnknownSms:
             says_received=says_received,
             has_code=self._has_code,
         )
+
+    def _may_have_typed_id(self, amount: int) -> bool:
+        """Return whether the only code could be part of the payer's note, in a layout that has no ID of its own."""
+        if self._id is None:
+            return False
+        notes = [position for position in range(self._id) if self._may_start_note(position, amount)]
+        if self._id < amount:
+            return bool(notes)
+        if self._tokens[self._id - 1].word not in _ID_WORDS:
+            return True
+        # The network's balance ends a note. If the payer typed one too, there are two.
+        balances = self._list_labelled(_BALANCE_WORDS)
+        return bool(notes) and not (len(balances) == 1 and notes[-1] < balances[0] < self._id)
+
+    def _may_start_note(self, position: int, amount: int) -> bool:
+        word = self._tokens[position].word
+        if word in sms_tokens.NOTE_LABELS:
+            return True
+        if not word or position < amount or word in _FIELD_WORDS:
+            return False
+        if position + 1 in self._list_labelled(_BALANCE_WORDS | _FEE_WORDS):
+            return False
+        return word == "ref" or ":" in self._tokens[position + 1].gap
 
     def _read_party_number(self) -> str:
         if self._phone is not None:

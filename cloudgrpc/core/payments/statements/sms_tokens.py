@@ -58,7 +58,7 @@ _TOKEN = re.compile(
 )
 
 _ID_LABELS = frozenset({"id", "tid", "txid", "transaction", "ref", "no"})
-_NOTE_LABELS = frozenset({"reference", "referencia", "message", "note", "motif", "reason", "sender", "l'expediteur"})
+NOTE_LABELS = frozenset({"reference", "referencia", "message", "note", "motif", "reason", "sender", "l'expediteur"})
 _BEFORE_PARTY = frozenset({"from", "de", "du", "par", "by", "kutoka", "kwa", "to", "vers", "a", "para"})
 
 
@@ -140,8 +140,8 @@ def read_name(text: str, currency: str) -> str:
 def find_id(tokens: Sequence[SmsToken], phone: int | None, own_numbers: Sequence[str]) -> int | None:
     """Return the position of the transaction ID, or None if the payer could have typed it.
 
-    The real ID is always in the message, so a code that the payer adds makes two. Only an ID at the very start of the
-    message is safe in that case.
+    If the layout has an ID, a code that the payer adds makes two. Only an ID at the very start of the message is safe
+    in that case. The caller must allow for layouts that have none.
     """
     candidates = [
         position
@@ -151,7 +151,7 @@ def find_id(tokens: Sequence[SmsToken], phone: int | None, own_numbers: Sequence
     if not candidates:
         return None
     first = candidates[0]
-    if first and tokens[first - 1].word in _NOTE_LABELS:
+    if first and tokens[first - 1].word in NOTE_LABELS:
         return None
     text = tokens[first].text
     is_leading = first <= 1 and not text.isalpha() and not text.isdecimal()

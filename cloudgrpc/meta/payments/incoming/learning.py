@@ -77,9 +77,13 @@ def _group_confirmed(balance: RunningBalance, layout_id: str) -> dict[str, list[
         for step in balance.steps
         if step.layout_id == layout_id and (readings[step.sms_id] == 1 or balance.is_linked(step))
     }
+    used_by = transactions.find_payment_ids({step.possible_key for step in steps.values()} - {""})
     groups = defaultdict(list)
     for key, transaction in transactions.get_by_keys(steps).items():
         if transaction.amount is None or transaction.amount != steps[key].amount or transaction.is_reversed:
+            continue
+        # A code that may be a note only counts as the ID if the customer also claimed it as their ID.
+        if steps[key].possible_key and used_by.get(steps[key].possible_key) != transaction.payment_id:
             continue
         if transaction.source == TransactionSource.STATEMENT:
             groups[key].append(steps[key])

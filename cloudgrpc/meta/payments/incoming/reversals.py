@@ -17,6 +17,7 @@ from cloudgrpc.meta.payments.models import IncomingReversal, IncomingTransaction
 if TYPE_CHECKING:
     from collections.abc import Collection
 
+    from cloudgrpc.core.payments.incoming.balances import BalanceDrop
     from cloudgrpc.core.payments.incoming.returns import OutgoingTransfer
     from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
 
@@ -50,6 +51,16 @@ def hold_returned(transfers: Collection[OutgoingTransfer], except_key: str = "")
         is_unused = (IncomingTransaction.payment_id == "") & (IncomingTransaction.transaction_key != except_key)
         returned = returns.find_returned(transfers, transactions.select(is_unused))
         transactions.hold(returned, TransactionHoldReason.RETURNED)
+
+
+def hold_before_drops(drops: Collection[BalanceDrop], sender: str) -> None:
+    """Hold the unused transactions whose return could explain a drop in the balance that this sender reports."""
+    if drops:
+        unused = transactions.select(
+            (IncomingTransaction.payment_id == "") & IncomingTransaction.sender.in_([sender, ""])
+        )
+        suspects = [item for item in unused if any(drop.may_include(item) for drop in drops)]
+        transactions.hold(suspects, TransactionHoldReason.RETURNED)
 
 
 def list_unmatched(since: int) -> list[ReportedReversal]:

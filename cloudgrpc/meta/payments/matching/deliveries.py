@@ -13,7 +13,6 @@ from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.incoming import balances, reports
 from cloudgrpc.core.payments.incoming.forwarder import DELIVERIES_PER_DAY, ForwardedSmsOutcome
 from cloudgrpc.core.payments.incoming.reports import TransactionReport
-from cloudgrpc.core.payments.incoming.returns import OutgoingTransfer
 from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction, TransactionHoldReason, TransactionSource
 from cloudgrpc.core.payments.statements.entries import StatementEntryKind
 from cloudgrpc.errors import ForwarderKeyWrong, TooManyDeliveries
@@ -50,7 +49,8 @@ def deliver(key: str, envelope: SmsEnvelope, sms: ScannedSms) -> None:
     current_time = now()
     sent_at = envelope.sent_at if 0 < envelope.sent_at < current_time else current_time
     wallet = wallets.load(envelope.sender, envelope.sim)
-    delivery = _Delivery(sms, wallet, settings.list_layout_ids(envelope.sender), sent_at, Cluster.get().utc_offset_s)
+    learned_ids = settings.list_layout_ids(envelope.sender)
+    delivery = _Delivery(sms.apply_layouts(learned_ids), wallet, learned_ids, sent_at, Cluster.get().utc_offset_s)
     forwarder.record_delivery(delivery.process(), envelope.sender)
 
 
@@ -80,6 +80,9 @@ class _Delivery:
             self._hold_after_payment(credit, chain)
         if not is_repeated:
             self._hold_after_possible_debit(own_steps or steps, chain, payment)
+        # An advertisement may mention a balance, but has no ID or phone number.
+        if chain or (new_steps and self.sms.has_code):
+            reversals.hold_before_drops(balance.list_drops(self.sms.sms_id, chain), self.wallet.sender)
 
         if payment:
             balance.delivered_at = now()
@@ -114,7 +117,12 @@ class _Delivery:
         entry = sms.entry
         if credit:
             transaction = credit.to_transaction(self.wallet.sender, self.learned_ids, now())
-        elif sms.seems_incoming and (sms.transaction_id or entry.transaction_id) and sms.readings and not has_steps:
+        elif (
+            sms.seems_incoming
+            and (sms.transaction_id or sms.possible_id or entry.transaction_id)
+            and sms.readings
+            and not has_steps
+        ):
             transaction_id = balances.choose_transaction_id(sms)
             transaction = ReportedTransaction(
                 transaction_ids.key(transaction_id),
@@ -147,16 +155,10 @@ class _Delivery:
         return [step for step in waiting if any(map(step.follows, own_steps)) and step.sent_at >= self.sent_at]
 
     def _hold_after_payment(self, credit: BalanceChange, chain: list[BalanceChange]) -> None:
-        """Hold the payments whose return is reported by an SMS that came too early, or was lost."""
-        balance = self.wallet.balance
-        if balance.may_have_returned(credit, chain, self.learned_ids):
+        """Hold a payment whose return was reported by an SMS that overtook it."""
+        if self.wallet.balance.may_have_returned(credit, chain, self.learned_ids):
             listed = transactions.get_by_keys([credit.transaction_key]).values()
             transactions.hold(listed, TransactionHoldReason.RETURNED)
-        trusted = balance.trusted
-        is_after_gap = credit in balance.waiting and not balance.is_linked(credit)
-        if trusted and is_after_gap and credit.sent_at >= trusted.sent_at:
-            lost = OutgoingTransfer(frozenset(trusted.after - before for before in credit.before), now())
-            reversals.hold_returned([lost], except_key=credit.transaction_key)
 
     def _hold_after_possible_debit(
         self, steps: list[BalanceChange], chain: list[BalanceChange], payment: ReportedTransaction | None
