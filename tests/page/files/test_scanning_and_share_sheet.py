@@ -97,6 +97,17 @@ def test_photo_taken_offline_is_uploaded_on_next_visit(phone, user, folder, conn
     expect(phone.page.locator(".cut-off")).to_have_count(0)
 
 
+def test_photo_taken_before_account_has_loaded_is_uploaded_on_next_visit(phone, user, connection):
+    connection.drop()
+    phone.page.evaluate("caches.delete('answers')")
+    phone.page.goto("/")
+    photograph_offline(phone, connection)
+    close_tab(phone, connection)
+    phone.page.goto("/")
+    phone.lists("Bills", "page.jpg")
+    wait_for_kept(phone)
+
+
 def test_photo_taken_offline_is_never_uploaded_to_another_account(phone, user, folder, connection):
     other = new_user(user.cluster)
     user.share(folder, other.email, "write")

@@ -72,9 +72,14 @@ export async function reloadIfOutdated(): Promise<void> {
   if (answer?.status === 205) location.reload();
 }
 
+/** Return the account that was last signed in here. It's known even if the web app started offline without a cache. */
+export function getCacheOwner(): string | undefined {
+  return localStorage.getItem(CACHE_OWNER) ?? undefined;
+}
+
 /** Record which account owns the cached data. Returns whether another account's data had to be cleared. */
 export async function setCacheOwner(userId: string): Promise<boolean> {
-  const isOther = (localStorage.getItem(CACHE_OWNER) ?? userId) !== userId;
+  const isOther = (getCacheOwner() ?? userId) !== userId;
   if (isOther) await clearAccountData();
   localStorage.setItem(CACHE_OWNER, userId);
   return isOther;

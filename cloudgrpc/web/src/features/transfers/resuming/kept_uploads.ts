@@ -6,6 +6,7 @@ import { signal } from "@preact/signals";
 import { isError } from "../../../lib/api.ts";
 import { inKeptFiles, type KeptFile, listKeptFiles } from "../../../lib/database.ts";
 import { t } from "../../../lib/language.ts";
+import { getCacheOwner } from "../../../lib/offline.ts";
 import { account } from "../../../lib/session.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { getUploads, removeFromList } from "../list.ts";
@@ -27,7 +28,7 @@ const tracked = new Map<Upload, KeptUpload & { isRemoved?: boolean }>();
 /** Upload files and keep them until that has succeeded. Returns whether the browser could store them. */
 export async function keepAndUpload(files: Pick<KeptFile, "key" | "file" | "path">[], to: Target): Promise<boolean> {
   const target = { folderId: to.folderId, path: to.path };
-  const userId = account.value?.userId;
+  const userId = account.value?.userId ?? getCacheOwner();
   const records = files.map(({ key, file, path }) => ({
     key,
     file,
@@ -55,6 +56,12 @@ export async function deleteKeptFiles(records: Pick<KeptFile, "key">[]): Promise
 
 /** Continue this user's kept uploads from tabs that have closed. Returns all kept files. */
 export async function resumeKeptUploads(userId: string): Promise<KeptFile[]> {
+  // If the session ended before the account had loaded, someone else can sign in without the page reloading.
+  for (const [upload, record] of tracked) {
+    if (!record.userId || record.userId === userId) continue;
+    tracked.delete(upload);
+    removeFromList([upload]);
+  }
   const kept = await listKeptFiles();
   if (!kept.length) return kept;
   if (kept.some(({ isConfirmed }) => !isConfirmed)) waitingChanges.value++;
