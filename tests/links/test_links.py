@@ -116,6 +116,14 @@ def test_large_folder_listing_is_paginated(idle_cluster):
     assert re.findall(r'"stem">f(\d+)', first + second) == [f"{number:03}" for number in range(201)]
 
 
+def test_folder_does_not_look_empty_if_its_first_page_has_only_system_files(idle_cluster):
+    owner = new_user(idle_cluster)
+    folder = owner.mkdir("from a Mac")
+    for name in [*(f"._{number}.txt" for number in range(200)), "lease.txt"]:
+        owner.upload(name, b"", folder=folder)
+    assert re.findall(r'"stem">([^<]+)', requests.get(owner.link(folder).url).text)[-1:] == ["lease"]
+
+
 def test_visitor_cannot_access_outside_files_or_previous_versions(owner, folder):
     url = owner.link(folder).url
     secret = owner.resolve("/private/secret.txt").file.file_id

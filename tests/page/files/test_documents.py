@@ -128,6 +128,14 @@ def test_system_and_lock_files_are_hidden_in_web_app_and_on_link_pages(visit, us
     tab.sees("2 files")
 
 
+def test_folder_with_only_system_files_offers_to_show_them(visit, user):
+    user.upload("~$homework.docx", b"x", folder=user.mkdir("Class"))
+    tab = visit(user, "/files/Class", "phone")
+    tab.sees("This folder only contains system files")
+    tab.press("Show system files")
+    tab.lists("~$homework.docx")
+
+
 @SCREENS
 def test_motion_photo_plays_in_viewer_and_on_link_page(visit, user, tmp_path, screen):
     installed("ffmpeg")

@@ -40,6 +40,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File
 
 PAGE_SIZE = 200
+# The limit on the pages that one request reads while looking for a file to show.
+MAX_PAGES_READ = 25
 TEXT_PREVIEW_BYTES = 64 << 10
 # Icons by MIME type substring. The first match wins.
 ICONS = {
@@ -95,11 +97,7 @@ class LinkPages:
         if visit.is_album:
             items, more = await self._visits.list_album_page(visit, after, PAGE_SIZE)
         else:
-            page, more = await self._files.list(
-                visit.link.guest, folder.folder_id, PAGE_SIZE, after, with_trash=False, is_natural=True
-            )
-            entries: list[File | Folder] = [*page.folders, *(file for file in page.files if not is_clutter(file.name))]
-            items = [LinkItem(entry.name, entry) for entry in entries]
+            items, more = await self._list_folder_page(visit, folder, after)
         groups: dict[str, list[LinkItem]] = {"folders": [], "tiles": [], "files": []}
         for item in await self._visits.filter_allowed(visit, items):
             if isinstance(item.entry, Folder):
@@ -110,6 +108,21 @@ class LinkPages:
                 groups["files"].append(item)
         cover = await self._visits.choose_cover(visit, groups["tiles"])
         return {**groups, "cover": cover, "more": more, "is_whole": not (after or more)}
+
+    async def _list_folder_page(self, visit: LinkVisit, folder: Folder, token: str) -> tuple[list[LinkItem], str]:
+        """Return a page of a folder without its system files, and the next page's token.
+
+        A folder from a Mac can have a "._" file for every photo. They all sort first, so skip pages with nothing else.
+        """
+        entries: list[File | Folder] = []
+        for _ in range(MAX_PAGES_READ):
+            page, token = await self._files.list(
+                visit.link.guest, folder.folder_id, PAGE_SIZE, token, with_trash=False, is_natural=True
+            )
+            entries = [*page.folders, *(file for file in page.files if not is_clutter(file.name))]
+            if entries or not token:
+                break
+        return [LinkItem(entry.name, entry) for entry in entries], token
 
     async def _file_context(self, visit: LinkVisit, file: File) -> dict[str, Any]:
         """Return the template context for a file's page.

@@ -19,7 +19,7 @@ import { crumbDropHandlers } from "./dragging.ts";
 import { LayoutButtons } from "./list_header.tsx";
 import { HAS_MOUSE } from "./layout.ts";
 import { List } from "./list.tsx";
-import { getFolderName, listing, refresh } from "./listing.ts";
+import { foldersShowingClutter, getFolderName, listing, refresh } from "./listing.ts";
 import { foldersShowingSidecars } from "./queries.ts";
 
 type LazyExports = typeof import("../history/history.tsx") & typeof import("../trash/rewind.tsx");
@@ -216,10 +216,18 @@ function Welcome({ addFiles }: { addFiles: () => void }): JSX.Element {
 
 function EmptyFolder({ addFiles }: { addFiles: () => void }): JSX.Element | null {
   if (listing.value.sideFileCount) return null;
-  if (listing.value.path === "/") return <Welcome addFiles={addFiles} />;
+  const { path, clutterCount } = listing.value;
+  if (path === "/") return <Welcome addFiles={addFiles} />;
+  const showClutter = () => {
+    foldersShowingClutter.add(path);
+    refresh();
+  };
   return (
     <Empty icon="folder">
-      <h2>{t("This folder is empty")}</h2>
+      <h2>{t(clutterCount ? "This folder only contains system files" : "This folder is empty")}</h2>
+      {!!clutterCount && (
+        <button type="button" class="button plain" onClick={showClutter}>{t("Show system files")}</button>
+      )}
       {listing.value.permission === "read" ? <p>{t("You can view this folder, but you can't edit it.")}</p> : (
         <>
           <p>

@@ -25,6 +25,8 @@ export interface Listing extends Parent {
   hasWaitingShares?: boolean;
   /** The number of photo sidecar files in the folder that are left out of `entries`. */
   sideFileCount?: number;
+  /** The number of files in the folder that are hidden by default, such as .DS_Store. */
+  clutterCount?: number;
   /** Only set for the list of hidden items. */
   hidesScreenshots?: boolean;
   /** Sorted by name, except for photos and recent files, which are sorted by date. */
@@ -71,6 +73,9 @@ export const refreshCount = signal(0);
  * changes.
  */
 export const pollCount = signal(0);
+
+/** The URLs of the folders in which the user has asked to see files such as .DS_Store. */
+export const foldersShowingClutter = new Set<string>();
 
 const cachedLists = new Map<string, Listing>();
 const confirmationTimes = new Map<string, Date>();
@@ -229,7 +234,8 @@ function openListing(path: string): void {
 
 export function updateListing(fresh: Partial<Listing> & Pick<Listing, "entries">): void {
   const { path, entries: known } = listing.value;
-  const listed = withoutClutter(fresh.entries, parse(path).query.get("q") ?? "");
+  const search = parse(path).query.get("q") ?? "";
+  const listed = foldersShowingClutter.has(path) ? fresh.entries : withoutClutter(fresh.entries, search);
   const entries = isSortedByDate(path) ? listed : sortIncrementally(known, listed, createComparator());
   const gone = new Set(shownIds.value);
   for (const { id } of entries) gone.delete(id);

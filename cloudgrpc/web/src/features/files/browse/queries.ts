@@ -2,7 +2,7 @@
 import { type Answers, call, paginate } from "../../../lib/api.ts";
 import { callWithCache } from "../../../lib/offline.ts";
 import { type Address, pathTo } from "../../../lib/router.ts";
-import type { AlbumInfo, SharedFileEntry } from "../../../lib/rpc_types.ts";
+import { type AlbumInfo, CLUTTER, type SharedFileEntry } from "../../../lib/rpc_types.ts";
 import {
   type Entry,
   fromFoundEntry,
@@ -40,6 +40,7 @@ export interface Part {
       shares: SharedFileEntry[];
       hasWaitingShares: boolean;
       sideFileCount: number;
+      clutterCount: number;
       hidesScreenshots: boolean;
       hasMoreResults: boolean;
     }
@@ -101,13 +102,14 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
   const listed = paginate(async (pageToken) =>
     !pageToken && firstPage || await callWithCache("FileService/ListFiles", { folderId, ...getPageRequest(pageToken) })
   );
-  let sideFileCount = 0;
+  let [sideFileCount, clutterCount] = [0, 0];
   for await (const page of listed) {
     const { folders = [], files = [], stamp, newestShares: shares = [], hasWaitingShares = false } = page;
     const entries = [...folders, ...files].map((found) => toEntry(found, parent));
     const ofFirstPage = stamp ? { ...parent, id: folderId, stamp, hasMembers, shares, hasWaitingShares } : {};
     sideFileCount += page.sideFileCount ?? 0;
-    yield { entries, about: { ...ofFirstPage, sideFileCount } };
+    clutterCount += files.filter(({ filename = "" }) => CLUTTER.test(filename)).length;
+    yield { entries, about: { ...ofFirstPage, sideFileCount, clutterCount } };
   }
 }
 
