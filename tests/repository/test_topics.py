@@ -13,6 +13,7 @@ pytestmark = pytest.mark.quick
 
 WITHOUT_SCENARIO = {
     "benchmarks": "each benchmark starts its own clusters",
+    "docker": "its scenarios need a Docker engine, which takes minutes to prepare",
     "drive_model": "the model is itself a long story with the production defaults",
     "executable": "building the executable takes minutes",
     "repository": "its tests read files, and need no cluster",
