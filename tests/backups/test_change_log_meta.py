@@ -12,7 +12,7 @@ import pytest
 from cloudgrpc.core.database import backup_format
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import account_admin
-from cloudgrpc.meta.accounts.models import OidcLink, SiteSetting
+from cloudgrpc.meta.accounts.models import SiteSetting
 from cloudgrpc.meta.database import backup, change_log, change_marks, change_triggers, log_compaction, node_backups
 from cloudgrpc.meta.database.restoring import read_parts
 from cloudgrpc.meta.files import changes
@@ -232,14 +232,3 @@ def test_segment_is_timestamped_before_change_marks_are_read(database, log, capl
         written = log.ship()
     read_at_s = next(record.created for record in caplog.records if "change_mark" in record.message)
     assert written.made.made_at / 1_000_000 <= read_at_s
-
-
-def test_log_restores_table_that_was_added_after_its_backup(database, alice, log):
-    parts = [
-        part for part in read_parts(log.base, with_empty=True) if "oidc_link" not in repr(getattr(part, "heading", ""))
-    ]
-    older_base = io.BytesIO(b"".join(backup_format.write(iter(parts))))
-    identity = {"issuer": "issuer", "subject": "subject", "email": ""}
-    database.run(OidcLink.create, link_id="link", account=alice.account_id, made_in="", created_at=1, **identity)
-    log.ship()
-    assert len(read_tables(fold_segments(log.segments, older_base))["oidc_link"]) == 1

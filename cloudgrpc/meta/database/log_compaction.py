@@ -112,11 +112,7 @@ class CompactedChanges:
         yield self._header or header
 
         tables = (part for part in backup if isinstance(part, TableRows))
-        new_tables = {
-            table: heading for table, heading in self._headings.items() if not table.startswith(REMOVED_PREFIX)
-        }
         for heading, parts in groupby(tables, lambda part: part.heading):
-            new_tables.pop(heading.table, None)
             if heading.table not in self._headings:
                 yield from parts
                 continue
@@ -126,9 +122,6 @@ class CompactedChanges:
             yield from (
                 self._sort_folders_first(heading, current) if is_ordered and heading.table == "entry" else current
             )
-        # A migration in `backup.EXCLUDED_MIGRATIONS` can add a table without starting a new chain.
-        for heading in new_tables.values():
-            yield from self._read_section(heading)
 
     def _check_schema(self, header: BackupHeader) -> None:
         if self._header and (header.cluster_id, header.schema) != (self._header.cluster_id, self._header.schema):
