@@ -34,6 +34,8 @@ if TYPE_CHECKING:
 
 CODE_DIGITS = 6
 
+TYPO_HINT = f"The code must be {CODE_DIGITS} digits. Press Enter to get a new code, or Ctrl-D to cancel."
+PAIRING_TYPO_HINT = "That isn't a pairing code. Copy the whole code from the web app, or press Ctrl-D to cancel."
 # The value that `_read_code` returns when the user wants a new code.
 NEW_CODE = ""
 
@@ -118,7 +120,9 @@ class SignInFlow:
         """
         if has_pairing_code:
             self._user.tell("Enter the code shown under Account in the web app.")
-        token = self._prompt_until_verified(email) if has_pairing_code else self.verify_email(email)
+            token = self._prompt_until_verified(email, PAIRING_TYPO_HINT)
+        else:
+            token = self.verify_email(email)
         request = pb.LoginRequest(email=email, verification_token=token)
         try:
             reply = self._gateway.call(self._gateway.auth.Login, request)
@@ -169,11 +173,11 @@ class SignInFlow:
         Raises: SignInLeft if the user cancelled, MailFailed.
         """
         self._send_code(email, "If you already have an unused code, you can still use it.")
-        return self._prompt_until_verified(email)
+        return self._prompt_until_verified(email, TYPO_HINT)
 
-    def _prompt_until_verified(self, email: str) -> str:
+    def _prompt_until_verified(self, email: str, typo_hint: str) -> str:
         while True:
-            code = self._read_code()
+            code = self._read_code(typo_hint)
             if code == NEW_CODE:
                 self._send_code(email, "In the meantime, you can still use your most recent code.")
                 continue
@@ -224,7 +228,7 @@ class SignInFlow:
         else:
             self._user.tell(f"A {CODE_DIGITS}-digit code was sent to {email}. Press Enter to get a new code.")
 
-    def _read_code(self) -> str:
+    def _read_code(self, typo_hint: str) -> str:
         """Prompt until the user enters six digits or a sign-in link. Return that, or `NEW_CODE` to resend."""
         while True:
             try:
@@ -241,9 +245,7 @@ class SignInFlow:
             # Check the format here, because the gateway only allows a few attempts and a typo would waste one.
             if len(answer) == CODE_DIGITS and answer.isascii() and answer.isdigit():
                 return answer
-            self._user.tell(
-                f"The code must be {CODE_DIGITS} digits. Press Enter to get a new code, or Ctrl-D to cancel."
-            )
+            self._user.tell(typo_hint)
 
     def _store_session(self, email: str, session_token: str) -> SignIn:
         sign_in = SignIn(email=email, session_token=session_token)

@@ -7,6 +7,7 @@ import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
+from cloudgrpc.terminal.sign_in import PAIRING_TYPO_HINT
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S, rejected
 from support.clients.shell_user import ShellUser
@@ -148,7 +149,9 @@ def test_shell_signs_in_with_pairing_code_and_no_email(make_cluster, provider, t
         token = sign_up(cluster.auth, provider, subject).session_token
         code = call(cluster.auth, "MakePairingCode", session_token=token).code
         email = f"{subject}@example.org"
-        assert email in ShellUser(cluster, tmp_path).shell("login", email, "--pairing-code", said=f"{code}\n")
+        output = ShellUser(cluster, tmp_path).shell("login", email, "--pairing-code", said=f"typo\n{code}\n")
+        assert PAIRING_TYPO_HINT in output
+        assert email in output
         assert not cluster.rows("SELECT email FROM otp_challenge")
         call(cluster.auth, "RemoveOidcLink", session_token=token)
         with rejected("FAILED_PRECONDITION", "pairing_not_offered"):

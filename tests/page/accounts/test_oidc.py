@@ -68,14 +68,42 @@ def test_existing_user_links_with_code_then_needs_no_email_when_session_ends(vis
     tab.enter_code(owner.email, lambda: sign_in(tab, subject))
     tab.sees(LINKED, provider=NAME)
 
-    codes = site.rows("SELECT count(*) FROM otp_challenge")
+    # The dialog only appears once the page knows whose session it is.
+    tab.press("Account", "link")
+    expect(tab.page.get_by_text(owner.email).first).to_be_visible()
+    urls = []
+    tab.context.on("request", lambda request: urls.append(request.url))
     tab.context.clear_cookies(name=f"cloudgrpc-{site.settings['web_port']}")
     tab.page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
     tab.sees("Sign in again to continue")
     tab.press(SIGN_IN, provider=NAME)  # the provider still knows this browser
     tab.press("Open my files")
+    tab.sees("Connect a device")
+    assert {"SendOTP", "Login"} & {url.rpartition("/")[2] for url in urls} == {"Login"}
+
+
+def test_upload_resumes_after_signing_in_again_through_provider(visit, site, provider, tmp_path):
+    tab = visit(site, "/", "phone")
+    sign_in(tab, provider.add_user())
+    tab.press("Open my files")
+    tab.press("Account", "link")
+    expect(tab.field("Name")).to_have_value("Aïcha Ndi")
+    tab.press("Files", "link")
     tab.sees("Welcome")
-    assert site.rows("SELECT count(*) FROM otp_challenge") == codes
+
+    file = tmp_path / "report.txt"
+    file.write_text("figures")
+    tab.press("Add")
+    with tab.page.expect_file_chooser() as chooser:
+        tab.press("Photos and files", "menuitem")
+    tab.context.clear_cookies(name=f"cloudgrpc-{site.settings['web_port']}")
+    chooser.value.set_files(file)
+    tab.sees("Sign in again to continue")
+    with tab.context.expect_page() as opened:
+        tab.press(SIGN_IN, provider=NAME)
+    opened.value.get_by_role("button", name="Open my files").click()
+    site.wait(lambda: site.rows("SELECT 1 FROM entry WHERE name = 'report.txt'"), what="the upload")
+    tab.lists("report.txt")
 
 
 def test_account_page_links_and_removes_identity(visit, site, provider):

@@ -12,6 +12,7 @@ import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
 import { navigate } from "../../lib/router.ts";
 import { startupData } from "../../lib/session.ts";
+import { hasUnfinishedWork } from "../../lib/unload_warning.ts";
 import { toast } from "../../ui/dialogs.tsx";
 import { useAsyncAction } from "../../ui/forms.ts";
 import { Icon } from "../../ui/parts.tsx";
@@ -32,11 +33,19 @@ export function getProviderName(): string {
 
 /** Go to the provider's sign-in page. With `userId`, link that account instead of signing in. */
 export async function goToProvider(userId = ""): Promise<void> {
-  const { url, flowToken = "" } = await call("AuthService/BeginOidc", { userId });
+  // Use a new tab if this one has work to finish. Browsers only allow that right after a click, so open it first.
+  const newTab = hasUnfinishedWork() ? open() : null;
+  const { url, flowToken = "" } = await call("AuthService/BeginOidc", { userId }).catch((error) => {
+    newTab?.close();
+    throw error;
+  });
   // The provider was removed from the settings after this page was loaded.
-  if (!url) return location.reload();
+  if (!url) {
+    newTab?.close();
+    return location.reload();
+  }
   saveStep({ purpose: "oidc", email: "", flowToken, isLinking: !!userId, path: currentPath() });
-  location.assign(url);
+  (newTab ?? globalThis).location.assign(url);
 }
 
 /** Link the signed-in account, and report the result. */

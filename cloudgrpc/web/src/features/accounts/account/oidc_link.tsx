@@ -102,6 +102,9 @@ async function showShellCode(email: string): Promise<void> {
       <div class="body">
         <p>{t("Run this command, then enter the code.")}</p>
         <Copyable label={t("Command")} text={`cloudgrpc shell login ${argument} --pairing-code`} />
+        <p class="hint">
+          {t("The first time, add --gateway and the server's address after “shell”. Ask the admin for it.")}
+        </p>
         <Copyable label={t("Code")} text={code} />
         <p class="hint">
           {t(
