@@ -112,9 +112,13 @@ def scan_with_second_page(tags):
     return encode_image(first, "TIFF", save_all=True, append_images=[second])
 
 
-def photoshop(kind, data):
+def photoshop(kind, data, *layer_blocks):
     resource = struct.pack(">4sH2xI", b"8BIM", kind, len(data)) + data + bytes(len(data) % 2)
-    return b"8BPS\0\1" + bytes(24) + len(resource).to_bytes(4) + resource + bytes(8)
+    layers = bytes(8) + b"".join(
+        b"8BIM" + key + len(block).to_bytes(4) + block + bytes(-len(block) % 4) for key, block in layer_blocks
+    )
+    sections = b"".join(len(section).to_bytes(4) + section for section in (resource, layers))
+    return b"8BPS\0\1" + bytes(24) + sections + bytes(4)
 
 
 def jpeg_xl(*boxes):
@@ -133,6 +137,7 @@ WITHOUT_LOCATION = {
     "no fix.nef": lambda: tiff(EMPTY_GPS | MAKER_NOTE),
     "edited.gif": lambda: b"GIF89a\0XMP DataXMP" + XMP,
     "poster.psd": lambda: photoshop(0x0424, XMP),
+    "layers.psd": lambda: photoshop(0x0424, XMP, (b"Patt", b"dots!"), (b"lnkE", b"")),
     "bare.jxl": lambda: b"\xff\x0a\0\1",
     "boxed.jxl": lambda: jpeg_xl(box(b"Exif", bytes(4), tiff())),
     "types.mts": lambda: b"export const answer = 42;\n",
@@ -149,6 +154,8 @@ WITH_LOCATION = {
     "edited.gif": lambda: b"GIF89a\0XMP DataXMP" + LOCATED_XMP,
     "photo.psd": lambda: photoshop(0x0422, geotagged("TIFF")),
     "boxed.jxl": lambda: jpeg_xl(box(b"xml ", LOCATED_XMP)),
+    "smart object.psd": lambda: photoshop(0x0424, XMP, (b"Patt", b"dots!"), (b"lnk2", geotagged("JPEG"))),
+    "smart object.tif": lambda: tiff({37724: b"Adobe Photoshop Document Data Block\x008BIMlnk2" + geotagged("JPEG")}),
     "compressed.jxl": lambda: jpeg_xl(box(b"brob", b"Exif")),
 }
 
@@ -163,6 +170,11 @@ def test_file_known_to_have_no_location_is_served_unchanged(name):
 def test_file_that_may_have_location_that_cannot_be_removed_is_rejected(name):
     with pytest.raises(LocationNotRemovable):
         strip_location(WITH_LOCATION[name](), name)
+
+
+def test_picture_with_text_header_is_not_mistaken_for_text():
+    with pytest.raises(LocationNotRemovable):
+        strip_location(b"SIMPLE  = T".ljust(80) + b"SITELAT = 4.05".ljust(2800), "sky.jpg")
 
 
 def encode_video(tmp_path, name, *options):

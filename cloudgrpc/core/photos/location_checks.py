@@ -52,8 +52,13 @@ _IPTC = 33723
 _PHOTOSHOP = 34377
 # The manufacturer's private data, in EXIF and in DNG.
 _MAKER_NOTE_TAGS = frozenset({37500, 50740})
-# GeoTIFF's coordinates, and the original file that a DNG can contain.
-_REJECTED_TAGS = frozenset({33922, 34264, 34735, 50844, 50828})
+# GeoTIFF's coordinates, and the original files that a DNG or Photoshop's layers can contain.
+_REJECTED_TAGS = frozenset({33922, 34264, 34735, 50844, 50828, 37724})
+
+# The blocks whose length has 8 bytes in a large Photoshop document (PSB).
+_PSB_LONG_BLOCKS = (
+    b"LMsk Lr16 Lr32 Layr Mt16 Mt32 Mtrn Alph FMsk lnk2 lnk3 lnkE FEid FXid FELS PxSD pths extd extn".split()
+)
 
 _SEGMENT = 0x18538067
 _SEEK_HEAD = 0x114D9B74
@@ -211,7 +216,28 @@ def _check_iptc(data: bytes) -> None:
 async def check_photoshop(read: ReadAt) -> None:
     """Check a Photoshop document, whose metadata follows the header and the colour table."""
     at = 30 + int.from_bytes(await read(26, 4))
-    await _check_photoshop_resources(await read(at + 4, int.from_bytes(await read(at, 4))), nesting=0)
+    length = int.from_bytes(await read(at, 4))
+    await _check_photoshop_resources(await read(at + 4, length), nesting=0)
+    await _check_photoshop_layers(read, at + 4 + length, is_large=await read(4, 2) == b"\0\2")
+
+
+async def _check_photoshop_layers(read: ReadAt, at: int, *, is_large: bool) -> None:
+    """Reject smart objects, because each contains its original file, including that file's location."""
+    width = 8 if is_large else 4
+    end = at + width + int.from_bytes(await read(at, width))
+    at += width
+    # Skip the layers and the global mask. Smart objects are in the blocks that follow.
+    for length_bytes in (width, 4):
+        if at + length_bytes <= end:
+            at += length_bytes + int.from_bytes(await read(at, length_bytes))
+    while at + 12 <= end:
+        head = await read(at, 16)
+        key = head[4:8]
+        length_bytes = width if head.startswith(b"8B64") or key in _PSB_LONG_BLOCKS else 4
+        length = int.from_bytes(head[8 : 8 + length_bytes])
+        if not head.startswith((b"8BIM", b"8B64")) or (key.startswith(b"lnk") and length):
+            raise LocationNotRemovable
+        at += 8 + length_bytes + length + -length % 4
 
 
 async def _check_photoshop_resources(data: bytes, nesting: int) -> None:

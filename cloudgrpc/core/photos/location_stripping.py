@@ -61,6 +61,8 @@ _JPEG_XL_IMAGE = (b"JXL ", b"ftyp", b"jxlc", b"jxlp", b"jxll", b"jxli", b"jbrd")
 _UNSUPPORTED_FORMATS = re.compile(rb"IIR[OS]\x08|MMOR\0|IIU\0|FUJIFILMCCD-RAW")
 # Formats with nowhere to store a location: BMP, JPEG XL without a container, Netpbm, QOI and MPEG program streams.
 _UNTAGGED_FORMATS = re.compile(rb"BM|\xff\x0a|P[1-6]\s|qoif|\0\0\x01[\xba\xb3]")
+# Pictures that start with a text header, which can contain a location: FITS and ImageMagick's own format.
+_TEXT_HEADER_FORMATS = (b"SIMPLE  =", b"id=ImageMagick")
 # Drawings and documents that have an image MIME type.
 _DRAWING_TYPES = re.compile("svg|icon|dwg|dxf|djvu|emf|wmf")
 _CONTROL_CHARACTERS = re.compile(rb"[\0-\x08\x0e-\x1f]")
@@ -158,7 +160,7 @@ def _is_text(head: bytes) -> bool:
 
 def _is_unsupported_media(name: str, mime_type: str, head: bytes) -> bool:
     # Browsers upload TypeScript files with a video's MIME type.
-    if _is_text(head) or _UNTAGGED_FORMATS.match(head):
+    if (_is_text(head) and not head.startswith(_TEXT_HEADER_FORMATS)) or _UNTAGGED_FORMATS.match(head):
         return False
     return bool(_UNSUPPORTED_FORMATS.match(head)) or is_likely_media(name, mime_type)
 
