@@ -11,6 +11,7 @@ export async function move(entries: Entry[]): Promise<void> {
     t(plural("Move {n} item", "Move {n} items"), { n: entries.length }),
     t("Move here"),
     entries,
+    { isMove: true },
   );
   if (folder) await moveTo(entries, folder);
 }

@@ -31,13 +31,19 @@ interface Props {
   title: string;
   button: string;
   entries: Entry[];
+  isMove: boolean;
   close: (folder?: Destination) => void;
 }
 
 /** Open the folder picker in the folder containing `entries`. The entries themselves can't be chosen. */
-export function askForFolder(title: string, button: string, entries: Entry[]): Promise<Destination | undefined> {
+export function askForFolder(
+  title: string,
+  button: string,
+  entries: Entry[],
+  { isMove = false } = {},
+): Promise<Destination | undefined> {
   return openDialog<Destination>((close) => (
-    <FolderPicker title={title} button={button} entries={entries} close={close} />
+    <FolderPicker title={title} button={button} entries={entries} isMove={isMove} close={close} />
   ));
 }
 
@@ -80,7 +86,7 @@ export async function foldersIn(folderId: string): Promise<Entry[]> {
   return found.sort(createComparator());
 }
 
-function FolderPicker({ title, button, entries, close }: Props): JSX.Element {
+function FolderPicker({ title, button, entries, isMove, close }: Props): JSX.Element {
   const [id, setId] = useState(entries.length && isChangeable(entries[0]) ? entries[0].parentId : "");
   // The user's own folders stay usable if this fails.
   const [shares] = useState(() => fetchEditableShares().catch(() => []));
@@ -134,6 +140,7 @@ function FolderPicker({ title, button, entries, close }: Props): JSX.Element {
               {owner && entries.some(({ parent }) => parent.permission === "own") && (
                 <p class="hint">
                   {t("Files you put here will belong to {owner}, and everyone with access will see them.", { owner })}
+                  {isMove && ` ${t("Their links and shares will stop working, and previous versions won't be moved.")}`}
                 </p>
               )}
               <ul>{folders.map(({ id, name }) => row(id, name))}</ul>
