@@ -138,3 +138,21 @@ def test_type_and_date_filters_narrow_word_search(database: Meta, alice: Caller)
     assert find(database, alice, "bail", older_than=modified_at) == ["/Bail.docx"]
     assert find(database, alice, "bail", older_than=modified_at - 1) == []
     assert find(database, alice, "bail x", newer_than=modified_at) == ["/Bail.vsx", "/Bail.xlsx"]
+
+
+@pytest.mark.parametrize("max_dated", [0, 2, 100])
+def test_date_filter_finds_files_and_folders_by_client_date_or_stored_date(
+    database: Meta, alice: Caller, bob: Caller, monkeypatch: pytest.MonkeyPatch, max_dated: int
+) -> None:
+    monkeypatch.setattr(word_search, "MAX_DATED_ENTRIES", max_dated)
+    ids = create(database, alice, "A/x synced", "B/x stored", "C/x folder/a", "D/x edited", "D/x touched")
+    shared = create(database, bob, "Team/x shared")
+    share(database, bob, shared["Team"], alice)
+    old_names = "'x stored', 'x folder', 'x shared', 'x edited', 'x touched'"
+    database.sql(f"UPDATE entry SET modified_at = 5 WHERE name IN ({old_names})")
+    database.sql(f"UPDATE version SET modified_ns = 9000 WHERE entry_id <> '{ids['B/x stored']}'")
+    database.sql(f"UPDATE version SET modified_ns = NULL WHERE entry_id = '{shared['Team/x shared']}'")
+    database.sql(f"UPDATE version SET modified_ns = 5999 WHERE entry_id = '{ids['A/x synced']}'")
+    expected = ["/A/x synced", "/B/x stored", "/C/x folder", f"shared:{bob.email}/Team/x shared"]
+    assert find(database, alice, "x", newer_than=4, older_than=5) == expected
+    assert find(database, alice, "x", older_than=4) == []

@@ -145,6 +145,17 @@ def test_photos_sent_to_file_request_stay_out_of_timeline_but_can_be_found(anna)
     assert recent_names(anna) == []
 
 
+def test_received_photo_leaves_recent_and_search_once_owner_hides_it(anna):
+    folder = anna.mkdir("Homework")
+    request = anna.link(folder, access="drop")
+    for seed, name in enumerate(("kept.jpg", "rude.jpg")):
+        send(request, name, jpeg(seed=seed))
+    set_hidden(anna, anna.resolve("/Homework/rude.jpg").file.file_id, is_hidden=True)
+    assert recent_names(anna) == ["kept.jpg"]
+    move(anna, anna.resolve("/Homework/kept.jpg").file.file_id, anna.mkdir("Marked"))
+    assert anna.search(words="jpg", without_hidden_photos=True) == ["/Marked/kept.jpg"]
+
+
 def test_burst_of_uploads_is_one_notification_per_folder_until_read(anna):
     def received():
         notices = anna.cluster.history.ListNotices(

@@ -15,7 +15,7 @@ from cloudgrpc.meta.files import descriptions, favourites, files, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.provenance import is_owners_own
-from cloudgrpc.meta.photos import hidden_filter
+from cloudgrpc.meta.photos import hidden_filter, received_photos
 from cloudgrpc.meta.photos.models import Media, SideFile
 
 if TYPE_CHECKING:
@@ -52,6 +52,15 @@ class SearchFilter:
         """Check the criteria that `build_condition` can only approximate."""
         is_in_category = not self.category or categories.contains(self.category, name)
         return is_in_category and (self.name is None or self.name.matches(name))
+
+    def build_date_condition(self, timestamp: Any) -> Any:
+        """Return the condition that an SQL expression, in microseconds since 1970, is among the wanted dates."""
+        condition: Any = SQL("1 = 1")
+        if self.newer_than is not None:
+            condition &= timestamp > self.newer_than
+        if self.older_than is not None:
+            condition &= timestamp <= self.older_than
+        return condition
 
 
 @dataclass(frozen=True)
@@ -207,12 +216,9 @@ def _list_descendant_ids(folder_id: str) -> list[str] | None:
 def is_not_hidden(owner_id: str) -> Any:
     """Return the condition that `Entry` is neither a hidden photo nor one of the owner's Google sidecar files.
 
-    A link visitor's photo is marked as hidden only to keep it out of the timeline, so the mark doesn't count here.
+    A file request marks photos as hidden only to keep them out of the timeline, so its mark doesn't count here.
     """
-    author = Version.alias("photo_author")
-    made_by = author.select(author.made_by).where(author.version_id == Entry.version_id)
-    is_received = fn.COALESCE(Entry.is_hidden, SQL("FALSE")) & (fn.COALESCE(made_by, "?") == "")
-    is_shown = hidden_filter.is_shown(owner_id, despite_mark=is_received)
+    is_shown = hidden_filter.is_shown(owner_id, despite_mark=received_photos.is_hidden_on_arrival())
     photo = Media.select(Media.version).where(Media.version == Entry.version_id, Media.kind != "pdf")
     sidecar = SideFile.select(SideFile.version).where(SideFile.version == Entry.version_id)
     is_sidecar = fn.EXISTS(sidecar.where(SideFile.taken_at.is_null(False), is_owners_own(Entry)))
@@ -256,12 +262,7 @@ def build_condition(wanted: SearchFilter) -> Any:
         ending = fn.LOWER(fn.SUBSTR(Entry.sort_key, fn.LENGTH(Entry.sort_key) - 2))
         endings = {f".{extension}"[-3:] for extension in categories.EXTENSIONS[wanted.category]}
         condition &= (Entry.kind == "file") & ending.in_(sorted(endings))
-    modified_at = fn.COALESCE(descriptions.MODIFIED_NS / 1000, Entry.modified_at)
-    if wanted.newer_than is not None:
-        condition &= modified_at > wanted.newer_than
-    if wanted.older_than is not None:
-        condition &= modified_at <= wanted.older_than
-    return condition
+    return condition & wanted.build_date_condition(fn.COALESCE(descriptions.MODIFIED_NS / 1000, Entry.modified_at))
 
 
 def load_results(

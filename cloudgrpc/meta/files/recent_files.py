@@ -31,6 +31,10 @@ Cursor = tuple[int, str]
 # Only this many of the newest shares are read.
 MAX_SHARES = tree.IDS_PER_STATEMENT
 
+# Reading all of a large folder is slow, so for this many shares, we first look among the owner's newest files.
+LARGEST_SHARES = 3
+NEWEST_FILES_EXAMINED = 2000
+
 
 def list_page(person: Principal, after: Cursor | None, limit: int) -> tuple[list[SearchHit], Cursor | None]:
     """Return a page like `file_search.list_recent`, merged with the files in the user's accepted shares."""
@@ -54,16 +58,36 @@ def _get_cursor(hit: SearchHit) -> Cursor:
 
 
 def _read_shared(shared_ids: list[str], after: Cursor | None, count: int) -> list[tuple[int, str, str]]:
-    """Return the time, ID and owner of the newest files in these shares, without reading the owners' other files."""
-    prefer_indexes()
-    columns = Entry.modified_at, Entry.entry_id, Entry.account
-    is_shared = Entry.entry_id.in_(shared_ids)
-    in_folders = tree.select_entries(tree.subfolders_cte(is_shared), *columns, by=Entry.parent).distinct()
+    """Return the time, ID and owner of the newest files in these shares, newest first."""
     # A file can be in several shares, because shares can be nested.
     found = set[tuple[int, str, str]]()
-    for query in (in_folders, Entry.select(*columns).where(is_shared)):
+    remaining_ids = set(shared_ids)
+    prefer_indexes()
+    largest = Entry.select(Entry.entry_id, Entry.account).where(Entry.entry_id.in_(shared_ids), Entry.kind == "folder")
+    for folder_id, owner_id in rows(largest.order_by(Entry.total_bytes.desc()).limit(LARGEST_SHARES)):
+        newest = _find_among_newest(folder_id, owner_id, after)
+        if len(newest) >= count:
+            found.update(newest[:count])
+            remaining_ids.remove(folder_id)
+
+    columns = Entry.modified_at, Entry.entry_id, Entry.account
+    is_shared = Entry.entry_id.in_(sorted(remaining_ids))
+    in_folders = tree.select_entries(tree.subfolders_cte(is_shared), *columns, by=Entry.parent).distinct()
+    for query in (in_folders, Entry.select(*columns).where(is_shared)) if remaining_ids else ():
         found.update(rows(file_search.paginate_by_time(query.where(Entry.kind == SQL("'file'")), after, count)))
     return sorted(found, reverse=True)[:count]
+
+
+def _find_among_newest(folder_id: str, owner_id: str, after: Cursor | None) -> list[tuple[int, str, str]]:
+    """Return those of the owner's newest files that are under the folder, in the format of `_read_shared`."""
+    prefer_indexes(for_order=True)
+    query = Entry.select(Entry.modified_at, Entry.entry_id, Entry.parent)
+    query = query.where(Entry.account == owner_id, Entry.kind == SQL("'file'"))
+    newest = rows(file_search.paginate_by_time(query, after, NEWEST_FILES_EXAMINED))
+    prefer_indexes()
+    folders = tree.subfolders_cte(Entry.entry_id == folder_id)
+    folder_ids = {entry_id for (entry_id,) in rows(tree.select_entries(folders, Entry.entry_id))}
+    return [(stored_at, file_id, owner_id) for stored_at, file_id, parent_id in newest if parent_id in folder_ids]
 
 
 def _load_shared(person: Principal, shared_rows: list[tuple[int, str, str]]) -> list[SearchHit]:

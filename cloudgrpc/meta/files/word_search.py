@@ -39,6 +39,8 @@ Cursor = tuple[int, str, str, str]
 CANDIDATES_PER_BATCH = 500
 MAX_BATCHES_PER_CALL = 20
 SHARES_PER_QUERY = 1000
+# If more entries than this have a matching date, the scan soon finds enough of them by itself.
+MAX_DATED_ENTRIES = 2000
 
 
 @dataclass(frozen=True)
@@ -145,6 +147,10 @@ def _iter_candidates(scopes: list[_Scope], query: WordQuery, after: Cursor) -> I
         yield shared_entries
 
     folders = _read_folders(scopes, words)
+    owner_id = scopes[0].top.owner_id
+    dated_ids = _find_folders_with_dates(owner_id, list(folders), query.criteria)
+    if dated_ids is not None:
+        folders = {key: one for key, one in folders.items() if key in dated_ids or one.scope.top.owner_id != owner_id}
     by_missing_words = defaultdict(list)
     for folder_id, folder in folders.items():
         by_missing_words[folder.missing_words].append(folder_id)
@@ -163,6 +169,34 @@ def _iter_candidates(scopes: list[_Scope], query: WordQuery, after: Cursor) -> I
             ]
             if candidates:
                 yield candidates
+
+
+def _find_folders_with_dates(owner_id: str, folder_ids: list[str], criteria: SearchFilter) -> set[str] | None:
+    """Return the owner's folders that may contain an entry with a wanted date, or None if any of them may.
+
+    Dates aren't in the scanned index, so a scan for a rare date would otherwise read every file's rows.
+    """
+    if criteria.newer_than is None and criteria.older_than is None:
+        return None
+
+    def find_parents(query: Any) -> set[str] | None:
+        found = rows(query.limit(MAX_DATED_ENTRIES + 1))
+        return {parent_id for (parent_id,) in found} if len(found) <= MAX_DATED_ENTRIES else None
+
+    versions = Version.select(Entry.parent).join(Entry, JOIN.CROSS)
+    versions = versions.where(Version.owner_id == owner_id, Entry.entry_id == Version.entry)
+    by_client_date = find_parents(versions.where(criteria.build_date_condition(Version.modified_ns / 1000)))
+    if by_client_date is None:
+        return None
+    # A file without a date from its client is dated by when it was stored. Either query finds all such matches.
+    files = Entry.select(Entry.parent).where(Entry.account == owner_id, Entry.kind == SQL("'file'"))
+    by_stored_date = find_parents(files.where(criteria.build_date_condition(Entry.modified_at)))
+    if by_stored_date is None:
+        by_stored_date = find_parents(versions.where(Version.modified_ns.is_null()))
+    if by_stored_date is None:
+        return None
+    subfolders = _select_matching(criteria, Entry.parent).where(_is_one_of(Entry.entry_id, folder_ids))
+    return by_client_date | by_stored_date | {parent_id for (parent_id,) in DATABASE.execute(subfolders).fetchall()}
 
 
 def _get_pass(wanted_words: int) -> int:

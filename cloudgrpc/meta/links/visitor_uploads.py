@@ -16,10 +16,9 @@ from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes, tree
-from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links import albums, visits
 from cloudgrpc.meta.links.models import Album, Link
-from cloudgrpc.meta.photos.models import Media
+from cloudgrpc.meta.photos import received_photos
 from cloudgrpc.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
@@ -108,8 +107,7 @@ def record(link_id: str, file_id: str, path: str, size_bytes: int, change: Folde
     if link.album_id:
         albums.append(link.album_id, file_id)
     elif link.access == "drop":
-        is_photo = fn.EXISTS(Media.select(Media.version).where(Media.version == Entry.version_id, Media.kind != "pdf"))
-        Entry.update(is_hidden=True).where(Entry.entry_id == file_id, is_photo).execute()
+        received_photos.hide_on_arrival(file_id)
     received = kinds.LinkUploadReceived(path=path, link_id=link_id, file_id=file_id, bytes=size_bytes)
     events.record(received, account_id=link.account_id, change=change, by="")
     if link.notify:

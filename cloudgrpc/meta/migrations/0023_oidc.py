@@ -1,6 +1,7 @@
 """Add the links between accounts and their identities at an OpenID Connect provider.
 
-Also queue the camcorder videos and Motion Photos that earlier releases couldn't fully read.
+Also queue the camcorder videos and Motion Photos that earlier releases couldn't fully read, and record that visitors'
+photos that are already hidden were hidden by their owners.
 """
 
 from peewee import Database
@@ -15,6 +16,9 @@ STATEMENTS = [
     "CREATE UNIQUE INDEX oidc_link_account_id ON oidc_link (account_id)",
     "CREATE UNIQUE INDEX oidc_link_issuer_subject ON oidc_link (issuer, subject)",
     "ALTER TABLE session ADD COLUMN oidc_link_id TEXT NOT NULL DEFAULT ''",
+    # See `photos.received_photos`. This isn't in `fill`, which also runs on backups made after this migration.
+    """UPDATE version SET is_foreign = FALSE WHERE is_foreign AND made_by = '' AND mode IS NULL AND link_target = ''
+        AND entry_id IN (SELECT entry_id FROM entry WHERE is_hidden)""",
 ]
 
 # Reading every photo again would download the whole drive, so Motion Photos are chosen by name. Pixel phones mark

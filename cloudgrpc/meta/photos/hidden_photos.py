@@ -14,7 +14,7 @@ from cloudgrpc.meta.db import prefer_indexes, rows
 from cloudgrpc.meta.files import change_tokens, file_search, files, tree
 from cloudgrpc.meta.files.file_search import SearchHit
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.photos import hidden_filter, live_photos
+from cloudgrpc.meta.photos import hidden_filter, live_photos, received_photos
 from cloudgrpc.meta.photos.models import Media
 
 if TYPE_CHECKING:
@@ -57,6 +57,8 @@ def set_hidden(
     update = Entry.update(is_hidden=is_hidden).where(Entry.entry_id.in_([*entry_ids, *video_ids]))
     if keeps_choice:
         update = update.where(Entry.is_hidden.is_null())
+    else:
+        received_photos.record_owners_choice([*entry_ids, *video_ids])
     update.execute()
     return filter_in_hidden_folders(person.account_id, entry_ids)
 
