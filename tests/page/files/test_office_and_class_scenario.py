@@ -85,6 +85,7 @@ def test_colleagues_work_in_one_folder_and_send_client_a_copy(visit, idle_cluste
         member.sees(
             "Files you put here will belong to {owner}, and everyone with access will see them.", owner=anna.email
         )
+        member.sees("Their links and shares will stop working, and previous versions won't be moved.")
         member.press("Move here")
         member.lists("Notes.txt")
         if is_undone:
