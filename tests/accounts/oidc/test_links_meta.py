@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import io
 import secrets
-from dataclasses import replace
 
 import pytest
+from msgspec.structs import replace
 
 from cloudgrpc.core.accounts.oidc import NextStep, OidcIdentity, OidcTicket
 from cloudgrpc.core.accounts.site import DEFAULTS
@@ -180,6 +180,7 @@ def test_admin_changing_address_or_removing_account_removes_link(database, alice
 
 
 @pytest.mark.lengthy
+@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
 @pytest.mark.parametrize("with_keys", [True, False], ids=["from the nodes", "without the log"])
 def test_removed_link_stays_removed_after_restore(engine, with_keys, request, tmp_path):
     file = io.BytesIO()
