@@ -131,14 +131,17 @@ def build_kit(config: Config, config_file: Path | None = None, key: SealingKey |
 def _read_secret_files(config: Config) -> dict[str, bytes]:
     """Return the contents of the existing secret files, keyed by their names in a backup.
 
-    This includes files that the settings refer to. A secret that's set directly is left out, because the admin may have
-    chosen to keep it off the disk.
+    This includes a `master_key_file` or `secret_file`. Those two secrets are left out if they're set directly, because
+    the admin may have chosen to keep them off the disk. So is an admin key from the settings, which is easy to replace.
     """
     files = {}
     for key, name in zip(SECRET_NAMES, SECRET_FILES, strict=True):
         content = private_files.read(secret_path(config, key) or config.data_folder / name)
         if content is not None:
             files[name] = content
+    # The settings only have this key's value, even if it came from a file. No access key works without it.
+    if config.gateway.digest_key:
+        files["secrets/digest.key"] = f"{config.gateway.digest_key}\n".encode()
     return files
 
 

@@ -173,8 +173,6 @@ def test_seller_upgrades_from_0_6_0_files_and_recovers_last_uploads_with_code(en
     engine.boot()
     project.sh("docker compose down && docker volume rm cloudgrpc_gateway cloudgrpc_postgres")
     recover_seller(project, code)
-    # A known bug: the phone's key should survive this recovery, but it's rejected. See docs/tried.md.
-    project.key = project.cloudgrpc(f"admin access-key add {EMAIL} phone2").strip()
     project.upload("after-recovery")
     project.check_files()
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.config import Cluster, Config, Data, Encryption
+from cloudgrpc.config import Cluster, Config, Data, Encryption, load
 from cloudgrpc.errors import (
     LocalFile,
     NameTaken,
@@ -220,6 +220,20 @@ def test_backup_includes_configured_key_file_but_not_directly_set_secret(tmp_pat
     other = Config(data=Data(folder=str(tmp_path / "other")))
     assert restore(other, tmp_path / "saved.tar") == ["secrets/master.key"]
     assert read_key_files(other) == {"master.key": (tmp_path / "mounted.key").read_bytes()}
+
+
+def test_backup_includes_digest_key_from_settings_so_access_keys_stay_valid(tmp_path: Path) -> None:
+    (tmp_path / "mounted.key").write_text("a digest key in a mounted file\n")
+    config = load(
+        environment={"CLOUDGRPC_GATEWAY_DIGEST_KEY_FILE": str(tmp_path / "mounted.key")},
+        flags={("data", "folder"): str(tmp_path / "data")},
+        folder=tmp_path,
+    )
+    master_keys(config)
+    back_up(config, tmp_path / "saved.tar")
+    other = Config(data=Data(folder=str(tmp_path / "other")))
+    restore(other, tmp_path / "saved.tar")
+    assert shared_secret(other, DIGEST) == shared_secret(config, DIGEST)
 
 
 def test_backup_fails_without_secrets(tmp_path: Path) -> None:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.terminal import recovery_kit, render
 from cloudgrpc.trust import secrets_backup
-from cloudgrpc.trust.secrets import DIGEST, MASTER, SECRET_NAMES, describe_secret_source, secret_path
+from cloudgrpc.trust.secrets import MASTER, describe_secret_source, secret_path
 
 if TYPE_CHECKING:
     import argparse
@@ -24,7 +24,7 @@ STORAGE_ADVICE = "Move the file off this machine and keep it somewhere private. 
 def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
     """Save this data folder's secrets to a single file, and list any keys that aren't included.
 
-    A master or digest key is left out if it's set directly in the settings instead of in a file.
+    The master key is left out if it's set directly in the settings instead of in a file.
     """
     file = args.file
     invocation: Invocation = role_args.invocation
@@ -40,12 +40,8 @@ def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     else:
         with invocation.as_service():
             secrets_backup.record_backup(config, file, kit.fingerprints)
-    for key in SECRET_NAMES:
-        if secret_path(config, key) is None and key in {MASTER, DIGEST}:
-            _print_line(
-                f"The {SECRET_NAMES[key]} key ({describe_secret_source(config, key)}) isn't included. Back it up "
-                "separately."
-            )
+    if secret_path(config, MASTER) is None:
+        _print_line(f"The master key ({describe_secret_source(config, MASTER)}) isn't included. Back it up separately.")
     for line in [
         STORAGE_ADVICE,
         "Stored files can't be read without the master key, even if you have a metadata backup.",

@@ -11,7 +11,7 @@ from cloudgrpc.terminal import recovery_kit, recovery_sheet, render, terminal
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import secrets_backup
 from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secrets import DIGEST, MASTER, secret_path, secrets_folder
+from cloudgrpc.trust.secrets import MASTER, secret_path, secrets_folder
 
 if TYPE_CHECKING:
     import argparse
@@ -31,7 +31,7 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     with invocation.as_service():
         # Called only to reject a data folder that doesn't belong to a server.
         secrets_backup.build_kit(config, role_args.config)
-    _warn_about_configured_keys(config)
+    _warn_about_configured_master_key(config)
     if not (sheet or args.json):
         return Exit.OK if create_interactively(config, invocation) else Exit.FAILED
 
@@ -104,11 +104,10 @@ def _remind_to_confirm() -> None:
     )
 
 
-def _warn_about_configured_keys(config: Config) -> None:
-    for key in (MASTER, DIGEST):
-        if secret_path(config, key) is None:
-            name = "[{}] {}".format(*key)
-            _print_stderr(tr("You set {name} yourself, so keep a separate copy of that key.", name=name))
+def _warn_about_configured_master_key(config: Config) -> None:
+    if secret_path(config, MASTER) is None:
+        name = "[{}] {}".format(*MASTER)
+        _print_stderr(tr("You set {name} yourself, so keep a separate copy of that key.", name=name))
 
 
 def _print_stderr(line: str) -> None:
