@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 from functools import partial
 
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
@@ -17,7 +18,7 @@ from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.changes import MoveTarget
 from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.models import DATABASE, new_id
 from cloudgrpc.meta.monitoring import cluster_totals
 from cloudgrpc.meta.nodes import node_admin
 from cloudgrpc.meta.photos import backlog, photo_dates, previews, timeline, video_copies
@@ -225,6 +226,9 @@ def test_upgrade_rereads_undated_camcorder_videos_and_likely_motion_photos(datab
         database.run(backlog.finish, claimed, DecodedMetadata(640, 480, 0, []), plan_previews(database), HOUR)
         names[version_id] = name
     database.run(schema.fill_restored, [step for step in schema.list_applied_migrations() if step < "0023"])
+    assert "waiting" not in media_states(database), "an ordinary restore would read the files again"
+    migration = importlib.import_module("cloudgrpc.meta.migrations.0023_oidc")
+    database.run(lambda: migration.reread_media(DATABASE.obj))
     database.run(schema.fill_derived)
     assert {names[subject] for (subject,) in database.rows("SELECT subject FROM job")} == set(reread)
 

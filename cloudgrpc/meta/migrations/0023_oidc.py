@@ -16,7 +16,7 @@ STATEMENTS = [
     "CREATE UNIQUE INDEX oidc_link_account_id ON oidc_link (account_id)",
     "CREATE UNIQUE INDEX oidc_link_issuer_subject ON oidc_link (issuer, subject)",
     "ALTER TABLE session ADD COLUMN oidc_link_id TEXT NOT NULL DEFAULT ''",
-    # See `photos.received_photos`. This isn't in `fill`, which also runs on backups made after this migration.
+    # See `photos.received_photos`.
     """UPDATE version SET is_foreign = FALSE WHERE is_foreign AND made_by = '' AND mode IS NULL AND link_target = ''
         AND entry_id IN (SELECT entry_id FROM entry WHERE is_hidden)""",
 ]
@@ -35,9 +35,12 @@ REREAD_NAMES = ["%.m%ts", "%.avi", "mvimg%", "%.mp.%", "20______!_______.%"]
 def up(_migrator: SchemaMigrator, db: Database) -> None:
     for statement in STATEMENTS:
         db.execute_sql(statement)  # type: ignore[no-untyped-call]
-    fill(db)
+    reread_media(db)
 
 
-def fill(db: Database) -> None:
-    """Mark the files to read again, also after restoring an earlier backup. `schema.fill_derived` adds their jobs."""
+def reread_media(db: Database) -> None:
+    """Mark the files to read again. `schema.fill_derived` adds their jobs.
+
+    This isn't a `fill`: backups don't list this migration, so every restore would download all these files again.
+    """
     db.execute_sql(REREAD_MEDIA.format(db.param), REREAD_NAMES)  # type: ignore[no-untyped-call]
