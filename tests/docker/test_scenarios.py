@@ -40,7 +40,8 @@ def engine():
 def test_home_server_survives_restart_rollback_and_losing_a_disk_and_its_data(engine, tmp_path):
     clone = copy_source(tmp_path / "clone")
     project = configure_home_server(engine, clone, tmp_path)
-    project.sh("docker compose up -d --wait")
+    # Without `--build`, Compose would use the image that the previous run left in the cache.
+    project.sh("docker compose up -d --build --wait")
     photo = take_photo(tmp_path / "photo.jpg")
     project.key = engine.phone.call(lambda: upload_in_browser(re.search(SIGN_IN_LINK, project.logs())[0], photo))
     code = project.create_recovery_code()
@@ -134,8 +135,9 @@ def replace_second_disk(project):
     engine.boot()
     project.wait(lambda: project.admin_json("--status"))
     project.cloudgrpc("serve --replace-disk /disks/b --yes")
-    project.wait(lambda: project.admin_json("--status").get("state") == "healthy")
     project.wait(lambda: project.sh("docker compose exec -T cloudgrpc find /disks/b -name recovery.sealed"))
+    # Check this second, because the old node counts as online for a few seconds after the boot.
+    project.wait(lambda: project.admin_json("--status").get("state") == "healthy")
 
 
 def test_seller_upgrades_from_0_6_0_files_and_recovers_last_uploads_with_code(engine, tmp_path):
