@@ -26,6 +26,9 @@ SCAN_INTERVAL_S = 1.0
 
 RESOLVE_S = 60.0
 
+# The limit in DNS. Python takes minutes to encode a huge name, and blocks every other thread while it does.
+MAX_HOSTNAME_LENGTH = 255
+
 
 class TcpCounters:
     """Byte counters for the TCP connections to `host:port`, or for the tunnels that carry them."""
@@ -88,8 +91,8 @@ class TcpCounters:
         connections to them may still be open.
         """
         self._searched_at = time.monotonic()
-        with contextlib.suppress(OSError):
-            if self._searched_at - self._resolved_at >= RESOLVE_S:
+        with contextlib.suppress(OSError, UnicodeError):
+            if self._searched_at - self._resolved_at >= RESOLVE_S and len(self._host) <= MAX_HOSTNAME_LENGTH:
                 self._resolved_at = self._searched_at
                 self._addresses |= {str(info[4][0]) for info in socket.getaddrinfo(self._host, self._port)}
         try:
