@@ -1,6 +1,7 @@
 """Test that no rejected request blocks the gateway's event loop for more than 50 ms.
 
 The tests measure the CPU time of the event loop's thread, which is barely affected by other processes on the machine.
+On a slow processor, the limit grows in proportion.
 """
 
 from __future__ import annotations
@@ -8,6 +9,7 @@ from __future__ import annotations
 import select
 import socket
 import sys
+import time
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -32,6 +34,8 @@ if TYPE_CHECKING:
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
 
 MAX_MS = 50
+# The length of a loop that an ordinary processor runs in about `MAX_MS`.
+REFERENCE_LOOP_LENGTH = 700_000
 MIB = 1 << 20
 JSON = {"Content-Type": "application/json"}
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
@@ -64,10 +68,19 @@ def measure_cpu_ms(cluster: LocalCluster, request: Callable[[], object]) -> floa
     return min(costs)
 
 
+def measure_limit_ms() -> float:
+    """Return `MAX_MS`, or more if the processor is slow at the moment, as a shared one can be."""
+    started = time.thread_time()
+    sum(number * number for number in range(REFERENCE_LOOP_LENGTH))
+    return max(MAX_MS, (time.thread_time() - started) * 1000)
+
+
 def assert_cheap(cluster: LocalCluster, requests: dict[str, Callable[[], object]]) -> None:
+    limit_ms = measure_limit_ms()
     costs = {name: round(measure_cpu_ms(cluster, request)) for name, request in requests.items()}
     print(sorted(costs.items(), key=lambda item: -item[1])[:8])  # run pytest with `-rP` to see these
-    assert {name: cost for name, cost in costs.items() if cost > MAX_MS} == {}
+    limit_ms = max(limit_ms, measure_limit_ms())
+    assert {name: cost for name, cost in costs.items() if cost > limit_ms} == {}
 
 
 def build_body(start: str, element: str, end: str, size: int = MIB) -> bytes:
