@@ -34,8 +34,8 @@ if TYPE_CHECKING:
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
 
 MAX_MS = 50
-# The length of a loop that an ordinary processor runs in about `MAX_MS`.
-REFERENCE_LOOP_LENGTH = 700_000
+# The length of a loop that an ordinary processor runs in about half of `MAX_MS`.
+REFERENCE_LOOP_LENGTH = 400_000
 MIB = 1 << 20
 JSON = {"Content-Type": "application/json"}
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
