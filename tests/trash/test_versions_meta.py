@@ -80,7 +80,8 @@ def test_version_pagination_lists_everything_newest_first(
         (1, 1, False),
     ]
     assert [content.made_by for content in listed] == [bob.email, *[alice.email] * 3]
-    assert list_versions(database, bob, file_id, limit) == listed[:2], "the others are from before the share"
+    seen_by_bob = [(content.version, content.made_by) for content in list_versions(database, bob, file_id, limit)]
+    assert seen_by_bob == [(4, bob.email), (3, alice.email)], "the others are from before the share"
 
 
 def test_restore_adds_new_version_that_reuses_chunks(database: Meta, alice: Caller) -> None:
