@@ -14,7 +14,7 @@ import pytest
 from cloudgrpc import __version__
 from support.clients.authenticator import Authenticator, parse_challenge
 from support.clients.remote_browser import RemoteBrowser
-from support.executable import ARCHIVE, RELEASE_0_4_0, RELEASE_0_5_0, released_archive
+from support.executable import ARCHIVE, RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, released_archive
 from support.installed_programs import installed
 from support.servers.drive import EMAIL, Drive
 from support.servers.world import ACME, SetupEnvironment
@@ -265,7 +265,7 @@ def make_recovery_code(server):
     return code
 
 
-def roll_back(drive, earlier_names):
+def roll_back(drive, version, earlier_names):
     """Export all files, then roll back the upgrade.
 
     The rollback is expected to lose the files uploaded since the upgrade. Return those as a pair: the names of the
@@ -275,7 +275,7 @@ def roll_back(drive, earlier_names):
     output = drive.server.sh("cloudgrpc upgrade --back --yes")
     assert "LOSE all changes" in output
     assert "work again" not in output
-    wait_for_versions(drive, gateway="0.5.0", nodes=__version__)
+    wait_for_versions(drive, gateway=version, nodes=__version__)
     drive.sign_in()
 
     # An upload that ran during the upgrade may have finished before the upgrade's backup was taken.
@@ -324,15 +324,19 @@ def check_export(drive, machine, flags="", code=""):
     assert exported == expected
 
 
-@pytest.mark.parametrize("drive", [RELEASE_0_5_0], ids=["0.5.0"], indirect=True)
-def test_export_has_all_files_after_upgrade_rollback_reupgrade_and_server_loss(drive):
+@pytest.mark.parametrize(
+    ("drive", "version"),
+    [pytest.param(RELEASE_0_6_0, "0.6.0", id="0.6.0"), pytest.param(RELEASE_0_5_0, "0.5.0", id="0.5.0")],
+    indirect=["drive"],
+)
+def test_export_has_all_files_after_upgrade_rollback_reupgrade_and_server_loss(drive, version):
     belongings = UpgradeSampleData(drive)
-    wait_for_versions(drive, gateway="0.5.0", nodes="0.5.0")
+    wait_for_versions(drive, gateway=version, nodes=version)
     belongings.check()
     earlier_names = {*drive.stored, *drive.sizes}
 
     upgrade_server(drive)
-    wait_for_versions(drive, gateway=__version__, nodes="0.5.0")
+    wait_for_versions(drive, gateway=__version__, nodes=version)
     belongings.check()
     code = make_recovery_code(drive.server)
     upgrade_remote_nodes(drive)
@@ -340,7 +344,7 @@ def test_export_has_all_files_after_upgrade_rollback_reupgrade_and_server_loss(d
     belongings.end_link()
     belongings.check()
 
-    dropped = roll_back(drive, earlier_names)
+    dropped = roll_back(drive, version, earlier_names)
     belongings.check()
     belongings.add("taken-back")
 
