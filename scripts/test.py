@@ -102,7 +102,7 @@ def run_checks() -> Counter[str]:
             results["passed" if passed else "failed"] += 1
             print(output, flush=True)
     if long := find_long_modules():
-        print(f"hint   past {MAX_MODULE_LINES} lines: {', '.join(long)}", flush=True)
+        print(f"hint   modules over {MAX_MODULE_LINES} lines: {', '.join(long)}", flush=True)
     return results
 
 
@@ -163,7 +163,7 @@ def run_pytest(words: list[str], folder: Path) -> Counter[str]:
     # A non-zero exit code with no failed tests is still a failure: pytest found no tests, got a bad argument, or
     # crashed.
     if exit_code and not results["failed"]:
-        print(f"pytest ended with exit code {exit_code}")
+        print(f"pytest exited with code {exit_code}")
         results["failed"] += 1
     return results
 
@@ -256,14 +256,14 @@ def build_parser() -> argparse.ArgumentParser:
     """Return the parser of this script's own options. All other arguments go to pytest."""
     parser = argparse.ArgumentParser(
         prog="scripts/test.py",
-        usage="%(prog)s [option] [TOPIC | PATH | argument of pytest]…",
+        usage="%(prog)s [option] [TOPIC | PATH | pytest argument]…",
         description=__doc__,
         epilog=textwrap.fill(f"Topics: {', '.join(topics.all_topics())}", 120),
         formatter_class=argparse.RawDescriptionHelpFormatter,
         allow_abbrev=False,
     )
     parser.set_defaults(tiers=[])
-    changed = "the checks, and all tests of the topics that the working tree has touched since the last commit"
+    changed = "the checks, and all tests for topics with uncommitted changes"
     part = "with --release, run only this part; each takes less than an hour"
     parser.add_argument("--part", choices=topics.RELEASE_PARTS, help=part)
     parser.add_argument("--changed", action="store_true", help=changed)
@@ -324,7 +324,7 @@ def run_changed(words: list[str], folder: Path) -> Counter[str]:
     paths = topics.changed_paths()
     touched = topics.affected_topics(paths)
     shared = [path for path in paths if not topics.topics_for_path(path)]
-    print(f"Touched topics: {', '.join(touched) or 'none'}.", flush=True)
+    print(f"Changed topics: {', '.join(touched) or 'none'}.", flush=True)
     results = run_checks()
     if shared:
         print(f"All topics share {shared[0]}, so the default tests run too.", flush=True)

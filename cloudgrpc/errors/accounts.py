@@ -207,7 +207,7 @@ class OidcEmailUnverified(NotNow):
 
 class OidcLinkTaken(NotNow):
     code = "oidc_link_taken"
-    words = "That sign-in is already linked to a different account. Remove the link from that account first."
+    words = "That sign-in method is already linked to a different account. Remove it from that account first."
     hint = "Sign in with the provider, then go to Account."
 
 

@@ -149,7 +149,7 @@ class SchemaNewer(NotNow):
 class SqliteUnsupported(NotNow):
     code = "sqlite_unsupported"
     words = (
-        "The file system at {folder} can't hold the database, because it doesn't support the memory-mapped files that "
+        "The file system at {folder} can't store the database because it doesn't support the memory-mapped files that "
         "SQLite needs."
     )
     hint = (

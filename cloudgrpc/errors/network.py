@@ -42,7 +42,7 @@ class HttpInPlaintext(NotNow):
 class ProxyUntrusted(NotAllowed):
     code = "proxy_untrusted"
     words = "This port accepts plain HTTP only from a trusted proxy, and {sender} isn't one."
-    hint = "Open the site at its public URL. If that address is your proxy's, add it to [gateway] trusted_proxies."
+    hint = "Open the site at its public URL. If this is your proxy's IP address, add it to [gateway] trusted_proxies."
     shown_in = Shown.IN_ENGLISH
     sender: str
 

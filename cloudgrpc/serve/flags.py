@@ -32,7 +32,7 @@ config.toml. Press Ctrl-C to stop the server.
         "--url",
         metavar="URL",
         help=tr(
-            "address that people open: http:// on a home network, or https:// behind your reverse proxy (default: "
+            "URL that users visit: http:// on a home network, or https:// behind your reverse proxy (default: "
             "$CLOUDGRPC_URL)"
         ),
     )

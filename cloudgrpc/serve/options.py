@@ -78,7 +78,7 @@ def check_persistent(folder: Path) -> None:
     if deployment.is_container() and not is_outside_container(folder):
         raise ServeFailed(
             reason=tr(
-                "{folder} isn't a mount, so its contents would be deleted with the container; add a volume for it",
+                "{folder} isn't mounted, so its contents would be deleted with the container; add a volume for it",
                 folder=folder,
             )
         )

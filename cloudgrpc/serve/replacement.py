@@ -49,7 +49,7 @@ def _replace(state: ServerState, folder: Path, data_folder: Path) -> KnownDisk:
     missing = [disk for disk in state.disks if not (disk.is_new or disks.is_present(disk, state))]
     disk = next((disk for disk in missing if Path(disk.folder) == folder), None)
     if disk is None:
-        raise ServeFailed(reason=tr("the server isn't missing a disk at {folder}", folder=folder))
+        raise ServeFailed(reason=tr("there's no missing disk to replace at {folder}; check the path", folder=folder))
     disks.replace(disk, state, data_folder)
     return disk
 

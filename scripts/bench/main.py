@@ -1,7 +1,7 @@
 """Benchmark a realistic CloudGrpc deployment against SeaweedFS and MinIO.
 
-Run it with `python3 scripts/bench.py`. It reads /proc, so it only works on Linux. docs/running/performance.md explains
-the options and what each part needs.
+Run it with `python3 scripts/bench.py`. It reads /proc, so it only works on Linux. docs/developing/benchmarks.md
+explains the options and what each part needs.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ def parse_size(text: str) -> int:
     match = re.fullmatch(r"(\d+)\s*([KMG]iB)?", text, flags=re.IGNORECASE)
     size = int(match[1]) * UNITS[(match[2] or "").upper()] if match else 0
     if size < STEP_BYTES or size % STEP_BYTES:
-        raise argparse.ArgumentTypeError(f"{text}: give a multiple of 32MiB, such as 256MiB or 1GiB")
+        raise argparse.ArgumentTypeError(f"{text}: must be a multiple of 32MiB, such as 256MiB or 1GiB")
     return size
 
 
@@ -65,24 +65,24 @@ def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="bench.py", description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--only", choices=others, default=MAIN_TABLE, help="measure this instead of the main table")
     parser.add_argument("--tiny", action="store_true", help="only check that it runs; the figures mean nothing")
-    parser.add_argument("--size", type=parse_size, help="of the big file (1GiB)")
-    parser.add_argument("--files", type=parse_positive_int, help="how many small files (1000)")
-    parser.add_argument("--rounds", type=parse_positive_int, help="of which the median counts (3; for dav 1)")
-    parser.add_argument("--disk", type=Path, default=default_disk(), help="where the nodes' chunks lie (%(default)s)")
+    parser.add_argument("--size", type=parse_size, help="large file size (1GiB)")
+    parser.add_argument("--files", type=parse_positive_int, help="small file count (1000)")
+    parser.add_argument("--rounds", type=parse_positive_int, help="runs to take the median of (3; dav: 1)")
+    parser.add_argument("--disk", type=Path, default=default_disk(), help="folder for node storage (%(default)s)")
     parser.add_argument("--peers", type=Path, help="a folder with weed, minio and curl 8, if they are not in PATH")
     all_parts = PARTS + CROWD_PARTS + SCALE_PARTS + LOG_PARTS + DATABASE_PARTS
     parser.add_argument(
-        "--parts", nargs="+", choices=all_parts, help="of the main table, crowd, scale, log, restore or large (all)"
+        "--parts", nargs="+", choices=all_parts, help="main table, crowd, scale, log, restore or large parts (all)"
     )
     parser.add_argument(
         "--rows",
         type=parse_positive_int,
-        help="generated files of --only scale, calls, large, export, log (100000), restore (200000)",
+        help="file count for --only scale, calls, large, export, log (100000), restore (200000)",
     )
     parser.add_argument(
         "--baseline",
         metavar="COMMIT",
-        help="also measure with this commit (for crowd and dav, that of 0.5.0; for restore, that of 0.6.0)",
+        help="commit to compare against (default: 0.5.0 for crowd and dav, 0.6.0 for restore)",
     )
     parser.add_argument(
         "--no-baseline",
@@ -97,11 +97,11 @@ def build_parser() -> argparse.ArgumentParser:
         choices=range(1, MAX_GATEWAYS + 1),
         help="measure the crowd with this many gateways on PostgreSQL, instead of one on SQLite",
     )
-    parser.add_argument("--accounts", type=parse_positive_int, help=f"of the crowd, at most {MAX_ACCOUNTS} (1000)")
+    parser.add_argument("--accounts", type=parse_positive_int, help=f"crowd size, up to {MAX_ACCOUNTS} (1000)")
     parser.add_argument(
         "--seconds",
         type=parse_positive_int,
-        help=f"of the crowd's evening (30), the idle drive (300) or the idle box (600), at most {MAX_SECONDS}",
+        help=f"duration of crowd's evening part (30), idle (300) or idle-box (600), up to {MAX_SECONDS}",
     )
     parser.add_argument("--backup", type=Path, help="for restore: keep the generated backup in this file, or reuse it")
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
@@ -113,7 +113,7 @@ def parse_options(words: list[str]) -> argparse.Namespace:
     parser = build_parser()
     options = parser.parse_args(words)
     if (options.accounts or 0) > MAX_ACCOUNTS or (options.seconds or 0) > MAX_SECONDS:
-        parser.error(f"--accounts may be at most {MAX_ACCOUNTS}, and --seconds at most {MAX_SECONDS}")
+        parser.error(f"--accounts must be at most {MAX_ACCOUNTS}, and --seconds at most {MAX_SECONDS}")
     crowd_options = ["accounts", "gateways"]
     if options.only not in DEFAULT_BASELINES:
         crowd_options.append("baseline")
@@ -154,7 +154,7 @@ def default_disk() -> Path:
 def main(words: list[str]) -> int:
     options = parse_options(words)
     if sys.platform != "linux":
-        return fail("the bench reads /proc, so it runs on Linux only")
+        return fail("the benchmark only runs on Linux, because it reads /proc")
     for folder in (options.disk, options.peers):
         if folder and not folder.is_dir():
             return fail(f"{folder}: no such folder")
@@ -172,7 +172,7 @@ def measure_transfers(options: argparse.Namespace) -> int:
     in_memory = RAM_DISK.is_dir() and shutil.disk_usage(RAM_DISK).free > size * 3
     needed += 0 if in_memory else size * 3
     if shutil.disk_usage(options.disk).free < needed * 1.2:
-        return fail(f"{options.disk} has not the {needed * 1.2 / (1 << 30):.1f} GiB free that this takes; see --disk")
+        return fail(f"{options.disk} needs {needed * 1.2 / (1 << 30):.1f} GiB free; free up space or use --disk")
     with temp_folder(options.disk) as disk, temp_folder(RAM_DISK if in_memory else options.disk) as files:
         measure = measure_deployed if options.only == MAIN_TABLE else measure_http
         return measure(options, disk, files)
@@ -221,7 +221,7 @@ def measure_lines(options: argparse.Namespace) -> int:
     from bench import slow_connections
 
     if os.geteuid():
-        return fail("slow lines are made of network namespaces, which need root")
+        return fail("slow connections are simulated with network namespaces; run this as root")
     with temp_folder(options.disk) as disk:
         figures = slow_connections.measure(disk, options.cases, options.round_trip_ms)
     print(json.dumps({"figures": [asdict(fig) for fig in figures]}) if options.json else "\n".join(map(str, figures)))
@@ -243,7 +243,7 @@ def measure_idle_remote_node(options: argparse.Namespace) -> int:
     from bench import idle_remote_node
 
     if os.geteuid():
-        return fail("the boxes are network namespaces, which need root")
+        return fail("remote nodes are simulated with network namespaces; run this as root")
     with temp_folder(options.disk) as disk:
         figures = idle_remote_node.measure(disk, options.seconds)
     print(json.dumps({"figures": [asdict(fig) for fig in figures]}) if options.json else "\n".join(map(str, figures)))
@@ -263,7 +263,7 @@ def measure_crowd(options: argparse.Namespace) -> int:
     from bench import crowd, crowd_table
 
     if os.geteuid() or not shutil.which("caddy") or not shutil.which("ffmpeg"):
-        return fail("the crowd needs caddy, ffmpeg, and root for network namespaces")
+        return fail("the crowd benchmark needs caddy, ffmpeg, and root for network namespaces")
     with temp_folder(options.disk) as disk:
         results = crowd.measure(disk, options)
     figures = results.figures(crowd_table.ROWS)
@@ -309,10 +309,10 @@ def measure_deployed(options: argparse.Namespace, disk: Path, files: Path) -> in
     from bench import deployed, peers
 
     if os.geteuid():
-        return fail("the machines are network namespaces, which need root")
+        return fail("machines are simulated with network namespaces; run this as root")
     if "peers" in options.parts and not all(map(shutil.which, peers.PROGRAMS)):
         return fail(
-            "the peers are missing; run `micromamba create -p DIR -c conda-forge seaweedfs minio-server curl`,"
+            "can't find weed or minio; run `micromamba create -p DIR -c conda-forge seaweedfs minio-server curl`,"
             " and add --peers DIR/bin"
         )
     results = deployed.measure(disk, files, options)

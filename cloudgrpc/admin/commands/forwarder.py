@@ -65,7 +65,7 @@ def parser_of(_subcommand: str) -> CommandParser:
         )
         add_yes(subparser)
         common.add_json(subparser)
-    description = "Forget a learned SMS format. Payments in that format will wait for you again."
+    description = "Forget a learned SMS format. Its payments will need manual confirmation."
     forget = actions.add("forget", lambda _: None, description, f"{PROG} forget 5d41402abc4b")
     forget.set_defaults(handler=_forget)
     forget.add_argument("layout", metavar="ID", help=f"ID of the format, as shown by {PROG}")

@@ -359,7 +359,7 @@ class OidcLinkedNotification(Notification):
     page = "/account"
     follows_account = False
     subject = "A new way to sign in was linked to your account"
-    closing = "If you didn't do this, go to Account and remove the link. Then sign out any devices you don't recognise."
+    closing = "If you didn't do this, go to Account and remove it. Then sign out any devices you don't recognise."
     provider: str
     added_at: int
 

@@ -112,7 +112,7 @@ def test_seller_sees_balance_gap_excludes_money_and_removes_learned_format(make_
 
     tab.press("Senders and limits")
     tab.field("Also confirm small overpayments").check()
-    tab.field("Largest overpayment").fill("60")
+    tab.field("Maximum overpayment").fill("60")
     tab.press("Save")
     expect(tab.page.get_by_text("Overpayments of up to")).to_contain_text("60")
     tab.press("Remove format")

@@ -13,7 +13,7 @@ const EVENTS: Record<keyof AccountEvents, Message> = {
   "passkey.added": msg("Passkey added"),
   "passkey.removed": msg("Passkey removed"),
   "oidc.linked": msg("Sign-in provider linked"),
-  "oidc.unlinked": msg("Link to sign-in provider removed"),
+  "oidc.unlinked": msg("Sign-in provider unlinked"),
   "account.closed": msg("Account closed"),
   "account.enrolled": msg("Account created"),
   "account.enrolled/by_operator": msg("Account created"),

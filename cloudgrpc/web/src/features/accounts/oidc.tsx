@@ -91,7 +91,7 @@ async function handleResponse(query: string): Promise<void> {
     const { nextStep, oidcToken = "", email = "", fullName = "" } = result;
     const step = { purpose: "signIn", email, path } as const;
     if (nextStep === "cancelled") {
-      throw new ApiError("oidc_cancelled", t("The sign-in was cancelled or wasn't allowed."));
+      throw new ApiError("oidc_cancelled", t("Sign-in was cancelled or denied. Try again, or ask the admin."));
     }
     if (flow?.isLinking) await addLink(oidcToken);
     else if (nextStep === "link") await sendCode({ ...step, oidcTokenToLink: oidcToken });

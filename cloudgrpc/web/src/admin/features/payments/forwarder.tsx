@@ -105,7 +105,7 @@ function askToRemoveLayout({ layoutId, pattern }: SmsLayout): void {
     title: t("Remove format"),
     lines: [
       pattern,
-      t("Payments in this format will wait for you, until you've confirmed it for three customers again."),
+      t("You'll need to confirm payments in this format manually until it's relearned from three customers."),
     ],
     button: t("Remove format"),
     isLoss: true,
@@ -169,7 +169,7 @@ function ForwarderFields(
           </div>
           {allowsMore && (
             <AmountField
-              label={t("Largest overpayment")}
+              label={t("Maximum overpayment")}
               name="maxOverpayment"
               currency={currency}
               first={maxOverpayment?.toString()}

@@ -114,7 +114,7 @@ function askToExclude(transaction: IncomingTransaction): void {
   confirmAction({
     title: t("Not for storage"),
     lines: [
-      t("No claim will match this money, and it will be hidden from this list. You can still search for it and link it to an order."),
+      t("This transaction will be hidden from this list and won't be matched to any claim. You can still search for it and link it to an order."),
     ],
     fields: <Transaction of={transaction} />,
     button: t("Mark as not for storage"),

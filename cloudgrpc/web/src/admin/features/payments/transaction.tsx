@@ -20,7 +20,7 @@ const SMS_WARNINGS: Record<string, Message> = {
 const MONEY_WARNINGS: Record<string, Message> = {
   reversal: msg("A payment of this amount was reversed, and it may be this one. Check your mobile money account."),
   returned: msg("The same amount may have left your account afterwards. Check whether you sent this payment back."),
-  excluded: msg("You marked this money as not for storage."),
+  excluded: msg("You marked this transaction as not for storage."),
 };
 
 /** Return the reason why the admin shouldn't trust a transaction, or "" if there isn't one. */
@@ -43,7 +43,9 @@ function describeGap(gap: string, currency?: string): string {
   const difference = gap.startsWith("-")
     ? t("Your balance is {amount} lower than expected, so an SMS is missing or this one is fake.", values)
     : t("Your balance is {amount} higher than expected, so an SMS is missing or this one is fake.", values);
-  return `${difference} ${t("Check the oldest waiting payment in your account. Confirming it releases the rest.")}`;
+  return `${difference} ${
+    t("Check the oldest waiting payment in your mobile money account, then confirm it to release the others.")
+  }`;
 }
 
 export function amountText({ amount, currency }: IncomingTransaction): string {

@@ -29,7 +29,7 @@ export function OidcLink({ onRemoved }: { onRemoved: () => void }): JSX.Element 
         : "Other devices that signed in with {provider} will be signed out. You can still sign in with a code sent by email.",
       { provider },
     );
-    if (!await confirmAction({ title: t("Remove this link?"), text, button: t("Remove") })) return;
+    if (!await confirmAction({ title: t("Remove this sign-in method?"), text, button: t("Remove") })) return;
     await call("AuthService/RemoveOidcLink", {}).finally(listed.reload);
     localStorage.removeItem(USES_OIDC);
     onRemoved();

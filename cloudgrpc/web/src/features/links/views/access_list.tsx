@@ -25,7 +25,7 @@ export function AccessList({ file, links, shares, listsPeople }: Props): JSX.Ele
     has("upload")
       ? ["link", t("Anyone with the link can download and upload")]
       : has("read") && ["link", t("Anyone with the link can download")],
-    has("drop") && ["upload", t("Anyone with the file request can upload")],
+    has("drop") && ["upload", t("Anyone with the file request link can upload")],
     has("join_read", "join_write") && ["link", t("Anyone with the invitation link can join")],
     links.preview.isSharedIndirectly && ["folder", t("Anyone who can open a folder or album that contains it")],
     n > 0 && !listsPeople && ["people", t(plural("{n} person you invited", "{n} people you invited"), { n })],
