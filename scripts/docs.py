@@ -66,7 +66,7 @@ def render_settings() -> str:
     """Return the settings tables in config.toml order: common settings, then advanced ones by section."""
     from cloudgrpc.config import VARIABLE_ALIASES, Config, sections
 
-    titles = ("key", "default", "takes", "meaning")
+    titles = ("key", "default", "values", "meaning")
     defaults = Config()
     common: list[tuple[str, ...]] = []
     advanced = []
@@ -174,17 +174,17 @@ def render_drive_limits() -> str:
     from cloudgrpc.core.accounts import item_limits
 
     limits = {
-        "files and folders; older versions": item_limits.ENTRIES,
+        "files and folders; previous versions": item_limits.ENTRIES,
         "bytes of WebDAV properties": item_limits.PROPERTY_BYTES,
         "unfinished uploads": item_limits.UPLOADS,
-        "parts of unfinished uploads of sync apps": item_limits.PARTS,
+        "parts of unfinished uploads from sync apps": item_limits.PARTS,
         "shares": item_limits.SHARES,
         "links; albums": item_limits.LINKS,
-        "members of all albums": item_limits.ALBUM_MEMBERS,
+        "items in all albums": item_limits.ALBUM_MEMBERS,
         "WebDAV locks": item_limits.LOCKS,
     }
     rows = [(what, *(f"{limit.for_quota(gb << 30):,}" for gb in (0, 1, 10))) for what, limit in limits.items()]
-    return _format_table(("what", "without a quota", "with 1 GB", "with 10 GB"), rows)
+    return _format_table(("item", "without a quota", "with 1 GB", "with 10 GB"), rows)
 
 
 def render_email_ranks() -> str:
@@ -200,7 +200,7 @@ def render_email_ranks() -> str:
             if cap.lowest is not rank:
                 own_limit += " and the rows below it"
         rows.append((rule.mails, f"{total_limit.max_mails}", own_limit))
-    return _format_table(("mails", "stop when this many mails have left in 24 hours", "also stop after"), rows)
+    return _format_table(("emails", "stop after this many emails in 24 hours", "also stop after"), rows)
 
 
 def render_exit_codes() -> str:
@@ -225,7 +225,7 @@ def errors() -> str:
         (f"`{kind.code}`", kind.status, str(kind.exit_code), for_setup(kind.words), for_setup(hint_of(kind)))
         for kind in kinds
     ]
-    return _format_table(("code", "status", "exit", "words", "what to do"), rows)
+    return _format_table(("code", "status", "exit code", "message", "what to do"), rows)
 
 
 def render_events() -> str:
@@ -323,7 +323,8 @@ def _rpc_table(service: str, declarations: str) -> str:
 
 
 def _format_table(titles: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> str:
-    head, *lines = ["| " + " | ".join(map(_format_cell, line)) + " |" for line in [titles, *rows]]
+    headers = tuple(title[:1].upper() + title[1:] for title in titles)
+    head, *lines = ["| " + " | ".join(map(_format_cell, line)) + " |" for line in [headers, *rows]]
     return "\n".join([head, "|---" * len(titles) + "|", *lines])
 
 

@@ -109,7 +109,7 @@ def _measure_peers(disk: Path, files: Path, options: argparse.Namespace) -> dict
         with local_seaweedfs.serve_webdav(disk / "seaweedfs") as port:
             peers[SEAWEEDFS] = _measure_rates(DavBenchServer(port), files / "seaweedfs", options)
     else:
-        say(f"skipping {SEAWEEDFS}: install it as docs/running/performance.md describes, and add --peers DIR/bin")
+        say(f"skipping {SEAWEEDFS}: install it as docs/developing/benchmarks.md describes, and add --peers DIR/bin")
     return peers
 
 

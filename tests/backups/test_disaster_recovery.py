@@ -1,4 +1,4 @@
-"""Run the commands from the manual's disaster recovery page on a TLS cluster that loses its gateway."""
+"""Run the documented commands for a manual recovery on a TLS cluster that loses its gateway."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from contextlib import closing
 import pytest
 
 from cloudgrpc import cli
-from support.manual import PAGES, code_blocks
+from support.manual import code_blocks, section
 from support.program import HOST
 from support.settings import UNHURRIED
 from support.tls_cluster import TlsCluster
@@ -38,7 +38,8 @@ def run_documented_commands(cluster: TlsCluster, text: str) -> None:
 
 
 def test_documented_steps_recover_cluster_from_backup_secrets_and_disks(tmp_path, monkeypatch, postgres_database):
-    before, after = PAGES["docs/running/disaster-recovery.md"].split("\n## Recover\n")
+    before = section("docs/running/backup.md", "Prepare for a manual recovery")
+    after = section("docs/running/backup.md", "Recover manually")
     with closing(TlsCluster(tmp_path, nodes=0, database=postgres_database, **UNHURRIED)) as cluster:
         cluster.start()
         for node in NODES:

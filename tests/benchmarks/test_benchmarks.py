@@ -89,6 +89,6 @@ def test_main_table_includes_peer_figures() -> None:
     require_root()
     peers = os.environ.get("TEST_PEERS")
     if not peers:
-        pytest.skip("needs TEST_PEERS: the folder of programs that docs/running/performance.md installs")
+        pytest.skip("needs TEST_PEERS: the folder of programs that docs/developing/benchmarks.md installs")
     table = run_tiny("--parts", "peers", "--peers", peers)
     assert re.search(rf"(?m)^\| upload of [^|]+\|  \| {FIGURE} \| {FIGURE} \|", table), table

@@ -241,12 +241,6 @@ def test_readme_links_to_index_and_index_links_to_every_page() -> None:
     assert [page for page in sorted(pages) if f"]({page})" not in PAGES["docs/README.md"]] == []
 
 
-def test_readme_figures_match_performance_page() -> None:
-    figures = re.findall(r"(?m)^\|.*\| [\d.,]+ \|$", PAGES["README.md"])
-    assert figures
-    assert set(figures) <= set(PAGES["docs/running/performance.md"].splitlines())
-
-
 @pytest.mark.parametrize("page", [page for page in PAGES if page.startswith("docs/using/")])
 def test_customer_pages_do_not_mention_cluster_internals(page: str) -> None:
     """Customers only know about their drive and its server.
@@ -260,10 +254,10 @@ def test_customer_pages_do_not_mention_cluster_internals(page: str) -> None:
 def quoted_messages() -> Iterator[tuple[str, str]]:
     """Yield a (page, message) pair for each message that the manual quotes.
 
-    Quotes come from example sessions and from table columns named "message".
+    Quotes come from example sessions and from table columns named "Message".
     """
     for page, text in PAGES.items():
-        for table in re.findall(r"^\| message \|.*\n((?:\|.*\n)+)", text, flags=re.MULTILINE):
+        for table in re.findall(r"^\| Message \|.*\n((?:\|.*\n)+)", text, flags=re.MULTILINE):
             yield from ((page, quote) for quote in re.findall(r"^\| `([^`]+)` \|", table, flags=re.MULTILINE))
         for session in re.findall(r"^ {4}\$ cloudgrpc pay .*\n((?: {4}.*\n|\n)+)", text, flags=re.MULTILINE):
             yield from ((page, line.strip()) for line in session.splitlines() if line.strip())

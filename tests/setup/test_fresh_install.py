@@ -12,7 +12,7 @@ import pytest
 from cloudgrpc.setup import gateways
 from support import recovery_sheet
 from support.installed_programs import installed
-from support.manual import PAGES, code_blocks
+from support.manual import code_blocks, section
 from support.servers.smtp import PASSWORD, USER
 from support.servers.world import ACME, ADMIN_EMAIL, DOMAIN, QUICK
 from support.waiting import wait_until
@@ -155,8 +155,8 @@ def test_setup_flags_configure_postgresql_and_invalid_answer_changes_nothing(wor
 def test_documented_manual_install_works_and_setup_can_take_it_over(world):
     for program in ("nginx", "pg_ctlcluster", "envsubst"):
         installed(program)
-    server, page = world.machine(world.rented), PAGES["docs/running/deployment.md"]
-    first, settings, last = (block for _, block in code_blocks(page.split("\n## By hand\n")[1].split("\n## ")[0]))
+    server = world.machine(world.rented)
+    first, settings, last = (block for _, block in code_blocks(section("docs/running/deployment.md", "By hand")))
     server.sh("mkdir -p /etc/cloudgrpc/tls; cat > /etc/cloudgrpc/tls/fullchain.pem", world.certificate.file.read_text())
     server.sh("cat > /etc/cloudgrpc/tls/privkey.pem", world.certificate.key.read_text())
     # downloads aren't possible here

@@ -28,6 +28,12 @@ def code_blocks(text: str) -> Iterator[tuple[str, str]]:
         yield language, dedent(block)
 
 
+def section(page: str, heading: str) -> str:
+    """Return the text under a second-level heading, including its subsections."""
+    _, rest = PAGES[page].split(f"\n## {heading}\n")
+    return rest.partition("\n## ")[0]
+
+
 def strip_code_blocks(text: str) -> str:
     """Return the page without its fenced code blocks."""
     return _FENCED.sub("", text)
