@@ -126,7 +126,7 @@ class SharingStoppedNotification(Notification):
 
 
 class FilesReceived(Notification):
-    """A link visitor uploaded the file at `path`. In the list, `count` files in the folder `path` can be combined."""
+    """A link visitor uploaded the file at `path`. A combined notification covers `count` files in the folder `path`."""
 
     code = "received"
     words = "[{count} files in ]{path} ({bytes:size})"
@@ -359,7 +359,9 @@ class OidcLinkedNotification(Notification):
     page = "/account"
     follows_account = False
     subject = "A new way to sign in was linked to your account"
-    closing = "If you didn't do this, go to Account and remove it. Then sign out any devices you don't recognise."
+    closing = (
+        "If this wasn't you, remove that sign-in method in Account. Then sign out any devices you don't recognise."
+    )
     provider: str
     added_at: int
 
