@@ -173,7 +173,7 @@ def run(argv: Sequence[str]) -> int:
 
 
 def _enter_deployment(args: argparse.Namespace) -> None:
-    """Drop root in the container image, and find out whether the command is for a server that `serve` runs."""
+    """Drop root privileges in the container image, and select the `serve` data folder if the command uses it."""
     if deployment.is_container():
         container_user.drop_root(args.role)
     if args.role == "serve":

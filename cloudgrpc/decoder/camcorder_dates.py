@@ -24,7 +24,7 @@ _AVCHD_DATE_PACK = 0x18
 _AVCHD_TIME_PACK = 0x19
 
 _MONTHS = (b"jan", b"feb", b"mar", b"apr", b"may", b"jun", b"jul", b"aug", b"sep", b"oct", b"nov", b"dec")
-# "Mon Mar 10 15:04:43 2003", in any case.
+# "Mon Mar 10 15:04:43 2003", in upper or lower case.
 _NAMED_MONTH = re.compile(rb"(%b) +(\d\d?) +(\d\d):(\d\d):(\d\d) +(\d{4})" % b"|".join(_MONTHS), re.IGNORECASE)
 # "2009:10:27 12:14:34", "2009/10/27 12:14:34" (Pentax), "2001/ 1/27  1:42PM" and "2005/11/28/ 09:19" (Casio).
 _YEAR_FIRST = re.compile(rb"(\d{4})[-:/] ?(\d\d?)[-:/] ?(\d\d?)/?[ T]+(\d\d?): ?(\d\d?)(?::(\d\d))? ?([AP]M)?")

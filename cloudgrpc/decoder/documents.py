@@ -76,7 +76,7 @@ def _read_workbook_rows(file: BinaryIO) -> Iterator[str]:
 
 
 def _read_used_cells(sheet: python_calamine.CalamineSheet) -> Iterator[list[object]]:
-    """Yield a sheet's rows without the empty space that a stray cell, far from the data, adds to it."""
+    """Yield a sheet's rows without empty columns or long runs of empty rows, which a distant stray cell can create."""
     if sheet.start is None:
         return
     rows: list[dict[int, object]] = []

@@ -35,7 +35,7 @@ MAX_CONVERSION_S = 7200.0
 Pixels = Annotated[int, Meta(ge=0, le=1 << 20)]
 ShortText = Annotated[str, Meta(max_length=200, pattern=r"\A[ -~]*\Z")]
 
-# "motion" is a small copy of a Motion Photo's video, and "original_motion" is that video as it is, with any location.
+# "motion" is a small copy of a Motion Photo's video, and "original_motion" is the unchanged video, with any location.
 # "page" is a page of a PDF as a JPEG, and "layout" is its `PdfLayout` as JSON.
 ConversionTarget = Literal["jpeg", "video", "motion", "original_motion", "page", "layout"]
 

@@ -30,7 +30,7 @@ T = TypeVar("T")
 
 TIMEOUT_S = 10.0
 MAX_RESPONSE_BYTES = 256 << 10
-# How far the provider's clock may be from ours.
+# The maximum allowed difference between the provider's clock and ours.
 CLOCK_SKEW_S = 120
 SCOPES = "openid email profile"
 # Only public-key algorithms. With "none" or an HMAC, a token wouldn't prove that the provider's key signed it.

@@ -1,4 +1,4 @@
-"""Decide which disks get a node, and recognise each disk at later starts.
+"""Decide which disks get a node, and recognise each disk after a restart.
 
 Docker turns a disk that isn't mounted into an empty folder. If a node started there, the gateway would treat all of its
 copies as lost and refill the system disk, so only the admin can say that an empty folder is a replacement.
@@ -144,7 +144,7 @@ def describe_missing(disk: KnownDisk) -> str:
 
 
 def describe_risks(state: ServerState, data_folder: Path) -> list[str]:
-    """Return a line for each way in which the disks protect the files less than the admin may expect."""
+    """Return warnings if the disks give less protection than the admin may expect."""
     lines = []
     if [disk.folder for disk in state.disks] == [str(data_folder)]:
         how = "/disks/NAME" if deployment.is_container() else "--disk DIR"

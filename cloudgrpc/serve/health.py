@@ -38,7 +38,7 @@ def open_admin_client(config: Config) -> Iterator[AdminClient]:
 
 
 def find_saved_problem(data_folder: Path) -> str:
-    """Return what the running server last found wrong, or "" if its test passed."""
+    """Return the last problem that the running server found, or "" if its test passed."""
     if not is_locked(data_folder / RUNNING_LOCK):
         return tr("The server isn't running.")
     return read_state(data_folder).problem

@@ -46,7 +46,7 @@ def configure(data_folder: Path, export_to: str, node_folders: Iterable[str]) ->
 
 
 def accept_disk(folder: Path, used_folders: Iterable[str]) -> None:
-    """Mark the export folder, so that it can be told from the empty folder that an unmounted disk leaves behind.
+    """Mark the export folder, to distinguish it from the empty folder that an unmounted disk leaves behind.
 
     Raises: ServeFailed, OSError.
     """
@@ -87,7 +87,7 @@ class NightlyExport:
         if self._attempts >= MAX_ATTEMPTS or time.monotonic() < self._retry_at:
             return
         self._retry_at = time.monotonic() + RETRY_S
-        # A successful export renews the record.
+        # A successful export updates `since_at`.
         record = schedule.read(self._data_folder)
         if record and record.since_at < night.timestamp() * 1_000_000:
             self._attempts += 1

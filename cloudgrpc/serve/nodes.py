@@ -32,7 +32,7 @@ JOIN_TIMEOUT_S = 60.0
 
 
 class LocalNodes:
-    """The nodes on the server's own disks. `environment` is added to that of each node."""
+    """The nodes on the server's own disks. `environment` contains extra environment variables for them."""
 
     def __init__(self, config: Config, supervisor: Supervisor, environment: Mapping[str, str]) -> None:
         self._config = config

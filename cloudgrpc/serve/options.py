@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ServeOptions:
-    """Empty values weren't specified, so the saved ones apply. `export_to` is "-" to turn the export off."""
+    """The options for `serve`. Empty values fall back to the saved ones. An `export_to` of "-" disables the export."""
 
     data_folder: Path
     url: str
@@ -35,7 +35,7 @@ class ServeOptions:
 
 
 def read_options(args: argparse.Namespace, data_folder: Path) -> ServeOptions:
-    """Raises: UsageWrong."""
+    """Read and validate the options. Raises: UsageWrong."""
     url = (args.url or os.environ.get("CLOUDGRPC_URL", "")).strip()
     owner = (args.owner or os.environ.get("CLOUDGRPC_OWNER", "")).strip().lower()
     if owner and not re.fullmatch(EMAIL_PATTERN, owner):

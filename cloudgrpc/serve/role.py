@@ -78,7 +78,7 @@ def _run_task(args: argparse.Namespace, data_folder: Path) -> int:
 
 
 def _check_options(options: ServeOptions) -> None:
-    """Reject missing options before anything is created. A lost server gets its options from its kit."""
+    """Reject missing options before anything is created. After data loss, they come from the recovery kit."""
     from cloudgrpc.serve import lost_data, settings
     from cloudgrpc.serve.options import check_persistent
     from cloudgrpc.serve.state import read_state

@@ -41,14 +41,14 @@ if TYPE_CHECKING:
 
 UPDATE_INTERVAL_S = 1.0
 RETRY_S = 10.0
-# `--check` also takes the lock, for an instant.
+# `--check` also takes the lock briefly.
 LOCK_TIMEOUT_S = 2.0
 # A problem is only reported if it lasts this long, because the nodes need a moment to connect.
 QUIET_S = 30.0
 
 
 class Server:
-    """`environment` is added to that of each child process."""
+    """Runs the gateway and its nodes. `environment` contains extra environment variables for them."""
 
     def __init__(self, options: ServeOptions, environment: Mapping[str, str]) -> None:
         self._options = options
@@ -96,14 +96,14 @@ class Server:
             self._error = error
 
     def _wait_for_recovery(self) -> None:
-        """Wait while files exist that this data folder can't open. New keys would never open them."""
+        """Wait for `--recover` if the disks contain files that this data folder can't open. New keys wouldn't help."""
         if self._options.folders:
             with edit_state(self._folder) as state:
                 state.folders = [str(folder) for folder in self._options.folders]
         if message := lost_data.describe_loss(read_state(self._folder), self._folder):
             report(message)
             self._save_problem(message)
-            # Only `--recover` ends the wait. A disk that's unmounted in the meantime mustn't.
+            # Keep waiting until `--recover` runs, even if a disk is unmounted in the meantime.
             while not read_state(self._folder).is_recovering or lost_data.describe_loss(
                 read_state(self._folder), self._folder
             ):

@@ -37,7 +37,7 @@ def load(data_folder: Path, tolerated: list[str] | None = None) -> Config:
 
 
 def choose_url_and_owner(options: ServeOptions, saved: Config) -> tuple[str, str]:
-    """Raises: UsageWrong if one of them is neither specified nor saved."""
+    """Return the URL and owner from the options or the saved settings. Raises: UsageWrong if either is missing."""
     url = options.url or saved.web.public_url
     owner = options.owner or next(iter(saved.alerts.emails), "")
     if not (url and owner):
@@ -97,7 +97,7 @@ def _put_address(settings: SettingsFile, url: str) -> None:
     # A container's port is mapped to the one in the URL.
     if is_container or is_direct:
         change("web", port=config.Web().port if is_container else parts.port or 80)
-    # A recovery kit from `setup` has settings for Caddy, and would believe anyone's X-Forwarded-For without it.
+    # A recovery kit from `setup` has settings for Caddy. Without Caddy, they'd let anyone spoof X-Forwarded-For.
     change("gateway", behind_proxy=False, processes=1)
     # Replace the previous address's default, but keep a list that the admin wrote.
     if list(before.gateway.trusted_proxies) in ([], PRIVATE_NETWORKS, LOOPBACK_NETWORKS):

@@ -33,7 +33,7 @@ class KnownDisk(msgspec.Struct):
     node_id: str
     folder: str
     capacity_gb: str
-    # True until the node has created its folder. Only then may the node start on an empty disk.
+    # True until the node has created its folder. The node may only start on an empty disk while this is set.
     is_new: bool = False
     # The ID in the node's identity.json, or "" if this server hasn't seen it yet.
     instance_id: str = ""
@@ -48,7 +48,8 @@ class ServerState(msgspec.Struct):
     # The disks that were last specified, whether or not they have a node.
     folders: list[str] = []
     cluster_id: str = ""
-    # The URL and deployment that the network settings were written for. Otherwise the admin's changes to them are kept.
+    # The URL and deployment that the network settings were written for. They're only rewritten when this changes,
+    # so that the admin's edits are kept.
     address: str = ""
     is_owner_pending: bool = False
     is_recovering: bool = False
@@ -57,7 +58,7 @@ class ServerState(msgspec.Struct):
 
 
 def read_state(data_folder: Path) -> ServerState:
-    """Raises: LocalFile."""
+    """Return the saved state, or an empty state if there is none. Raises: LocalFile."""
     content = private_files.read(data_folder / STATE_FILE, is_secret=False)
     try:
         return ServerState() if content is None else msgspec.json.decode(content, type=ServerState)

@@ -55,7 +55,7 @@ def launch_command() -> str:
 
 
 class ChildProcess:
-    """A child process. `on_line(line)` is called for each line of its standard output, and it runs in `folder`."""
+    """A child process that runs in `folder`. `on_line(line)` is called for each line of its standard output."""
 
     def __init__(
         self,

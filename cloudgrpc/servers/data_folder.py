@@ -19,8 +19,8 @@ LOCK_FILE = "gateway.lock"
 # time.
 UPGRADE_TEST_MARKER = "on-trial"
 
-# The folder where `upgrade` keeps its database backups. It's in the services' working directory. A gateway that
-# `upgrade` doesn't manage has it in the data folder.
+# The folder where `upgrade` keeps its database backups. It's in the services' working directory. If `upgrade`
+# doesn't manage the gateway, it's in the data folder instead.
 UPGRADE_BACKUPS = "before-upgrade"
 
 

@@ -13,8 +13,8 @@ if TYPE_CHECKING:
 
 POLL_INTERVAL_S = 0.2
 
-# Longer than the gateway waits for the nodes to take its last changes. It usually stops within two seconds, and killing
-# it sooner than Docker would, after 10 seconds by default, could only lose those changes.
+# Longer than the gateway waits for the nodes to store its last changes. It usually stops within two seconds.
+# Killing it before Docker does (after 10 seconds by default) would gain nothing and could lose those changes.
 GATEWAY_STOP_TIMEOUT_S = 20.0
 STOP_TIMEOUT_S = 5.0
 

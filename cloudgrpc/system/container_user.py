@@ -72,7 +72,7 @@ def _hand_over_data(folder: Path, owner: Owner) -> None:
 
 
 def _hand_over_disks(owner: Owner) -> None:
-    """Hand over the nodes' folders. The disks themselves only change owner if they belong to root, as new ones do."""
+    """Change the owner of the nodes' folders. The disks themselves only change if root owns them, as when new."""
     for store in CONTAINER_DISKS.glob("*/node_storage_*"):
         _hand_over_tree(store, owner)
     for folder in (*CONTAINER_DISKS.glob("*"), CONTAINER_EXPORT):
@@ -93,5 +93,5 @@ def _hand_over_tree(top: Path, owner: Owner) -> None:
                 # Skip what's unreadable, because the rest of a damaged disk is still needed.
                 with suppress(OSError):
                     os.chown(name, *owner, dir_fd=descriptor, follow_symlinks=False)
-        # Change the top last, so that an interrupted run is repeated.
+        # Change `top` last, so that an interrupted run is retried at the next start.
         os.lchown(top, *owner)

@@ -26,7 +26,7 @@ SCAN_INTERVAL_S = 1.0
 
 RESOLVE_S = 60.0
 
-# The limit in DNS. Python takes minutes to encode a huge name, and blocks every other thread while it does.
+# The DNS limit. Python takes minutes to encode a huge name, and blocks every other thread while it does.
 MAX_HOSTNAME_LENGTH = 255
 
 

@@ -115,7 +115,7 @@ class SellerMonthSimulation:
         self._cluster = cluster
         self._key = admin_key(cluster)
         self._dice = random.Random(SEED)  # noqa: S311 - a simulation
-        # Separate, so that changing the share of unknown layouts doesn't change what the customers do.
+        # A separate generator, so that changing the share of unknown layouts doesn't change what the customers do.
         self._layout_rng = random.Random(SEED)  # noqa: S311
         self._passed_s = 0
         self._mpesa = FakeMpesaAccount(now_s=lambda: time.time() + self._passed_s)

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Run a CloudGrpc command in the image. With no arguments, run a complete server, or only a gateway if this deployment
-# was made for that: up to 0.6.0, that's what the image did by default.
+# Run a CloudGrpc command in the image. With no arguments, run a complete server, unless the deployment is set up for a
+# gateway only. Deployments from 0.6.0 and earlier rely on the image starting a gateway by default.
 set -eu
 
 has_own_settings() {

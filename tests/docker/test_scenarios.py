@@ -152,14 +152,14 @@ def test_seller_upgrades_from_0_6_0_files_and_recovers_last_uploads_with_code(en
     project.key = project.cloudgrpc(f"admin access-key add {EMAIL} phone").strip()
     project.upload("on-0.6.0")
 
-    # The unchanged files of 0.6.0 get a gateway from the new image.
+    # With the unchanged 0.6.0 deployment files, the new image must still start a gateway.
     engine.build(ROOT, "cloudgrpc:0.6.0")
     project.sh("docker compose up -d --wait")
     assert project.sh("docker compose exec -T gateway ls cloudgrpc-data/before-upgrade") == "0021_lasting.backup\n"
     project.upload("on-new-image")
     project.check_files()
 
-    # Switch to the current files.
+    # Switch to the current deployment files.
     shutil.copytree(copy_source(tmp_path / "clone") / "scripts/deploy", project.folder, dirs_exist_ok=True)
     (project.folder / "compose.override.yaml").unlink(missing_ok=True)
     engine.build(ROOT, IMAGE)
@@ -185,7 +185,7 @@ def configure_seller(engine, folder):
     shutil.copy(certificate.file, folder / "tls/fullchain.pem")
     shutil.copy(certificate.key, folder / "tls/privkey.pem")
     if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < NOFILE_IN_0_6_0:
-        # On such a machine, these files never worked with any image.
+        # The 0.6.0 Compose file asks for more open files than this machine allows, which fails with any image.
         services = ("proxy", "gateway", "node1", "node2", "node3")
         overrides = "".join(f"  {service}:\n    ulimits: !reset null\n" for service in services)
         (folder / "compose.override.yaml").write_text(f"services:\n{overrides}")

@@ -275,7 +275,7 @@ def test_copy_turning_bad_during_surplus_deletion_never_loses_data(database: Met
                 functools.partial(copies.mark_bad, chunk_id, "node1", "test"),
             ]
         )
-        # Whichever runs first, a file of the chunk remains on disk. node2's copy is either still good, or marked for
+        # Whichever runs first, a chunk file remains on disk. node2's copy is either still good, or marked for
         # deletion ("doomed") and so never read.
         assert database.state(chunk_id, "node1") == "bad"
         assert database.state(chunk_id, "node2") in {"good", "doomed"}

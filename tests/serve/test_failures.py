@@ -105,7 +105,7 @@ def test_recovery_waits_for_an_answer_about_missing_nodes(server: ServedServer, 
     assert server.process.poll() is None
     server.run("serve", "--check", exit_code=Exit.FAILED)
 
-    # The keys are back, so the code isn't needed again.
+    # The first attempt restored the keys, so the recovery code isn't needed again.
     server.run("serve", "--recover", "--lost", "remote,local1,local2")
     server.wait_for(RUNNING)
     assert list(server.disks[1].iterdir()) == []

@@ -38,7 +38,7 @@ pytestmark = pytest.mark.quick
 
 @pytest.fixture(autouse=True)
 def restored_environment() -> Iterator[None]:
-    """Undo the variable that selects a served data folder."""
+    """Restore the environment, so that the variable that selects the data folder doesn't leak into other tests."""
     saved = dict(os.environ)
     yield
     os.environ.clear()

@@ -45,7 +45,7 @@ def plain_cluster(make_shared_cluster):
 
 @pytest.fixture(scope="module")
 def tls_cluster(tmp_path_factory):
-    """A cluster with certificates, whose web port has an address that makes it use them."""
+    """A cluster whose web port uses TLS, because it has certificates and a non-local address."""
     # This spelling of the loopback address isn't recognised as local, so no port has to be opened to the network.
     settings = {"web_host": "127.1", "node_direct": False, **proxy_settings(), **IDLE}
     with closing(TlsCluster(tmp_path_factory.mktemp("tls"), nodes=2, **settings)) as cluster:

@@ -1,4 +1,4 @@
-"""Test what members of a shared folder can do from their own drive, and what a file request leaves with its owner."""
+"""Test what members of a shared folder can do from their own drive, and how owners see file request uploads."""
 
 from __future__ import annotations
 

@@ -34,7 +34,7 @@ def copy_source(folder: Path) -> Path:
 
 @contextmanager
 def add_next_migration(folder: Path) -> Iterator[Path]:
-    """Make a copy of the source the later version for the duration of the block."""
+    """Temporarily turn a copy of the source into the later version."""
     migration = folder / f"cloudgrpc/meta/migrations/{NEXT_STEP}.py"
     migration.write_text(MIGRATION)
     table_list = folder / "cloudgrpc/meta/database/database_reset.py"

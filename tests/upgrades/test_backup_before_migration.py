@@ -1,4 +1,4 @@
-"""Test that a gateway backs up its database before it migrates, and that the older version can go back to that."""
+"""Test that a gateway backs up its database before it migrates, and that the older version can restore the backup."""
 
 from __future__ import annotations
 

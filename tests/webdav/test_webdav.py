@@ -230,7 +230,7 @@ def test_interrupted_upload_of_unknown_length_keeps_old_content(dav: DavClient) 
     with dav.connect("PUT /dav/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue") as connection:
         assert read_status(connection) == 100
         connection.sendall(b"4\r\nhalf\r\n")
-    for name in "bc":  # give the gateway time to store the partial upload, if it wrongly would
+    for name in "bc":  # give a buggy gateway time to store the partial upload
         dav("PUT", f"/{name}", 201, iter([b"whole"]))
     assert dav.read("/a") == b"old"
 

@@ -58,7 +58,7 @@ FAILURES_PER_HOUR = 60
 
 @dataclass(frozen=True)
 class OidcResult:
-    """The outcome of a visit to the provider. `email` is the account's address, and `full_name` a suggestion."""
+    """The result of signing in at the provider. `email` is the account's email, and `full_name` a suggested name."""
 
     next_step: NextStep
     ticket: str = ""
@@ -191,7 +191,7 @@ class OidcSignIn:
         return metadata
 
     async def _ask(self, request: Callable[[], T]) -> T:
-        """Run a blocking request to the provider, and log why it failed. Raises: OidcFailed, OidcUnavailable."""
+        """Run a blocking request to the provider, and log any failure. Raises: OidcFailed, OidcUnavailable."""
         from cloudgrpc.integrations.oidc import FaultKind, ProviderFault
 
         try:

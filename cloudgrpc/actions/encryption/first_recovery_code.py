@@ -1,7 +1,7 @@
 """Create and confirm the first recovery code over the network, for admins whose server has no terminal.
 
-Later codes need the command line. Otherwise, anyone who got hold of the admin key could silently invalidate the sheet
-that the owner relies on.
+Later codes need the command line. Otherwise, anyone who got hold of the admin key could silently invalidate the
+recovery sheet that the owner relies on.
 """
 
 from __future__ import annotations
@@ -34,11 +34,11 @@ class FirstRecoveryCode:
 
     async def create(self) -> str:
         """Raises: RecoveryCodeExists, SettingsWrong, LocalFile."""
-        # The code may have been created on another gateway, or in a data folder that has since been replaced. Even an
-        # unconfirmed code would overwrite the kits that it opens.
+        # A code may already have been created on another gateway, or in a data folder that has since been replaced.
+        # A new code, even an unconfirmed one, would overwrite the existing code's recovery kits.
         if self._kits.has_seen_kit and not await asyncio.to_thread(self._keys.active_key):
             raise RecoveryCodeExists
-        # A code would be useless if there were no kit to seal with it.
+        # Check that a recovery kit can be built, because the code is useless without one.
         await asyncio.to_thread(secrets_backup.build_kit, self._config, self._config_file)
         code = await asyncio.to_thread(self._keys.create_code, only_first=True)
         log.info("an admin created a recovery code")

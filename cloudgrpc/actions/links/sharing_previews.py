@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Principal
     from cloudgrpc.meta.links.sharing_previews import ContainedFile, SharedContents
 
-# The number of files whose content one request examines. Each costs a few chunks from the nodes.
+# The maximum number of files to examine per request. Each one requires reading a few chunks from the nodes.
 MAX_EXAMINED = 25
 MAX_NAMES = 50
 
@@ -47,7 +47,7 @@ class SharingPreviews:
     async def get(
         self, person: Principal, entry_ids: Sequence[str], album_id: str, *, with_withheld: bool
     ) -> SharingPreview:
-        """Describe the user's entries or album. Raises: InvalidField, and see `sharing_previews.read`."""
+        """Preview a link to the user's entries or album. Raises: InvalidField, and see `sharing_previews.read`."""
         if bool(entry_ids) == bool(album_id):
             raise InvalidField(field="file_ids", reason="specify either file_ids or album_id")
         if len(entry_ids) > sharing_previews.MAX_ENTRIES:

@@ -48,7 +48,7 @@ class RecoveryKitDelivery:
         )
         self._recorded: secrets_backup.DeliveredRecoveryKit | None = None
         self._logged = ""
-        # True once a node has reported that it stores a kit.
+        # True once a node has reported that it stores a recovery kit.
         self.has_seen_kit = False
 
     async def get_update(self, kit_id: bytes, code_made_at: int) -> bytes:

@@ -48,7 +48,7 @@ class TransactionListing:
     unused: list[ReportedTransaction]
     alarms: list[tuple[ReportedTransaction, Payment]]
     unchecked: list[tuple[ReportedTransaction, Payment]]
-    # By transaction key.
+    # Unexplained changes in the balance, by transaction key.
     balance_gaps: dict[str, Decimal]
 
 

@@ -36,9 +36,11 @@ MAX_FILE_BYTES = 64 << 10
 MAX_FILES = 32
 MAX_WAIT_S = 0.02
 
-# With nearby nodes a group ends sooner than this, and overlapping would only make the groups smaller.
+# How long a group waits for earlier groups before running alongside them. With nearby nodes, groups finish sooner than
+# this, and overlapping would only make them smaller.
 OVERLAP_AFTER_S = 0.05
-# Per account. Well below MAX_CONCURRENT_BATCHES_PER_ACCOUNT, because each further device can still run one group.
+# A per-account limit. It's well below MAX_CONCURRENT_BATCHES_PER_ACCOUNT, because each additional device can still run
+# one group after the limit is reached.
 MAX_OVERLAPPING_GROUPS = 5
 
 
@@ -56,7 +58,7 @@ class _SenderQueue:
     is_whole: asyncio.Event = field(default_factory=asyncio.Event)
     # The files of each unfinished group.
     targets: dict[Storing, set[Target]] = field(default_factory=dict)
-    # The unfinished groups that have had their turn.
+    # The groups that have finished waiting and are being stored.
     running: set[Storing] = field(default_factory=set)
 
     def find_groups_with(self, targets: set[Target]) -> set[Storing]:
@@ -96,7 +98,7 @@ class UploadGroups:
     async def _store(
         self, account_id: str, sender: _SenderQueue, files: list[SmallFile]
     ) -> list[UploadResult | CloudError]:
-        """Store a group when it's its turn."""
+        """Wait for the group's turn, then store its files."""
         task = cast("Storing", asyncio.current_task())
         try:
             async with sender.turn:

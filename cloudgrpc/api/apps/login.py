@@ -58,7 +58,7 @@ class Login:
         return JSONResponse(granted, headers=ocs.HEADERS)
 
     async def _get_app_password(self, request: Request, _caller: Caller) -> object:
-        """Return the caller's own access key, since the QR code password that apps exchange is already a key."""
+        """Exchange a QR code's password for an app password. It's already an access key, so return it unchanged."""
         return {"apppassword": get_access_key(request)}
 
     async def _revoke_device_key(self, _request: Request, caller: Caller) -> object:

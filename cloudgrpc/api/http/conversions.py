@@ -47,7 +47,7 @@ ETAG_DIGITS = 32
 
 
 class ConversionRoutes:
-    """Handles requests for converted files. They have no location data, except as `motion` allows."""
+    """Serves converted files. Location data is removed, but `motion` may keep it if `hide_location` is false."""
 
     def __init__(
         self, calls: HttpRequestRunner, downloads: Downloads, videos: VideoCopies, converter: FileConverter

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.http_calls import HttpRequestRunner
 
-# The Content-Security-Policy for pages. default-src is 'self' because Firefox before 132 loads the icons under it.
+# The Content-Security-Policy for pages. default-src is 'self' because Firefox before 132 applies it to the icons.
 # There is no stricter object-src because Safari applies a page's object-src to a PDF in its frame.
 PAGE_POLICY = (
     "default-src 'self'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; media-src 'self' blob:;"

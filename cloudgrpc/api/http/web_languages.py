@@ -38,7 +38,8 @@ def embed_languages(page: str, request: Request, parts: Sequence[str], get_url: 
 def _old_browser_html(code: str) -> str:
     """Return the HTML shown if the web app doesn't start.
 
-    The stylesheet chooses the message: without it, the problem is the server's URL rather than the browser.
+    The stylesheet controls which message is visible. If it doesn't load, the problem is the server's URL rather than
+    the browser.
     """
     locale = Locale(code)
     too_old = locale.tr(

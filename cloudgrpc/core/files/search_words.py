@@ -16,7 +16,7 @@ _WORD = re.compile(r"[^\s,/]+")
 
 
 class SearchWords:
-    """The words of a search. A set of these words is a bit mask, and `all` is the set of all of them."""
+    """The words in a search query. Sets of words are represented as bit masks, and `all` has every word's bit set."""
 
     def __init__(self, text: str, field: str) -> None:
         """Split the text into words. `field` is the field name to use in errors. Raises: InvalidField."""
@@ -28,7 +28,7 @@ class SearchWords:
         self.all = (1 << len(words)) - 1
 
     def find_missing(self, wanted: int, name: str) -> int:
-        """Return those of the `wanted` words that aren't part of the name, ignoring case and accents."""
+        """Return the mask of `wanted` words that don't appear in the name, ignoring case and accents."""
         folded = fold(name) if wanted else ""
         for bit, word in self._words:
             if word in folded:
@@ -36,6 +36,6 @@ class SearchWords:
         return wanted
 
     def list_key_parts(self, wanted: int) -> list[list[str]]:
-        """Return the `collation.key_parts` of each wanted word, starting with the longest and so probably rarest."""
+        """Return the `collation.key_parts` of each wanted word, longest first because long words tend to be rarer."""
         words = [word for bit, word in self._words if bit & wanted]
         return [key_parts(word) for word in sorted(words, key=len, reverse=True)]

@@ -67,7 +67,10 @@ class RootCauseWarning(AdminWarning):
 
 
 class MachineWarning(AdminWarning):
-    """A warning whose advice depends on how the server is run. `no_systemd` means by `serve` or in a container."""
+    """A warning whose advice depends on how the server is run.
+
+    `no_systemd` is true if the server is run by `serve` or in a container.
+    """
 
     no_systemd: bool = False
 

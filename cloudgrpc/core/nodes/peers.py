@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 MAX_CLIENT_CHARS = 100
-# The longest chain of proxies that is followed.
+# The maximum number of X-Forwarded-For addresses to examine.
 MAX_HOPS = 10
 
 
@@ -97,7 +97,7 @@ def identify_visitor(
     # A listed network may also contain clients that connect directly, and they need an address for rate limits.
     if proxies.trusts_any_sender or (forwarded and proxies.is_listed(host)):
         return PeerInfo("", _rate_limit_address(proxies.find_client(forwarded)), program)
-    # Even an untrusted proxy sends many people's requests over one connection, so that mustn't identify anyone.
+    # Don't identify a forwarded request by its connection. Even an untrusted proxy shares one between many people.
     return PeerInfo("" if forwarded else peer, _rate_limit_address(host), program)
 
 

@@ -98,7 +98,7 @@ async def check_exif(exif: bytes, nesting: int = 0) -> None:
     async def read(offset: int, length: int) -> bytes:
         return exif[offset : offset + length]
 
-    # Reads from memory never yield to other requests, so the size has to limit the work. This is a JPEG's limit.
+    # Reads from memory never yield to other requests, so limit the work by capping EXIF at the size JPEG allows.
     if len(exif) > 1 << 16:
         raise LocationNotRemovable
     await check_tiff(read, nesting + 1)
@@ -159,7 +159,7 @@ class _TiffChecker:
         length = _TYPE_BYTES[value_type] * count
         if length <= len(field):
             return field[:length]
-        # Charge for long values too, because many entries can point to the same one.
+        # Count long values towards the entry limit too, because many entries can point to the same one.
         self._count_entries(length * MAX_TIFF_ENTRIES // MAX_METADATA_BYTES)
         return await self._read(self._unpack(self._offset, field), length)
 
@@ -317,7 +317,7 @@ async def check_matroska(read: ReadAt, size_bytes: int) -> None:
         if kind == _SEEK_HEAD:
             positions = _find_values(await read(content_at, length), _SEEK, _SEEK_POSITION)
             indexed += [segment_at + int.from_bytes(position) for position in positions]
-            # Without an index, the loop reads on. Ignoring a huge one keeps the search for the next element short.
+            # Ignore a huge index and read sequentially, because searching it for each next element would be slow.
             has_index = 0 < len(indexed) <= 100
         elif length and kind in {_TRACKS, *_MATROSKA_TEXT}:
             _check_matroska_metadata(kind, await read(content_at, length))

@@ -31,14 +31,14 @@ PROOFS_FOR_FULL_SHARE = 288
 # How many times more often a node is checked until it has earned its full share.
 NEW_NODE_RATE_FACTOR = 12
 
-# How many proofs a node must pass in a row after a failure. It isn't distrusted at once, because a single failure may
+# How many proofs a node must pass in a row after a failure. It isn't distrusted immediately, because one failure may
 # just be a bad sector. A node that is missing a tenth of its chunks has a 99.5% chance of failing again within 50
 # proofs.
 OWED_AFTER_FAILURE = 50
 OWED_AFTER_DISTRUST = 100
 
-# It takes two failed proofs to distrust a node. If it has lost fewer chunks than this, stalls (see
-# `ProofResult.STALLED`) made up the rest.
+# It takes two failed proofs to distrust a node. If a distrusted node has lost fewer chunks than this, its other
+# failures were stalls (see `ProofResult.STALLED`).
 LOSSES_FOR_DISTRUST = 2
 
 # A distrusted node with no chunks can't pass any proofs, so it's put on probation after this long.

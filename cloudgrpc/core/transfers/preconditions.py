@@ -106,8 +106,8 @@ class Preconditions:
     def may_mix_versions(self, current: Validators) -> bool:
         """Return whether a range request could receive bytes from a different version than it expects.
 
-        That can happen if its only precondition is If-Unmodified-Since, with a date that a version with other content
-        has.
+        That can happen if its only precondition is If-Unmodified-Since, and the date matches a version with different
+        content.
         """
         return not (self.match or self.range_validator) and self.unmodified_since_s in current.history.other_dates_s
 

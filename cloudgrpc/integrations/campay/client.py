@@ -78,7 +78,7 @@ class CampayClient:
     call normally makes one request, or up to four if the token has to be renewed. Cancelling the caller doesn't stop
     the work.
 
-    `on_answer`: see `CampayTransport`. `needs_plain_ids` returns whether the server could still go back to a release
+    `on_answer`: see `CampayTransport`. `needs_plain_ids` returns whether the server could still roll back to a release
     that only recognises its payments if their IDs were sent without hyphens.
 
     Raises: SettingsWrong if the trusted certificates can't be read.

@@ -124,8 +124,8 @@ def take_for_code(budget: EmailBudget, mail_id: str, email: str, visitor: PeerIn
     # Count the code against the caller's network. Used codes are refunded, so only wasted ones add up. Once the limit
     # is reached, the network's codes from the reserve rank below receipts.
     rate_limits.take(caller.unused.before_receipts)
-    # The budget still allows codes for addresses without an account, so only the limit on the caller's IP address kept
-    # them out of its open part.
+    # The budget still allows codes for addresses without an account, so the caller was only excluded from its open part
+    # by the limit on their IP address.
     if not request.may_use_open_part and budget.allows(EmailPriority.NEWCOMER, sent):
         _report_limited_host(visitor.host, sent)
     return EmailGrant.RESERVE if route is CodeRequestRoute.RESERVE else EmailGrant.NO_MAIL

@@ -71,7 +71,7 @@ def add(email: str, notice: notifications.Notification) -> int:
 
 
 def _combine_with_unread(account_id: str, notice: notifications.Notification) -> bool:
-    """Merge a notification into a recent unread one, and return whether there was one that it fits.
+    """Merge a notification into a recent unread one, if possible. Return whether it was merged.
 
     The entry keeps its number, so the sync apps don't announce it again.
     """

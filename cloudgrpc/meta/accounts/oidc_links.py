@@ -1,7 +1,7 @@
 """Link accounts to their identities at an OpenID Connect provider, and start sessions with those identities.
 
-An email address never links an existing account, because some providers let users edit theirs. Only a session can.
-As with passkeys, every change locks the account first.
+Linking an existing account requires a signed-in session. A matching email address isn't enough, because some providers
+let users edit theirs. As with passkeys, every change locks the account first.
 """
 
 from __future__ import annotations
@@ -176,7 +176,7 @@ def _insert(account_id: str, identity: OidcIdentity, visitor: PeerInfo, *, made_
 
 
 def _use_ticket(ticket: OidcTicket, account_id: str) -> None:
-    """Use up a ticket that was issued for linking this account, or for signing in if it's "". Raises: OidcFailed."""
+    """Redeem a ticket issued for linking this account, or for signing in if `account_id` is "". Raises: OidcFailed."""
     if ticket.account_id != account_id or not accounts.use_nonce(ticket.nonce):
         raise OidcFailed
 

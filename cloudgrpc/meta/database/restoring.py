@@ -118,7 +118,7 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     _update_sequence_and_statistics()
     schema.fill_restored(header.schema)
     schema.fill_derived()
-    # Estimate how long a period of changes was lost. Usually that's the backup's age. But `with_keys` means that the
+    # Estimate the time span of the lost changes. Usually that's the backup's age. But `with_keys` means that the
     # change log on the nodes has nothing newer, so the server may just have been idle for months. In that case, assume
     # at most a day.
     age_us = now() - header.made_at

@@ -1,4 +1,4 @@
-"""Back up a database that still has an older schema, and put that backup back in place of a newer schema.
+"""Back up a database that still has an older schema, and restore that backup to roll back an upgrade.
 
 The backup is an ordinary backup file with only the tables and columns of the older schema, so the older release can
 restore it too.
@@ -54,7 +54,7 @@ def write(file: BinaryIO, program: str) -> backup.BackupResult:
 
 
 def _build_section(table: type[Table]) -> backup.BackupSection:
-    """Select the columns that the table really has, including any that the model has since lost."""
+    """Select the columns that exist in the database, including any that the model no longer defines."""
     name = backup.get_table_name(table)
     known = {field.column_name: field for field in get_fields(table)}
     columns = [column.name for column in DATABASE.obj.get_columns(name)]
@@ -99,7 +99,10 @@ def roll_back(file: BinaryIO, newer_tables: Collection[str]) -> restoring.Backup
 
 
 def _read_later_records() -> journal.JournalRecords | None:
-    """Return None if the newer schema lacks a column that we need. The journal on the nodes has the records too."""
+    """Return the database's journal records, or None if the newer schema lacks a column that we need.
+
+    The journal on the nodes has the records too.
+    """
     for table in journal.KEY_COLUMNS:
         columns = {column.name for column in DATABASE.obj.get_columns(backup.get_table_name(table))}
         if not columns >= set(backup.get_column_names(table)):

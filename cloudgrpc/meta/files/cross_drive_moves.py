@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def move(person: Principal, entry_id: str, to: MoveTarget, limits: DriveLimits, draft: Draft | None) -> tuple[str, str]:
-    """Copy an entry and move the original to its owner's trash, together. Return the copy's ID and path.
+    """Atomically copy an entry and move the original to its owner's trash. Return the copy's ID and path.
 
     Raises: see `copying.copy` and `changes.trash`.
     """

@@ -72,7 +72,7 @@ class File:
     entry_number: int = 0
     # The author's email address, as filtered by `authors.visible_email`.
     made_by: str = ""
-    # The author's name, if it isn't the person themselves. Only set in lists; see `add_author_names`.
+    # The author's name, unless the author is the caller. Only set in lists; see `add_author_names`.
     made_by_name: str = ""
     owner_id: str = ""
 

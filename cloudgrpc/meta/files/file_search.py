@@ -54,7 +54,7 @@ class SearchFilter:
         return is_in_category and (self.name is None or self.name.matches(name))
 
     def build_date_condition(self, timestamp: Any) -> Any:
-        """Return the condition that an SQL expression, in microseconds since 1970, is among the wanted dates."""
+        """Return the condition that an SQL expression, in microseconds since 1970, is within the date range."""
         condition: Any = SQL("1 = 1")
         if self.newer_than is not None:
             condition &= timestamp > self.newer_than
@@ -258,7 +258,7 @@ def build_condition(wanted: SearchFilter) -> Any:
     if wanted.larger_than is not None:
         condition &= Version.size_bytes > wanted.larger_than
     if wanted.category:
-        # A sort key ends with the name, and unlike the name it's in the indexes.
+        # Use the sort key, which ends with the name, because it's indexed and the name isn't.
         ending = fn.LOWER(fn.SUBSTR(Entry.sort_key, fn.LENGTH(Entry.sort_key) - 2))
         endings = {f".{extension}"[-3:] for extension in categories.EXTENSIONS[wanted.category]}
         condition &= (Entry.kind == "file") & ending.in_(sorted(endings))

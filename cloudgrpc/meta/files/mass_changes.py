@@ -140,7 +140,7 @@ def job_subject(account_id: str, key_id: str) -> str:
 
 
 def prepare_check_job(subject: str) -> dict[str, FolderCount]:
-    """Count the trashed folders that `run_check_job` may need, by ID. Call this in a read."""
+    """Count the trashed folders that `run_check_job` may need, by ID. Call this in a read transaction."""
     account_id, _, key_id = subject.partition(" ")
     row = DeletingKey.get_or_none(_is_device(account_id, key_id))
     if row is None:

@@ -31,7 +31,7 @@ Cursor = tuple[int, str]
 # Only this many of the newest shares are read.
 MAX_SHARES = tree.IDS_PER_STATEMENT
 
-# Reading all of a large folder is slow, so for this many shares, we first look among the owner's newest files.
+# Reading all of a large folder is slow, so for this many of the largest shares, try the owner's newest files first.
 LARGEST_SHARES = 3
 NEWEST_FILES_EXAMINED = 2000
 
@@ -79,7 +79,7 @@ def _read_shared(shared_ids: list[str], after: Cursor | None, count: int) -> lis
 
 
 def _find_among_newest(folder_id: str, owner_id: str, after: Cursor | None) -> list[tuple[int, str, str]]:
-    """Return those of the owner's newest files that are under the folder, in the format of `_read_shared`."""
+    """Filter the owner's newest files to those under the folder, in the format of `_read_shared`."""
     prefer_indexes(for_order=True)
     query = Entry.select(Entry.modified_at, Entry.entry_id, Entry.parent)
     query = query.where(Entry.account == owner_id, Entry.kind == SQL("'file'"))

@@ -53,7 +53,7 @@ class ListedVersion:
     # Whether restoring this version would reveal it to a link or share that has never shown it. Only set for the owner.
     is_unpublished: bool = False
     change_token: str = ""
-    # The author's name, if it isn't the person themselves.
+    # The author's name, unless the author is the caller.
     made_by_name: str = ""
 
 

@@ -39,7 +39,7 @@ Cursor = tuple[int, str, str, str]
 CANDIDATES_PER_BATCH = 500
 MAX_BATCHES_PER_CALL = 20
 SHARES_PER_QUERY = 1000
-# If more entries than this have a matching date, the scan soon finds enough of them by itself.
+# If more entries than this have a matching date, don't filter folders by date: the scan will soon find enough.
 MAX_DATED_ENTRIES = 2000
 
 
@@ -161,7 +161,7 @@ def _iter_candidates(scopes: list[_Scope], query: WordQuery, after: Cursor) -> I
             continue
         start = after[1:] if number == after[0] else ("", "", "")
         for batch in _scan(by_missing_words[wanted], query, wanted, start):
-            # A share inside another share is a result of its own scope only.
+            # Skip nested shares, because each is only returned from its own scope.
             candidates = [
                 _Candidate((number, parent_id, kind, key), entry_id, folders[parent_id])
                 for parent_id, kind, key, entry_id in batch
@@ -172,7 +172,7 @@ def _iter_candidates(scopes: list[_Scope], query: WordQuery, after: Cursor) -> I
 
 
 def _find_folders_with_dates(owner_id: str, folder_ids: list[str], criteria: SearchFilter) -> set[str] | None:
-    """Return the owner's folders that may contain an entry with a wanted date, or None if any of them may.
+    """Return the owner's folders that may contain an entry in the date range, or None if any of them may.
 
     Dates aren't in the scanned index, so a scan for a rare date would otherwise read every file's rows.
     """
@@ -188,7 +188,7 @@ def _find_folders_with_dates(owner_id: str, folder_ids: list[str], criteria: Sea
     by_client_date = find_parents(versions.where(criteria.build_date_condition(Version.modified_ns / 1000)))
     if by_client_date is None:
         return None
-    # A file without a date from its client is dated by when it was stored. Either query finds all such matches.
+    # If the client sent no date, a file's date is when it was stored. Either query finds all such matches.
     files = Entry.select(Entry.parent).where(Entry.account == owner_id, Entry.kind == SQL("'file'"))
     by_stored_date = find_parents(files.where(criteria.build_date_condition(Entry.modified_at)))
     if by_stored_date is None:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
-# The number of files and folders that are read.
+# The maximum number of files and folders to read.
 MAX_ENTRIES = 5000
 
 
@@ -34,7 +34,7 @@ class ContainedFile(NamedTuple):
 @dataclass(frozen=True)
 class SharedContents:
     files: list[ContainedFile]
-    # False if there are more than `MAX_ENTRIES`, so that `files` is only a part.
+    # False if there are more than `MAX_ENTRIES`, in which case `files` is truncated.
     is_complete: bool
     has_file_request: bool
     is_shared_indirectly: bool

@@ -245,7 +245,7 @@ def _mark_used(payment: Payment, confirmation: ClaimConfirmation) -> None:
     transactions.add_aliases(payment_id, keys)
 
     used = replace(transaction, payment_id=payment_id, auto_confirmed_at=now() if confirmation.is_automatic else None)
-    # A statement will list this money under its real ID, which we don't know.
+    # A statement will list this transaction under its real ID, which we don't know.
     if used.transaction_id.startswith(PLACEHOLDER_PREFIX):
         used = replace(used, source=TransactionSource.TYPED, created_at=now())
     # An admin or script that only entered the ID won't have seen that the transaction was reversed.

@@ -225,7 +225,7 @@ def _corrected_at(entry_id: str) -> Any:
 def _place_if_owners_own(version_id: str) -> Any:
     """Return the folder and name of the file that has this as its newest version.
 
-    Return nothing if the file is someone else's work.
+    Return nothing if the file came from someone other than the owner.
     """
     query = Version.select(Entry.parent, Entry.name_key).join(Entry)
     query = query.where(Version.version_id == version_id, Entry.version_id == Version.version_id)

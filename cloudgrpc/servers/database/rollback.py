@@ -65,7 +65,7 @@ def _find_backup(config: Config) -> Path:
 
 
 def _describe_losses(path: Path) -> str:
-    """Verify the backup, and count what's newer in the open database. Raises: BackupUnreadable, LocalFile."""
+    """Verify the backup, and describe what restoring it would lose. Raises: BackupUnreadable, LocalFile."""
     try:
         with path.open("rb") as file:
             made_at = upgrade_backup.verify(file).made_at

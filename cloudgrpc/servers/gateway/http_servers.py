@@ -87,7 +87,7 @@ class HttpServers:
                 # Disable links, because their tokens would be sent to whichever program is using the port.
                 components.public.links.is_enabled = False
                 self.page = f"unavailable because port {config.web.port} is in use; set a different one with [web] port"
-        # After `setup`, Caddy serves this port.
+        # On a server installed with `setup`, Caddy serves this port.
         if deployment.served_folder() and config.cluster.gateway_host:
             await self._start_listener(_build_program_listener(config, components))
 

@@ -77,7 +77,7 @@ def back_up_and_migrate(config: Config) -> None:
 
 
 def _is_written_by_upgrade(config: Config, path: Path) -> bool:
-    """Return whether the `upgrade` in progress has just had the previous release's gateway write this backup."""
+    """Return whether the previous release's gateway has just written this backup for the `upgrade` in progress."""
     is_upgrading = (config.data_folder / UPGRADE_TEST_MARKER).exists()
     return is_upgrading and path.exists() and time.time() - path.stat().st_mtime < MAX_WRITE_TIME_S
 

@@ -38,7 +38,7 @@ class ShellLinks:
     def _report_withheld(self, link: pb.LinkInfo, options: pb.LinkOptions) -> None:
         if not options.hide_position or link.access == "drop":
             return
-        # The link exists either way, and an older gateway can't answer this.
+        # Ignore errors: the link already exists, and older gateways don't support this request.
         with suppress(CloudError):
             preview = sharing.find_withheld(self._session, link)
             if preview.withheld_count:

@@ -7,7 +7,7 @@ services:
     init: true
     ports: ["8080:8080"]
     environment:
-      CLOUDGRPC_URL:    # where people open it, such as http://192.168.1.20:8080
+      CLOUDGRPC_URL:    # the web app's URL, such as http://192.168.1.20:8080
       CLOUDGRPC_OWNER:  # your email address
       TZ:               # such as Africa/Douala
     volumes: [./data:/data, /mnt/a:/disks/a, /mnt/b:/disks/b]

@@ -84,7 +84,7 @@ def _confirm(history: ModelHistory, view: View) -> None:
 
 
 def _send(history: ModelHistory, view: View, method: str) -> bool:
-    """Return whether the server accepts the view's request."""
+    """Send the view's request, and return whether the server accepted it."""
     is_current = len(history.said) == view.step_number + 1
     # A version may have become the newest again, in which case it can't be deleted.
     rejections = StatusCode.ABORTED, StatusCode.NOT_FOUND, StatusCode.FAILED_PRECONDITION

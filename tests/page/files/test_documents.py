@@ -1,4 +1,4 @@
-"""Test reading and printing documents in a real browser, and what the web app and link pages show of other files."""
+"""Test reading and printing documents in a real browser, and how the web app and link pages show other files."""
 
 from __future__ import annotations
 

@@ -168,7 +168,7 @@ def test_trash_lists_rewound_files_after_reconnecting(visit, user):
         route.abort()
 
     tab.page.route(REWIND_URL, lose_the_line)
-    # Wait until the web app has given up reloading the trash. Its request for the storage usage is the sign of that.
+    # Wait until the web app has given up reloading the trash, at which point it requests the storage usage.
     with tab.page.expect_request("**/*StorageService/GetStorageInfo"):
         tab.press("Move {n} files to trash", n=2)
     tab.press("Close")

@@ -30,7 +30,7 @@ def new_person(cluster, name):
 
 @pytest.fixture
 def review(tmp_path):
-    """A function that checks the open dialog or page for accessibility and a single main button, and saves it."""
+    """Return a function that takes a screenshot, checks accessibility, and allows a dialog at most one main button."""
 
     def check(tab, name):
         tab.page.screenshot(path=tmp_path / f"{name}.png")

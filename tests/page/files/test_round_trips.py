@@ -1,4 +1,4 @@
-"""The number of sequential round trips before the user sees a result, and that the cached page doesn't go stale.
+"""Count the sequential round trips before the user sees a result, and check that the cached page doesn't go stale.
 
 The tests pause every request, and then answer one set of parallel requests for each round trip. If the web app needed
 anything else first, the result would never appear. The counts therefore don't depend on the machine's speed.

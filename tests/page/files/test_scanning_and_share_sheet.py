@@ -1,4 +1,4 @@
-"""Test Scan, the camera and the share sheet in a real browser. What they deliver must survive a closed tab."""
+"""Test Scan, the camera and the share sheet in a real browser. Their files must survive a closed tab."""
 
 from __future__ import annotations
 

@@ -41,7 +41,7 @@ def test_forwarder_confirms_claims_automatically_until_phone_is_disconnected(mak
     admin(cluster, "transactions", "keep", alarm["payment_id"])
     assert not admin_json(cluster, "transactions")["alarms"]
 
-    # A statement vouches for three payments in a new layout, and the fourth is then confirmed although it's too high.
+    # Once a statement verifies three payments in a new SMS layout, a fourth is confirmed, even with an overpayment.
     statement = tmp_path / "statement.csv"
     for transaction_id in ("ULTABCQZ01", "ULTABCQZ02", "ULTABCQZ03"):
         forward(url, mpesa.receive_in(UNKNOWN_RECEIPTS[2], transaction_id, 900))

@@ -1,4 +1,4 @@
-"""Test what forwarded SMS prove: money that went back, unknown and learned layouts, unnamed fees and gaps."""
+"""Test what forwarded SMS prove: returned money, unknown and learned layouts, unnamed fees and balance gaps."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ A, B, C, D = "ULTAB7Q2XA", "ULTAB7Q2XB", "ULTAB7Q2XC", "ULTAB7Q2XD"
 JOHN = "JOHN OTIENO 0733000222"
 WITH_NOTE, FOREIGN = UNKNOWN_RECEIPTS[1:]
 
-# These are public layouts with invented details. Each starts from a balance of 20,000.
+# Public SMS layouts with invented details. Each starts from a balance of 20,000.
 PAYMENT_BY_NAME = (
     "You have received UGX 1500 from OKELLO PAUL at 2026-12-28 09:12:00.  Fee: 0. Message: Till:600900. New balance "
     "is: UGX 21500. Transaction ID: 19100000001."

@@ -1,4 +1,4 @@
-"""Run random histories of a seller's phone, and check that no claim is confirmed for money that they don't have."""
+"""Run random SMS histories, and check that no claim is confirmed for money that the seller doesn't have."""
 
 from __future__ import annotations
 

@@ -31,7 +31,7 @@ UNKNOWN_RECEIPTS = (
     "Transfer Ksh{amount:,.0f} by {payer} {when} Note:{note} Bal:Ksh{balance:,.0f} ID:{id}",
     "{id} Nigwitikirika. Niwamukira Ksh{amount:,.2f} kuuma {payer} {when}. Matigari ni Ksh{balance:,.2f}.",
 )
-# These don't name their fee.
+# Debit SMS layouts that don't state the fee.
 UNKNOWN_DEBITS = (
     "{id} Confirmed.Ksh{amount:,.2f} moved to wallet {payer} {when}. M-PESA balance is Ksh{balance:,.2f}.",
     "{id} Nigwitikirika. Niwatuma Ksh{amount:,.2f} kuri {payer} {when}. Matigari ni Ksh{balance:,.2f}.",
@@ -60,12 +60,12 @@ class FakeMpesaAccount:
         return f"{transaction_id} Confirmed. {sent}. {self._balance()} Transaction cost, Ksh{fee:.2f}."
 
     def receive_in(self, layout: str, transaction_id: str, amount: int, payer: str = JANE, note: str = "drive") -> str:
-        """Receive money, and word its SMS using one of `UNKNOWN_RECEIPTS`."""
+        """Receive money, and return the SMS in one of the `UNKNOWN_RECEIPTS` layouts."""
         when = self._record_transaction(transaction_id, f"Funds received from - {_mask_payer(payer)}", amount)
         return layout.format(id=transaction_id, amount=amount, payer=payer, when=when, note=note, balance=self.balance)
 
     def send_in(self, layout: str, transaction_id: str, amount: int, fee: int = 0, payee: str = LANDLORD) -> str:
-        """Send money, and word its SMS using one of `UNKNOWN_DEBITS`."""
+        """Send money, and return the SMS in one of the `UNKNOWN_DEBITS` layouts."""
         when = self._record_transaction(transaction_id, f"Customer Transfer to - {_mask_payer(payee)}", -amount - fee)
         return layout.format(id=transaction_id, amount=amount, payer=payee, when=when, balance=self.balance)
 

@@ -22,7 +22,7 @@ PRICE = 500
 
 
 class SellerHarness:
-    """A seller whose phone is connected and whose balance has been verified by a statement, if it's in KES."""
+    """A seller with a connected phone. If the currency is KES, a statement has already verified their balance."""
 
     def __init__(self, database, currency="KES"):
         self.database = database

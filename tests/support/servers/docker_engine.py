@@ -149,7 +149,6 @@ class DockerEngine:
         self.boot()
 
     def build(self, source: Path, tag: str) -> None:
-        """Build the image from a source tree."""
         docker_cache.download_wheels(source)
         self.sh(f"docker build --file scripts/deploy/Dockerfile --tag {tag} .", source)
 

@@ -1,4 +1,4 @@
-"""Put a cluster behind a real Caddy, nginx or Traefik, configured with the manual's snippet or as little as possible.
+"""Put a cluster behind a real Caddy, nginx or Traefik, configured with the manual's snippet or a minimal site.
 
 Only the addresses and the certificate in a snippet are replaced. For the site that `setup` writes, see `caddy.py`.
 """

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 OWNER = "anna@example.org"
 RUNNING = "CloudGrpc is running at"
-# A start runs half a dozen processes in turn, each of which is slow on a busy machine.
+# Start-up runs half a dozen processes in turn, each of which is slow on a busy machine.
 PATIENCE_S = 240.0
 
 

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File
 
 PAGE_SIZE = 200
-# The limit on the pages that one request reads while looking for a file to show.
+# The maximum number of listing pages that one request reads while skipping system files.
 MAX_PAGES_READ = 25
 TEXT_PREVIEW_BYTES = 64 << 10
 # Icons by MIME type substring. The first match wins.

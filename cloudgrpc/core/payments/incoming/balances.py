@@ -6,7 +6,7 @@ up a second. It's kept waiting instead, because the previous SMS may just be lat
 after a lost SMS, at a step that the admin or their statement vouches for.
 
 An SMS in an unknown layout gives several alternative steps, such as a credit and a debit. The first one that fits is
-what happened, and the others are dropped.
+accepted, and the others are dropped.
 """
 
 from __future__ import annotations
@@ -47,8 +47,8 @@ MAX_MISFITS = 40
 # more than this long before the step it would follow, so a forger can't guess a balance and wait for it to come true.
 REORDERING_US = 300 * SECOND_US
 
-# The largest fee that a debit may leave unnamed, as shares of its amount and of the balance. The second limit is also
-# roughly the chance that a forger who knows the size of the balance gets it right with their one guess.
+# The largest fee that a debit's SMS may omit, as fractions of its amount and of the balance. The second limit is also
+# roughly the chance that a forger who knows the approximate balance succeeds with their one guess.
 MAX_FEE_OF_AMOUNT = Decimal("0.1")
 MAX_FEE_OF_BALANCE = Decimal("0.01")
 
@@ -73,8 +73,8 @@ class BalanceChange(Struct, frozen=True, omit_defaults=True):
     transaction_id: str = ""
     amount: Decimal | None = None
     currency: str = ""
-    # The amount, if this SMS could be about the admin sending money. Even a step that fits as a credit may have it,
-    # because a debit fits that way too if two payments of its amount are late.
+    # The amount, if this SMS could be about the admin sending money. It may be set even if the step fits as a credit,
+    # because a debit also looks like a credit when the messages for two payments of the debit's amount are late.
     spent: Decimal | None = None
     # Empty for a built-in layout.
     layout_id: str = ""
@@ -84,7 +84,7 @@ class BalanceChange(Struct, frozen=True, omit_defaults=True):
     is_excused: bool = False
     # The key of a code that is either the transaction ID or part of the payer's note.
     possible_key: str = ""
-    # What had to be added to a debit to make it fit.
+    # The fee that a debit's SMS omitted, inferred from the trusted balance.
     unnamed_fee: Decimal | None = None
 
     def has_known_layout(self, learned_ids: Collection[str]) -> bool:
@@ -126,7 +126,7 @@ def list_steps(sms: ScannedSms, sent_at: int, learned_ids: Collection[str] = ())
         if kind != StatementEntryKind.PAID_OUT:
             before = frozenset(balance - reading.amount + fee for fee in (0, sms.fee))
             step = BalanceChange(before, balance, sent_at, "", sms.sms_id, spent=spent)
-            # A reversal that was listed as a payment would match itself, and no longer hold the real one.
+            # Don't list a reversal as a payment. It would match itself instead of putting the real payment on hold.
             steps.append(step if kind == StatementEntryKind.REVERSAL else _as_credit(step, sms, reading))
         if not is_credit and not sms.says_received:
             before = frozenset(balance + reading.amount + fee for fee in (0, sms.fee))
@@ -272,7 +272,7 @@ class RunningBalance(Struct):
         return min(first.before) - earlier[-1].after if earlier else None
 
     def list_drops(self, sms_id: str, chain: Sequence[BalanceChange]) -> list[BalanceDrop]:
-        """Return the unexplained drops in the balance on either side of a new SMS, which verified `chain`."""
+        """Return the unexplained drops in the balance before and after a new SMS. `chain` has the steps it verified."""
         drops = [BalanceDrop(step.unnamed_fee, step.sent_at) for step in chain if step.unnamed_fee]
         trusted_at = self.trusted.sent_at if self.trusted else 0
         recent = [step for step in self.waiting if step.sent_at >= trusted_at]
@@ -288,13 +288,16 @@ class RunningBalance(Struct):
         return drops
 
     def may_be_spending(self, step: BalanceChange, learned_ids: Collection[str]) -> bool:
-        """Even a learned layout may be used in both directions, so it only rules this out if its balance fits."""
+        """Return whether a step could be money that the admin sent.
+
+        Even a learned layout may be used for both credits and debits, so it only rules out a debit if the balance fits.
+        """
         return step.spent is not None and not (step.layout_id in learned_ids and self.is_linked(step))
 
     def may_have_returned(
         self, credit: BalanceChange, chain: Sequence[BalanceChange], learned_ids: Collection[str]
     ) -> bool:
-        """Return whether an SMS that overtook this payment's SMS may say that the same amount was sent back.
+        """Return whether an SMS delivered ahead of this payment's SMS may report that the same amount was sent back.
 
         `chain` has the steps that were verified when the payment's SMS arrived.
         """

@@ -25,7 +25,7 @@ MIN_NAME_PART_LENGTH = 3
 
 @dataclass(frozen=True)
 class OutgoingTransfer:
-    # Each amount that it could be returning. The admin may have deducted the sending fee.
+    # The payment amounts that this transfer could be refunding. The admin may have deducted the sending fee.
     amounts: frozenset[Decimal]
     # The latest time at which it could have happened.
     latest_at: int
@@ -33,7 +33,7 @@ class OutgoingTransfer:
     numbers: tuple[str, ...] = ()
     # The normalised words of its description, which include the payee's name if the network gives one.
     words: frozenset[str] = frozenset()
-    # Whether the wording is understood. If it isn't, this could be a reversal that names no one.
+    # Whether the wording was recognised as spending. If not, this could be a reversal that names no one.
     is_spending: bool = False
 
     def may_return(self, transaction: ReportedTransaction) -> bool:

@@ -61,7 +61,7 @@ class TransactionHoldReason(StrEnum):
     EXCLUDED = "excluded"
 
 
-# These holds are about the money itself, so neither a statement nor a fitting balance lifts them.
+# These holds are about the money itself, so neither a statement nor a matching balance lifts them.
 OVERRIDING_HOLDS = (TransactionHoldReason.REVERSAL, TransactionHoldReason.RETURNED, TransactionHoldReason.EXCLUDED)
 CAP_HOLDS = (TransactionHoldReason.PAYMENT_CAP, TransactionHoldReason.DAILY_CAP)
 
@@ -159,7 +159,7 @@ class ReportedReversal(Struct, frozen=True):
     def find_suspects(self, transactions: Collection[ReportedTransaction]) -> list[ReportedTransaction]:
         """Return the earlier transactions of this amount that can't be ruled out, unless the reversal names one.
 
-        If the payer's transaction was found, that rules out those that are known to be from someone else.
+        If a transaction from the same payer is found, transactions known to be from other payers are ruled out.
         """
         if self.amount is None or any(map(self.names, transactions)):
             return []

@@ -140,7 +140,7 @@ def find(message: str) -> PaymentSms | None:
 
 
 def is_imitated(message: str) -> bool:
-    """Return whether a simplified message has a built-in layout, but text in it that `find` doesn't trust."""
+    """Return whether a simplified message matches a built-in layout but contains text that `find` doesn't trust."""
     return find(message) is None and any(pattern.match(message) for _, pattern in _patterns())
 
 

@@ -47,7 +47,7 @@ DIGEST_LENGTH = 12
 _BALANCE_WORDS = frozenset({"bal", "balance", "solde", "saldo", "salio"})
 _FEE_WORDS = frozenset({"fee", "fees", "cost", "charge", "charges", "tax", "frais", "taxe", "taxa", "ada"})
 _AMOUNT_WORDS = frozenset({"amount", "montant", "valor", "kiasi"})
-# "Ref" is missing because some networks use it for the payer's note.
+# "Ref" is left out because some networks use it for the payer's note.
 _ID_WORDS = frozenset({"id", "tid", "txid", "transaction", "no"})
 # Any other word before a colon may introduce the payer's note.
 _FIELD_WORDS = _BALANCE_WORDS | _FEE_WORDS | _AMOUNT_WORDS | _ID_WORDS | {"date", "details", "detaillees"}
@@ -66,7 +66,7 @@ class SmsReading:
 
 @dataclass(frozen=True)
 class ScannedSms:
-    """Everything that can be said about a forwarded SMS without knowing the balance."""
+    """The details that can be read from a forwarded SMS without knowing the balance."""
 
     entry: Entry
     # The most likely reading comes first.
@@ -172,7 +172,7 @@ class _UnknownSms:
             return bool(notes)
         if self._tokens[self._id - 1].word not in _ID_WORDS:
             return True
-        # The network's balance ends a note. If the payer typed one too, there are two.
+        # The network's balance marks the end of a note. If there are two balances, the payer may have typed one.
         balances = self._list_labelled(_BALANCE_WORDS)
         return bool(notes) and not (len(balances) == 1 and notes[-1] < balances[0] < self._id)
 

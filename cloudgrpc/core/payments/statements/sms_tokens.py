@@ -40,7 +40,7 @@ class SmsToken:
 
     @property
     def is_name_part(self) -> bool:
-        """Mobile networks write names in capitals."""
+        """Whether this word could be part of a name. Mobile networks write names in capitals."""
         return bool(self.word) and self.text.isupper() and self.word not in _ID_LABELS
 
 
@@ -140,8 +140,8 @@ def read_name(text: str, currency: str) -> str:
 def find_id(tokens: Sequence[SmsToken], phone: int | None, own_numbers: Sequence[str]) -> int | None:
     """Return the position of the transaction ID, or None if the payer could have typed it.
 
-    If the layout has an ID, a code that the payer adds makes two. Only an ID at the very start of the message is safe
-    in that case. The caller must allow for layouts that have none.
+    If the layout has an ID and the payer types another code, there are two candidates. In that case, only an ID at the
+    very start of the message is trusted. The caller must handle layouts that have no ID.
     """
     candidates = [
         position

@@ -38,7 +38,7 @@ def load() -> ForwarderSettings:
 
 
 def configure(rules: ForwarderRules, new_key_digest: str, visitor: PeerInfo, operator: str) -> None:
-    """Replace the rules, and also the key if `new_key_digest` isn't empty. A new key forgets the learned layouts."""
+    """Replace the rules, and also the key if `new_key_digest` isn't empty. A new key clears the learned layouts."""
     overcommit.lock_quotas()
     _store(ForwarderSettings(rules, new_key_digest) if new_key_digest else msgspec.structs.replace(load(), rules=rules))
     revocations.record(RevocationKind.ACCESS_KEY, SETTING)

@@ -1,4 +1,4 @@
-"""Act on the admin's word that payments are real: learn their SMS layouts, and trust their balances."""
+"""Learn the SMS layouts and trust the balances of payments that the admin has confirmed as genuine."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 def vouch_for(keys: Collection[str]) -> list[str]:
-    """Accept that these transactions' SMS messages are real, and return the keys that this has verified."""
+    """Trust these transactions' SMS messages, and return the keys of the transactions verified as a result."""
     released = []
     for wallet in wallets.load_all():
         balance = wallet.balance
@@ -101,7 +101,7 @@ def _hold_for_balance(waiting: list[BalanceChange]) -> None:
 
 
 def remove_layout(layout_id: str, visitor: PeerInfo, operator: str) -> None:
-    """Forget a learned layout, and hold the unused payments that may have had it."""
+    """Forget a learned layout, and put unused payments on hold if their SMS may have used it."""
     overcommit.lock_quotas()
     layouts = forwarder.load().layouts
     senders = [layout.sender for layout in layouts if layout.layout_id == layout_id]
@@ -111,7 +111,7 @@ def remove_layout(layout_id: str, visitor: PeerInfo, operator: str) -> None:
     for wallet in wallets.load_all():
         wallet.balance.forget_layout(layout_id)
         wallet.save()
-    # Only a built-in layout names its network.
+    # Only built-in layouts set `network`, so payments with a learned layout have none.
     unused = transactions.select(
         (IncomingTransaction.payment_id == "")
         & IncomingTransaction.sender.in_(senders)

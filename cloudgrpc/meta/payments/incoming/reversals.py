@@ -1,4 +1,4 @@
-"""Find the money that went back: store reversals, mark the transactions they undo, and hold those in doubt.
+"""Detect returned payments: store reversals, mark the transactions they undo, and put uncertain matches on hold.
 
 A reversal and its transaction may be reported in either order.
 """
@@ -46,7 +46,7 @@ def apply(reported: Collection[ReportedReversal], saved: Collection[ReportedTran
 
 
 def hold_returned(transfers: Collection[OutgoingTransfer], except_key: str = "") -> None:
-    """Hold the unused transactions that these transfers may have sent back."""
+    """Put unused transactions on hold if these transfers may have refunded them."""
     if any(transfer.amounts for transfer in transfers):
         is_unused = (IncomingTransaction.payment_id == "") & (IncomingTransaction.transaction_key != except_key)
         returned = returns.find_returned(transfers, transactions.select(is_unused))
@@ -54,7 +54,7 @@ def hold_returned(transfers: Collection[OutgoingTransfer], except_key: str = "")
 
 
 def hold_before_drops(drops: Collection[BalanceDrop], sender: str) -> None:
-    """Hold the unused transactions whose return could explain a drop in the balance that this sender reports."""
+    """Put unused transactions on hold if their refund could explain a balance drop reported by this sender."""
     if drops:
         unused = transactions.select(
             (IncomingTransaction.payment_id == "") & IncomingTransaction.sender.in_([sender, ""])

@@ -82,7 +82,7 @@ def save(changed: Collection[ReportedTransaction]) -> None:
 
 
 def hold(listed: Iterable[ReportedTransaction], reason: TransactionHoldReason) -> None:
-    """Hold the unused ones among these transactions, unless their money is already in doubt."""
+    """Put these transactions on hold, skipping any that are used or already have one of the `OVERRIDING_HOLDS`."""
     unused = [transaction for transaction in listed if not transaction.payment_id]
     save([replace(transaction, hold=reason) for transaction in unused if transaction.hold not in OVERRIDING_HOLDS])
 
@@ -90,7 +90,7 @@ def hold(listed: Iterable[ReportedTransaction], reason: TransactionHoldReason) -
 def list_unused(search: str = "") -> list[ReportedTransaction]:
     """Return the newest unused transactions. `search` matches part of an ID, payer name or payer number.
 
-    Money that isn't for storage is only found by a search.
+    Transactions marked as not for storage only appear in search results.
     """
     condition = IncomingTransaction.payment_id == ""
     if search:

@@ -39,7 +39,7 @@ class LoadedWallet:
         Wallet.update(running_balance=encoded).where(is_outdated).execute()
 
     def list_payments(self, steps: Sequence[BalanceChange], learned_ids: Collection[str]) -> None:
-        """List the payments among these steps that weren't recognised when they arrived. Their payers weren't kept."""
+        """Store any payments in these steps that weren't recognised on arrival. Their payer details weren't kept."""
         credit_steps = {step.transaction_key: step for step in steps if step.transaction_id}
         known = transactions.get_by_keys(credit_steps)
         unlisted = []
@@ -78,7 +78,7 @@ def release(verified: Iterable[BalanceChange], learned_ids: Collection[str]) -> 
 
 
 def measure_gaps(listed: Iterable[ReportedTransaction]) -> dict[str, Decimal]:
-    """Map the keys of the transactions that are held for their balance to the unexplained change before them."""
+    """Return the unexplained balance change before each transaction that has a `BALANCE` hold, by transaction key."""
     keys = {transaction.transaction_key for transaction in listed if transaction.hold == TransactionHoldReason.BALANCE}
     if not keys:
         return {}

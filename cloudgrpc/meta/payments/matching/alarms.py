@@ -20,7 +20,7 @@ from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
 
-# The warning can't be dismissed, because it isn't about a particular payment.
+# How long the warning is shown. It can't be dismissed, because it isn't about a particular payment.
 UNMATCHED_REVERSAL_WARNING_US = 2 * DAY_US
 
 
@@ -53,7 +53,7 @@ def is_forwarder_silent() -> bool:
 def _find_last_sms_times() -> tuple[dict[str, int], int]:
     """Return the time of the last payment SMS for each payment number, and the time to assume for any other number.
 
-    An SMS doesn't say which number it was sent to, so a wallet belongs to the number that most of its payments chose.
+    An SMS doesn't say which number it was sent to, so assign each wallet the number that its payments use most often.
     """
     by_number: dict[str, int] = {}
     unassigned = [0]

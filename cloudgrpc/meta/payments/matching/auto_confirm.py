@@ -62,7 +62,7 @@ def confirm_matches(keys: Collection[str]) -> None:
     rules = settings.rules
     if not (keys and settings.key_digest and rules.confirms):
         return
-    # Release 0.6.0 stored the reversals that it couldn't match, but held nothing for them.
+    # Apply the stored reversals again, because unmatched ones saved by 0.6.0 haven't put any transactions on hold.
     reversals.apply([], transactions.get_by_keys(keys).values())
     for payment, transaction in _list_confirmable(rules, keys):
         if cap := rules.exceeded_cap(payment.amount_xaf, payment.currency, transactions.sum_auto_confirmed_today()):
@@ -96,7 +96,7 @@ def _list_confirmable(rules: ForwarderRules, keys: Collection[str]) -> list[tupl
 
 
 def list_within_caps_again() -> list[str]:
-    """Return the keys of the claims that were over a cap, and now fit because time has passed or it was raised."""
+    """Return the keys of claims that no longer exceed a cap, because time has passed or the cap was raised."""
     claimed = Payment.select(Payment.transaction_key).where(claims.IS_OPEN_CLAIM)
     is_capped = IncomingTransaction.hold.in_([reason.value for reason in CAP_HOLDS])
     capped = transactions.select(IncomingTransaction.transaction_key.in_(claimed) & is_capped)

@@ -1,4 +1,4 @@
-"""Process an SMS from the forwarder: follow the balance, list the money received, and hold the money that went back."""
+"""Process a forwarded SMS: track the balance, record incoming payments, and put returned payments on hold."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ class _Delivery:
         return [step for step in steps if step.transaction_key not in forwarded_keys]
 
     def _choose_credit(self, steps: list[BalanceChange]) -> BalanceChange | None:
-        """Return the step that shows this SMS to be a payment, going by the balance, its layout or else its wording."""
+        """Return the step that identifies this SMS as a payment, based on its balance, layout or else its wording."""
         balance = self.wallet.balance
         linked = [step for step in steps if balance.is_linked(step)]
         credit_steps = [step for step in linked or steps if step.transaction_key]
@@ -149,13 +149,13 @@ class _Delivery:
         )
 
     def _list_following(self) -> list[BalanceChange]:
-        """Return the waiting steps that overtook this SMS and start at its balance."""
+        """Return the waiting steps that continue from this SMS's balance but arrived before it."""
         waiting = self.wallet.balance.waiting
         own_steps = [step for step in waiting if step.sms_id == self.sms.sms_id and not step.is_excused]
         return [step for step in waiting if any(map(step.follows, own_steps)) and step.sent_at >= self.sent_at]
 
     def _hold_after_payment(self, credit: BalanceChange, chain: list[BalanceChange]) -> None:
-        """Hold a payment whose return was reported by an SMS that overtook it."""
+        """Put a payment on hold if an SMS that arrived out of order may have already reported its refund."""
         if self.wallet.balance.may_have_returned(credit, chain, self.learned_ids):
             listed = transactions.get_by_keys([credit.transaction_key]).values()
             transactions.hold(listed, TransactionHoldReason.RETURNED)
@@ -163,12 +163,12 @@ class _Delivery:
     def _hold_after_possible_debit(
         self, steps: list[BalanceChange], chain: list[BalanceChange], payment: ReportedTransaction | None
     ) -> None:
-        """Hold the payments that this SMS may be returning, unless its layout or wording rules that out."""
+        """Put payments on hold if this SMS may report their refund, unless its layout or wording rules that out."""
         sms = self.sms
         kind = sms.entry.kind
         transfer = reports.transfer_from_sms(sms, self.sent_at, self.utc_offset_s)
         is_verified = any(step.sms_id == sms.sms_id and not step.transaction_key for step in chain)
-        # Without a balance, only an ID or a number tells a transaction from an advertisement that mentions the price.
+        # Without a balance, only an ID or phone number distinguishes a transaction from an advert quoting the price.
         is_unclear_transaction = kind == StatementEntryKind.UNCLEAR and not sms.seems_incoming and sms.has_code
         if steps:
             may_be_debit = any(self.wallet.balance.may_be_spending(step, self.learned_ids) for step in steps)

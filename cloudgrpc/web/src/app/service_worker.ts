@@ -45,7 +45,7 @@ const CACHE = CACHE_PREFIX + [...FILES, "/static/index.html"].map((address) => a
 const ROUTE_NAMES = ["", ...OPTIONS.get("places")?.split(",") ?? []];
 // The views that start from the cache. Others read a secret from their URL or contain a form, which a reload would lose.
 const INSTANT_ROUTES = ["", "files", "photos", "albums", "recent", "favourites", "shared", "search"];
-// The cache keys of the last signed-in page, and of the same page for as long as it's believed to be current.
+// Cache keys for the last signed-in page. The INSTANT_PAGE copy is deleted once it's known to be stale.
 const OFFLINE_PAGE = "/";
 const INSTANT_PAGE = "/instant";
 const SIGNED_IN = /isSignedIn&quot;: true/;

@@ -65,7 +65,7 @@ export function installPage(places: string[]): void {
   navigator.serviceWorker?.register(trustedWorkerUrl(`/sw.js?places=${places}&messages=${messages}`)).catch(() => {});
 }
 
-/** Reload if this page came from the service worker's cache, and a release, sign-out or setting has outdated it. */
+/** Reload if this page came from the service worker's cache, and a release, sign-out or setting has made it stale. */
 export async function reloadIfOutdated(): Promise<void> {
   const digest = document.querySelector<HTMLMetaElement>("meta[name=cached-page]")?.content;
   const answer = digest ? await fetch(`${PAGE_CHECK_PATH}?${digest}`).catch(() => undefined) : undefined;

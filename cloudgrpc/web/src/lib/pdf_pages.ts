@@ -2,7 +2,7 @@
 
 export interface PdfLayout {
   pageCount: number;
-  /** The size of the first page, which reserves room for every page until it has loaded. */
+  /** The size of the first page, used to reserve space for pages that haven't loaded yet. */
   width: number;
   height: number;
 }

@@ -22,7 +22,7 @@ import { currentPath } from "./sign_in_link.ts";
 /** localStorage key: set if the last sign-in on this device used the provider. */
 export const USES_OIDC = "uses-oidc";
 
-/** The reason that the last visit to the provider didn't lead to a sign-in. */
+/** The error from the last attempt to sign in through the provider. */
 export const oidcError = signal<unknown>(undefined);
 
 /** Return the provider's name, or "" if it can't be used here. It only redirects back to the server's main URL. */

@@ -85,7 +85,10 @@ async function chooseFolder(): Promise<Folder | undefined> {
   return { folderId: chosen.id, path: url, name: chosen.name };
 }
 
-/** Return the typed name with the suggested name's extension. A slash, as in "Invoice 3/2027", would create a folder. */
+/**
+ * Return the typed name with the suggested name's extension. Slashes are replaced, so that "Invoice 3/2027" doesn't
+ * create a folder.
+ */
 function toFileName(typed: string, suggested: string): string {
   const name = (typed.trim() || suggested).replaceAll("/", "-");
   const [extension = ""] = /\.\w+$/.exec(suggested) ?? [];

@@ -141,7 +141,7 @@ async function save(name: string, folder: Folder): Promise<void> {
   // Copy the bytes, because Safari can't read a stored page's file once it has been deleted.
   const file = new File([await pdf.arrayBuffer()], name, { type: pdf.type });
   const isKept = await keepAndUpload([{ key: randomId(), file, path: name }], folder);
-  // If only the pages could be kept, they stay, so that closing the tab during the upload loses nothing.
+  // If the browser stored the pages but not the PDF, keep them in case the tab is closed during the upload.
   if (isKept || hasUnkeptChanges.value) await removePages(saved);
   navigate(folder.path, { replace: true });
 }

@@ -1,4 +1,4 @@
-/** The pages of the current scan. The browser keeps each one, because phones often close a tab while the camera is open. */
+/** The current scan's pages. They're stored locally, because phones often close a tab while the camera is open. */
 import { signal } from "@preact/signals";
 import { type KeptFile, listKeptFiles } from "../../lib/database.ts";
 import { t } from "../../lib/language.ts";
@@ -67,7 +67,7 @@ function withPosition(page: ScannedPage, position: number): ScannedPage {
   return { ...page, scan: { ...page.scan, position } };
 }
 
-/** Return an upright JPEG of modest size. Redrawing the photo also drops its tags, including the location. */
+/** Return an upright, downscaled JPEG. Redrawing the photo also strips its metadata, including the location. */
 async function scaleDown(photo: File): Promise<{ file: File; width: number; height: number }> {
   const image = await loadImage(photo);
   const scale = Math.min(1, MAX_SIDE / Math.max(image.naturalWidth, image.naturalHeight));

@@ -44,7 +44,7 @@ export interface Entry {
   /** The target of a symbolic link, or "" for anything else. */
   linkTarget: string;
   version: number;
-  /** Who saved the latest version, in lists that say so. There's no name if it's the user. */
+  /** Who saved the latest version, in lists that include authors. `name` is undefined for the current user. */
   author?: { email: string; name: string | undefined } | undefined;
   isShared: boolean;
   isFavourite: boolean;

@@ -16,7 +16,7 @@ const SMS_WARNINGS: Record<string, Message> = {
   refused: msg("You've already rejected a claim for this transaction."),
 };
 
-/** Reasons why the money may not pay for storage, even if it's on a statement. */
+/** Reasons why a transaction may not be a valid payment for storage, even if it's on a statement. */
 const MONEY_WARNINGS: Record<string, Message> = {
   reversal: msg("A payment of this amount was reversed, and it may be this one. Check your mobile money account."),
   returned: msg("The same amount may have left your account afterwards. Check whether you sent this payment back."),

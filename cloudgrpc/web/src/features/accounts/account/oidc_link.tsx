@@ -1,4 +1,4 @@
-/** The section of the account page for the link to an OpenID Connect provider. */
+/** The section of the account page for linking to an OpenID Connect provider. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";

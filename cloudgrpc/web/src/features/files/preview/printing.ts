@@ -1,4 +1,4 @@
-/** Print the file that the viewer shows. documents.css has the layout. */
+/** Print the file that's open in the viewer. The print styles are in documents.css. */
 import { t } from "../../../lib/language.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import type { MenuItem } from "../../../ui/menu.tsx";

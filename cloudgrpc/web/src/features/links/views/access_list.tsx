@@ -1,4 +1,4 @@
-/** Who has access to the item in the Share dialog, by any means. */
+/** The Share dialog's list of everyone who has access to the item, directly or indirectly. */
 import type { JSX } from "preact";
 import { plural, t } from "../../../lib/language.ts";
 import type { Loaded } from "../../../lib/loading.ts";

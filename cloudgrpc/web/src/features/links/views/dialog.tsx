@@ -87,8 +87,9 @@ function listWays({ fileId, isFolder }: Shareable, { isEnabled, byWay }: ItemLin
 }
 
 /**
- * Return the way that's already in use. A file request comes first, because its folder has other people's files. On a
- * home server, links only work on the local network, so the default there is to invite people.
+ * Choose the initial tab, preferring one that's already in use. A file request takes priority, because its folder
+ * contains other people's files. A home server defaults to inviting people, as its links only work on the local
+ * network.
  */
 function chooseFirstWay(ways: Way[], { byWay }: ItemLinks, shares: ShareEntry[]): Way {
   if (byWay.request.length) return "request";

@@ -30,7 +30,7 @@ export function LinkPanel({ file, links }: { file: Shareable; links: ItemLinks }
   const [first] = byWay.link;
   const hidesAny = first ? byWay.link.some((link) => link.hidePosition && link.access !== "drop") : hidePosition;
   const isHome = !!startupData.isAtHome;
-  // The send buttons stay in place when they create the first link, so that they can say if the browser blocked them.
+  // Keep the send buttons mounted after they create the first link, so they can report if the browser blocked them.
   const sendsOne = isEnabled && byWay.link.length < 2 && (!first || !!first.url);
   return (
     <>

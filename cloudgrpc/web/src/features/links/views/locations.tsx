@@ -21,7 +21,7 @@ export function HideLocation({ isChecked, change }: Props): JSX.Element {
   );
 }
 
-/** This appears late, so it belongs below the buttons, where it doesn't move them. */
+/** Render this below the buttons. It loads late, and would otherwise push them down. */
 export function WithheldFiles({ withheldNames = [], withheldCount = 0, isPartlyChecked }: SharingPreview): JSX.Element {
   const names = (from: number, to?: number) => withheldNames.slice(from, to).map(withoutMarks).join(", ");
   return (

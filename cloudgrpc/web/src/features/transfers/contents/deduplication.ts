@@ -10,7 +10,7 @@ const MIN_BYTES = 32 << 10; // uploading a smaller file is faster than the two r
 const MIN_BATCH_DUPLICATE_BYTES = 256 << 10;
 export const MAX_FILES_PER_REQUEST = 500; // files per request
 
-/** Return those of the uploads' sizes that a stored file has too. Raises: ApiError. */
+/** Return the upload sizes that match the size of a stored file. Raises: ApiError. */
 export async function findStoredSizes(uploads: Upload[]): Promise<Set<number>> {
   const sizes = [...new Set(uploads.map(({ file }) => file.size))].filter((size) => size >= MIN_BYTES);
   const known = new Set<number>();

@@ -42,7 +42,7 @@ export class PieceSizer {
     return end >= fileBytes ? fileBytes : chunkEnd > offset ? chunkEnd : end;
   }
 
-  /** Wrap `transmit` to learn from its requests. The wrapper also throws `PieceTooLargeError`. */
+  /** Wrap `transmit` to adjust the piece size after each request. The wrapper can throw `PieceTooLargeError`. */
   measure(transmit: Transmit): Transmit {
     return async (method, url, options) => {
       const { body, onSent } = options;
@@ -74,7 +74,10 @@ export class PieceSizer {
     this.bySpeed = seconds < SLOW_REQUEST_S ? Math.max(this.bySpeed, fitting) : fitting;
   }
 
-  /** Shrink in large steps that include 1 MiB, because the browser may send all of a request before it's rejected. */
+  /**
+   * Lower the limit in large steps, because the browser may send a whole request before it's rejected. One step lands
+   * on 1 MiB, nginx's default limit.
+   */
   private recordTooLarge(bytes: number): void {
     while (this.byProxy >= bytes) this.byProxy /= 4;
   }
