@@ -6,6 +6,7 @@ anything or disturb a running gateway.
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import os
 import sys
@@ -32,8 +33,7 @@ if TYPE_CHECKING:
 # A single timeout shared by all checks, since they run in parallel.
 PATIENCE_S = 12.0
 
-# The module and function for each check, in output order. The module is imported in the check's thread, so that an
-# import error is reported like any other problem.
+# The module and function for each check, in output order.
 CHECKS: dict[str, tuple[str, str]] = {
     "setup": ("cloudgrpc.doctor.checks_setup", "run_checks"),
     "machine": ("cloudgrpc.doctor.checks_machine", "run_checks"),
@@ -147,6 +147,11 @@ def _start_checks(config: Config, args: argparse.Namespace) -> list[RunningCheck
     chosen = CHECKS | (PRODUCTION_CHECKS if args.production else {})
     if has_only_nodes(config):
         chosen = {name: CHECKS[name] for name in NODE_CHECKS}
+    # On a slow or busy machine, importing could use up the whole timeout, so do it first. If an import fails, the
+    # check's thread tries again and reports the error like any other problem.
+    for module, _ in chosen.values():
+        with contextlib.suppress(Exception):
+            importlib.import_module(module)
     return [
         RunningCheck(name, module, function, (config, args.webhook) if name == "webhook" else (config,))
         for name, (module, function) in chosen.items()

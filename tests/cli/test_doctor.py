@@ -6,6 +6,8 @@ import json
 import os
 import socket
 import sqlite3
+import subprocess
+import sys
 import time
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
@@ -20,7 +22,7 @@ from cloudgrpc.trust.certificate_authority import DAY_S, CertificateAuthority
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import certify
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY
-from support.program import HOST, free_port
+from support.program import HOST, ROOT, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import SelfSignedCertificate, SmtpServer
 
@@ -94,7 +96,7 @@ def test_fresh_install_has_no_problems_and_doctor_creates_nothing(doctor: Doctor
 def test_previews_check_names_missing_programs(doctor: Doctor, tmp_path: Path) -> None:
     report = doctor(PATH=tmp_path)
     assert report.text("previews", "ok").strip() == "available for images and PDFs"
-    assert "apt install ffmpeg" in report.text("previews", "note")
+    assert "sudo apt install ffmpeg" in report.text("previews", "note")
 
 
 def test_text_output_has_line_per_finding_and_summary(
@@ -407,6 +409,19 @@ def test_hanging_check_does_not_block_other_checks(doctor: Doctor, monkeypatch: 
         assert "no response after" in report.text("database", "wrong")
         assert report.text("disk", "ok")
         assert exit_codes == [1]
+
+
+def test_slow_imports_do_not_count_towards_timeout(folder: Path) -> None:
+    program = f"""
+import sys, time
+from cloudgrpc import cli
+sys.addaudithook(lambda event, args: event == "import" and args[0] == "peewee" and time.sleep({role.PATIENCE_S + 1}))
+cli.main()
+"""
+    command = [sys.executable, "-c", program, "doctor", "--data-dir", str(folder)]
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert "when it first starts" in result.stdout
+    assert "no response after" not in result.stdout
 
 
 def test_file_system_type_comes_from_nearest_mount(tmp_path: Path) -> None:
