@@ -19,6 +19,8 @@ through the real sudo. A test machine differs from a user's machine in these way
 
 from __future__ import annotations
 
+import compileall
+import functools
 import platform
 import shlex
 import subprocess
@@ -89,6 +91,12 @@ main()
 """
 
 
+@functools.cache
+def compile_source() -> None:
+    """Compile the program as pip would. Services can't write to the checkout, so they'd compile it on every start."""
+    compileall.compile_dir(ROOT / "cloudgrpc", quiet=1)
+
+
 class DebianMachine:
     def __init__(self, host: NetworkHost) -> None:
         installed("sudo")
@@ -120,6 +128,7 @@ class DebianMachine:
         return [*self.prefix, "sh", "-ec", f"cd /srv; {SHELL_FUNCTIONS}{script}"]
 
     def _install_program(self) -> None:
+        compile_source()
         self.sh("cat > /opt/venv/cloudgrpc; chmod 755 /opt/venv/cloudgrpc; rm -f /usr/local/bin/cloudgrpc", LAUNCHER)
 
     def sh(self, script: str, text: str = "", exit_code: int = 0) -> str:
