@@ -142,9 +142,10 @@ def test_calls_waiting_for_same_lock_do_not_exhaust_connections(target_db: Datab
 def test_lock_and_statement_timeouts_raise_unavailable_but_long_reads_finish(
     target_db: Database, tmp_path: Path
 ) -> None:
+    with opened(database_settings(target_db), tmp_path) as meta:
+        meta.sql(CREATE_COUNTERS)
     settings = replace(database_settings(target_db), lock_timeout_s=0.1, statement_timeout_s=1)
     with opened(settings, tmp_path) as meta, session(target_db) as other, ThreadPoolExecutor(30) as threads:
-        meta.sql(CREATE_COUNTERS)
         other.execute("SELECT FROM counter FOR UPDATE")
         with pytest.raises(DatabaseUnavailable, match="lock timeout"):
             meta.run(count, "anna")
@@ -215,9 +216,11 @@ def test_writes_wait_for_standby_and_standby_serves_after_promotion(postgres: Po
     try:
         settings = database_settings(primary.fresh_database())
         servers.append(standby := primary.standby())
-        with opened(replace(settings, statement_timeout_s=1), tmp_path) as meta, ThreadPoolExecutor() as threads:
+        with opened(settings, tmp_path) as meta:
             meta.sql(CREATE_COUNTERS)
             meta.run(count, "anna")
+        with opened(replace(settings, statement_timeout_s=1), tmp_path) as meta, ThreadPoolExecutor() as threads:
+            meta.run(db.now)  # connect while the standby is still running
             standby._run("pg_ctl", "stop", "-D", standby.folder / "data", "-m", "fast", "-w")
             unconfirmed = threads.submit(meta.run, count, "anna")
             wait([unconfirmed], 1.5)  # outlast the 1 s statement timeout, which must not make the write look successful

@@ -58,10 +58,12 @@ def campay():
 
 
 @pytest.fixture(scope="module")
-def shop(campay, make_shared_cluster):
+def shop(campay, make_shared_cluster, pytestconfig):
     port = free_port()
     campay.sandbox.webhook_url = f"http://{HOST}:{port}/webhooks/campay"
-    sells = {**campay.variables(timeout_s=5), "http_port": port, "web_port": free_port()}
+    # Only the soak cases wait for Campay to time out. On a busy machine, a short timeout could hit any payment.
+    timeout = {"timeout_s": 5} if pytestconfig.getoption("--soak") else {}
+    sells = {**campay.variables(**timeout), "http_port": port, "web_port": free_port()}
     return make_shared_cluster(nodes=2, capacity_gb=500, **IDLE, **sells)
 
 
