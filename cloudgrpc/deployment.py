@@ -48,3 +48,8 @@ def select_served_folder(data_dir: str | None, *, may_be_new: bool) -> None:
 def without_sudo(text: str) -> str:
     """Remove sudo from the commands in a message if they don't need it here. `setup` always does."""
     return re.sub(r"\bsudo (?=cloudgrpc (?!setup))", "", text) if has_no_systemd() else text
+
+
+def with_sudo(text: str) -> str:
+    """Add sudo to the commands in a message if this command needed it too (see setup/service_user.py)."""
+    return text.replace(": cloudgrpc ", ": sudo cloudgrpc ") if "SWITCHED_TO" in os.environ else text

@@ -27,6 +27,9 @@ MANIFEST_PATH = Path(__file__).with_name("system-libraries.json")
 # Debian patches at least one of these libraries several times a year.
 MAX_AGE_S = 365 * 86400
 
+# A Python update alone changes about 25 libraries.
+MAX_NAMES_SHOWN = 4
+
 
 class BundledLibrary(msgspec.Struct, frozen=True):
     """A system library file as it was at build time. A packaged file's date is its package's release date."""
@@ -40,14 +43,16 @@ def check_build(record: Path = MANIFEST_PATH) -> Iterator[DoctorFinding]:
     if not record.exists():
         return
     libraries = msgspec.json.decode(record.read_bytes(), type=list[BundledLibrary])
-    names = ", ".join(Path(library.path).name for library in libraries if _has_update(library))
+    names = [Path(library.path).name for library in libraries if _has_update(library)]
+    if len(names) > MAX_NAMES_SHOWN:
+        names = [*names[:MAX_NAMES_SHOWN], "…"]
     newest_s = max((library.modified_s for library in libraries), default=0)
     advice = tr(
         "Update the system. Then install a newer release, or run this in your clone of the repository: sudo python3 "
         "scripts/run.py upgrade"
     )
     if names:
-        message = tr("outdated: the system has newer versions of {names}", names=names)
+        message = tr("outdated: the system has newer versions of {names}", names=", ".join(names))
         yield note("build", message, advice)
     elif libraries and time.time() - newest_s > MAX_AGE_S:
         message = tr("outdated: the bundled libraries are over a year old")

@@ -68,7 +68,7 @@ def check_clock_skew(ahead_s: float, service: str) -> DoctorFinding:
     return wrong(
         "clock",
         message,
-        _clock_advice(tr("Synchronise both clocks with a time server, for example: timedatectl set-ntp true")),
+        _clock_advice(tr("Synchronise both clocks with a time server, for example: sudo timedatectl set-ntp true")),
     )
 
 
@@ -144,14 +144,14 @@ def _check_clock(config: Config) -> Iterator[DoctorFinding]:
                         file=path.name,
                     ),
                     _clock_advice(
-                        tr("Synchronise the clock with a time server, for example: timedatectl set-ntp true")
+                        tr("Synchronise the clock with a time server, for example: sudo timedatectl set-ntp true")
                     ),
                 )
     if (state := kernel_clock()[0]) == TIME_ERROR:
         yield note(
             "clock",
             tr("not synchronised, according to the kernel"),
-            _clock_advice(tr("To synchronise the clock, run: timedatectl set-ntp true")),
+            _clock_advice(tr("To synchronise the clock, run: sudo timedatectl set-ntp true")),
         )
     elif state is not None:
         yield ok("clock", tr("synchronised, according to the kernel"))

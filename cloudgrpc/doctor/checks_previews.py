@@ -39,7 +39,8 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
     else:
         yield ok("previews", tr("available for images and PDFs"))
         advice = tr(
-            "Install ffmpeg on each gateway (Debian: apt install ffmpeg). Existing videos will then get previews too."
+            "Install ffmpeg on each gateway (Debian: sudo apt install ffmpeg). "
+            "Existing videos will then get previews too."
         )
         yield note("previews", tr("not available for videos because ffmpeg isn't installed"), advice)
     if not confinement.can_hide_files():

@@ -165,10 +165,16 @@ def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> 
             ]
         )
     if has_one_copy:
-        return tr("Next: mount another disk, and run:  sudo cloudgrpc setup")
+        return _suggest_second_disk()
     if not outcome.is_first_run and config.web.public_url != outcome.before.web.public_url:
         return tr("Next: sign in at the new address in your browsers and apps.")
     return ""
+
+
+def _suggest_second_disk() -> str:
+    if missing := local_nodes.missing_disks():
+        return tr("Next: reconnect or replace the disk at {folder}, and run:  sudo cloudgrpc setup", folder=missing[0])
+    return tr("Next: mount another disk, and run:  sudo cloudgrpc setup")
 
 
 def _describe_remote_node_ports(config: Config) -> str:

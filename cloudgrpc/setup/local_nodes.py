@@ -91,6 +91,12 @@ def working_ids() -> list[str]:
         ]
 
 
+def missing_disks() -> list[Path]:
+    """Return the mount points where a local node is waiting for its disk."""
+    stores = [node.get_disk(node_id) for node_id in installed()]
+    return [point for store in stores if store and (point := node.missing_mount(store.parent))]
+
+
 def replaced_disks() -> dict[str, Path]:
     """Return the folder of each node that has a replacement disk it hasn't used yet, by node ID."""
     stores = {node_id: node.get_disk(node_id) for node_id in installed() if node.has_run(node_id)}

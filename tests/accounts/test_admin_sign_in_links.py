@@ -59,6 +59,10 @@ def expect_link_rejected():
     return rejected("FAILED_PRECONDITION", "operator_link_ended")
 
 
+def test_sign_in_link_command_says_what_to_do_with_the_qr_code(drive, email):
+    assert "To sign in, scan this QR code" in admin(drive, "sign-in-link", email)
+
+
 def test_sign_in_link_command_creates_uninvited_account_and_link_works_once(drive, email):
     result = admin_json(drive, "sign-in-link", email, "--name", "Awa Ndi")
     assert result["is_new_account"]

@@ -39,3 +39,15 @@ def test_changed_library_needs_rebuild_and_doctor_reports_outdated_build(
     is_fresh = system_libraries.current_digest(record) == system_libraries.recorded_digest(record)
     assert is_fresh == (content == b"first")
     assert [finding.words for finding in check_build(record)] == [words]
+
+
+def test_doctor_shortens_long_list_of_outdated_libraries(tmp_path):
+    libraries = [tmp_path / f"lib{number}.so" for number in range(9)]
+    record = tmp_path / "record.json"
+    for library in libraries:
+        install(library, b"first", 30)
+    system_libraries.write([str(library) for library in libraries], record)
+    for library in libraries:
+        install(library, b"patched", 1)
+    (finding,) = check_build(record)
+    assert finding.words.endswith("of lib0.so, lib1.so, lib2.so, lib3.so, …")

@@ -85,7 +85,9 @@ def test_five_question_setup_survives_late_disk_and_dead_disk(booted_world):
     late_disk = server.unplug_disk(DISKS[0])
     server.reboot()
     wait(server, lambda: "waiting for the disk" in server.sh("journalctl -b -u cloudgrpc-node@local1"))
-    assert "local1 is waiting for its disk" in server.sh("cloudgrpc setup --yes")
+    output = server.sh("cloudgrpc setup --yes")
+    assert "local1 is waiting for its disk" in output
+    assert f"Next: reconnect or replace the disk at {DISKS[0]}" in output
     assert not server.sh(f"ls -A {DISKS[0]}")
     server.plug_disk(DISKS[0], late_disk)
     wait(server, lambda: online_node_ids(server) == ["local1", "local2"])

@@ -56,7 +56,7 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         "This installs a service on Debian or Ubuntu. On other systems, run:",
         f"  cloudgrpc node {args.node_id} PORT CAPACITY_GB --host NODE_ADDRESS --join -",
         "This command will ask for the code. Only share the code over a private channel.",
-        f"If you lose the code, revoke it with: {PROG} revoke {args.node_id}",
+        deployment.with_sudo(f"If you lose the code, revoke it with: {PROG} revoke {args.node_id}"),
         *_get_loopback_warnings(reply.address),
         *_describe_direct_access(config),
     ]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc import deployment
 from cloudgrpc.admin.commands import common, node_upgrades
 from cloudgrpc.admin.commands.accounts import parse_absolute_size
 from cloudgrpc.admin.views import node_text
@@ -165,7 +166,7 @@ def _print_drained(node_id: str, nodes: Sequence[pb.NodeInfo]) -> None:
         common.print_status(f"Draining was cancelled while you were waiting. {node_id} is accepting chunks again.")
     else:
         common.print_status(f"{node_id} is empty.")
-        common.print_status(f"To remove it, run: cloudgrpc admin node remove {node_id}")
+        common.print_status(deployment.with_sudo(f"To remove it, run: cloudgrpc admin node remove {node_id}"))
 
 
 def _undrain(client: AdminClient, args: argparse.Namespace) -> None:

@@ -52,6 +52,7 @@ def _create(client: AdminClient, args: argparse.Namespace) -> None:
     if link.is_new_account:
         print(f"Created the account {link.email}.")
     if link.url:
+        print("To sign in, scan this QR code or open a link below.")
         print(qr_code.render_for_terminal(link.url, has_colors=sys.stdout.isatty()))
         print(link.url, *link.other_urls, sep="\n")
     print(f"If asked for a code, enter: {link.code}")
