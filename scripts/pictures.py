@@ -15,7 +15,7 @@ from pathlib import Path
 
 import environment
 
-GROUPS = ("readme", "guide", "terminal")
+GROUPS = ("readme", "guide", "terminal", "transcripts")
 DOCS = environment.ROOT / "docs" / "pictures"
 WEB = environment.ROOT / "cloudgrpc" / "web"
 GUIDE_LANGUAGES = ("en", "fr")
@@ -29,9 +29,12 @@ def build_parser() -> argparse.ArgumentParser:
 
 def take(group: str, scratch: Path) -> None:
     # These modules need packages from .venv.
-    from screenshots import demo, guide, readme, terminal
+    from screenshots import demo, guide, readme, terminal, transcripts
     from support.clients.browser_tab import launch_browser
 
+    if group == "transcripts":
+        transcripts.refresh(scratch)
+        return
     if group == "terminal":
         save(terminal.take(scratch), DOCS)
         return

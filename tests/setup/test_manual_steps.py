@@ -30,10 +30,9 @@ CHANGE_LOCAL_HOSTNAME = "busctl call org.freedesktop.Avahi / org.freedesktop.Ava
 
 
 def manual_text(part: str) -> str:
-    """Return the first code block or inline command in the manual that contains `part`."""
-    return next(
-        text.strip() for text in [*(block for _, block in code_blocks(MANUAL)), *code_spans(MANUAL)] if part in text
-    )
+    """Return the first code block or inline command in the manual that contains `part`, ignoring sample output."""
+    blocks = [block for language, block in code_blocks(MANUAL) if language != "text"]
+    return next(text.strip() for text in [*blocks, *code_spans(MANUAL)] if part in text)
 
 
 class ManualSetupFamily(Family):
