@@ -15,7 +15,7 @@ from pathlib import Path
 
 import environment
 
-GROUPS = ("readme", "guide", "terminal", "transcripts")
+GROUPS = ("readme", "manual", "guide", "terminal", "transcripts")
 DOCS = environment.ROOT / "docs" / "pictures"
 WEB = environment.ROOT / "cloudgrpc" / "web"
 GUIDE_LANGUAGES = ("en", "fr")
@@ -29,7 +29,7 @@ def build_parser() -> argparse.ArgumentParser:
 
 def take(group: str, scratch: Path) -> None:
     # These modules need packages from .venv.
-    from screenshots import demo, guide, readme, terminal, transcripts
+    from screenshots import demo, guide, manual, readme, terminal, transcripts
     from support.clients.browser_tab import launch_browser
 
     if group == "transcripts":
@@ -41,6 +41,8 @@ def take(group: str, scratch: Path) -> None:
     with demo.run_cluster(scratch) as customer, launch_browser() as browser:
         if group == "readme":
             save(readme.take(browser, customer), DOCS)
+        elif group == "manual":
+            save(manual.take(browser, customer), DOCS / "manual")
         else:
             for language in GUIDE_LANGUAGES:
                 save(guide.take(browser, customer, language), WEB / "src" / "public", WEB / "static")

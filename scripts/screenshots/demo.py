@@ -12,16 +12,17 @@ from PIL import ExifTags, Image
 
 from cloudgrpc.actions.monitoring.traffic import BUCKET_S, BUCKETS_PER_DAY, TrafficLog
 from cloudgrpc.system.clock import utc_now
-from support.cluster import LocalCluster
 from support.media_files import encode_image
 from support.program import ROOT
 from support.servers.campay_sandbox import SandboxServer
+from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 # docs/pictures/credits.md names the author and licence of each photo.
 PHOTOS = ROOT / "docs" / "pictures" / "photos"
@@ -67,11 +68,10 @@ def run_cluster(folder: Path) -> Iterator[GrpcUser]:
     with SandboxServer() as campay:
         # Make the sandbox charge the full price instead of a test amount.
         settings: dict[str, Any] = campay.variables(demo_max_xaf=10_000)
-        with closing(LocalCluster(folder, nodes=0, production=True, **settings)) as cluster:
+        with closing(TlsCluster(folder, nodes=0, production=True, **settings)) as cluster:
             _record_traffic(cluster)
             cluster.start()
-            # The admin console shows a warning until the master key has been backed up.
-            cluster.run("secrets", "--data-dir", str(cluster.data), "backup", str(folder / "kit")).check_returncode()
+            save_recovery_kit(cluster)
             for town, capacity_gb in NODE_GB.items():
                 cluster.start_node(town, capacity_gb=capacity_gb, node_zone=town)
             customer, payer, *_ = enroll_users(cluster)
@@ -80,6 +80,11 @@ def run_cluster(folder: Path) -> Iterator[GrpcUser]:
             _add_photos(customer)
             cluster.wait(lambda: payer.payment(payment_id).status == "completed", what="the payment")
             yield customer
+
+
+def save_recovery_kit(cluster: LocalCluster) -> None:
+    """Back up the master key, because admins see a warning until that's done."""
+    cluster.run("secrets", "--data-dir", str(cluster.data), "backup", str(cluster.folder / "kit")).check_returncode()
 
 
 def enroll_users(cluster: LocalCluster) -> list[GrpcUser]:

@@ -19,7 +19,7 @@ from rich.text import Text
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.dashboard.app import Dashboard
 from cloudgrpc.client.session import Gateway
-from screenshots.demo import MB, PAYING_PHONE, enroll_users
+from screenshots.demo import MB, PAYING_PHONE, enroll_users, save_recovery_kit
 from support.clients.admin_cli import admin, admin_key
 from support.clients.shell_user import ShellUser
 from support.clients.terminal_screen import COLUMNS, TerminalScreen
@@ -134,9 +134,10 @@ def draw_shell(folder: Path) -> str:
 
 def draw_dashboard(folder: Path) -> str:
     with SandboxServer() as campay:
-        cluster = LocalCluster(folder, nodes=3, **SLOW_REPAIR, **campay.variables())
+        cluster = LocalCluster(folder, nodes=3, capacity_gb=5, **SLOW_REPAIR, **campay.variables())
         with closing(cluster), Gateway(cluster.address) as gateway:
             cluster.start()
+            save_recovery_kit(cluster)
             app = Dashboard(AdminClient(gateway, admin_key(cluster)))
             return asyncio.run(_capture_repair(app, cluster))
 
