@@ -65,7 +65,8 @@ def show(config: Config, outcome: SetupOutcome) -> None:
     if PENDING_ACCOUNT_FILE.exists():
         _show_first_account(config)
     elif step := _next_step(config, outcome, has_one_copy=has_one_copy):
-        print(render.printable(step))
+        for line in step.splitlines():
+            print(render.printable(line))
 
 
 def _has_changed(config: Config, outcome: SetupOutcome, *sections: str) -> bool:

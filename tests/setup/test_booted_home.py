@@ -84,6 +84,7 @@ def add_remote_node_at_relative(home):
     """
     server, world = home.server, home.world
     final_output = server.sh(f"cloudgrpc setup --address-for-boxes {ROUTER_HOSTNAME} --yes")
+    assert "\nNext: invite a remote node" in final_output
     for port in re.search(r"TCP ports ([\d, ]+)\.", final_output)[1].split(", "):
         server.host.forward_port(int(port), int(port))
     world.names[ROUTER_HOSTNAME] = server.host

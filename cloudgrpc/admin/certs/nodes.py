@@ -115,7 +115,7 @@ def _describe_direct_access(config: Config) -> list[str]:
         remedy = "change the [cluster] gateway_host setting and restart the server."
     return [
         f"The new machine must be able to reach TCP ports {ports} on {host}.",
-        f"To use a hostname or VPN address that it can reach from its own network, first {remedy}",
+        f"If it needs a different hostname or VPN address, first {remedy}",
     ]
 
 
