@@ -18,6 +18,7 @@ from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, TRANSFER
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.payments.statements import amounts
 from cloudgrpc.core.payments.transfers import AmountDifferenceAction
+from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PaymentUnknown, RivalClaims, UsageWrong
 from cloudgrpc.terminal import receipt, render
 from cloudgrpc.terminal.flags import add_yes
@@ -124,7 +125,8 @@ def _confirm(client: AdminClient, args: argparse.Namespace, *, attach: bool = Fa
         render.print_json(_payment_to_json(payment))
         return
     state = "was already confirmed" if claimed.status == PaymentState.COMPLETED else "has been confirmed"
-    common.print_status(f"Payment {short(payment)} from {payment.email} {state}. {payment.message}")
+    size = format_size(payment.storage_bytes)
+    common.print_status(f"Payment {short(payment)} from {payment.email} {state}. The customer bought {size}.")
     if payment.received_amount > payment.amount_xaf:
         print(f"Send {format_money(payment.received_amount - payment.amount_xaf, payment.currency)} back to the payer.")
 

@@ -726,7 +726,7 @@ class ForwarderSilent(AdminWarning):
 
 class PaymentNumbersChangedWarning(RecurringWarning):
     code = "places_changed"
-    words = "The payment numbers were changed using the admin key {operator}. The numbers are now: {places}."
+    words = "The payment numbers were changed using the gateway's own key. The numbers are now: {places}."
     extra_hint = "If this wasn't you, replace the admin key, then change the numbers back with: cloudgrpc admin places"
     operator: str
     places: str

@@ -44,7 +44,7 @@ def test_transfer_claimed_by_two_accounts_is_credited_to_real_payer(make_cluster
     for label, text in number_fields.items():
         console.field(label).fill(text)
     console.press("Save number")
-    await_alert("M-Pesa till 5123456 (Wanjiru Shop)")
+    await_alert("changed using the gateway's own key. The numbers are now: M-Pesa till 5123456 (Wanjiru Shop)")
 
     # Someone else has seen the transaction ID and claims it first, from the CLI.
     impostor = ShellUser(cluster, tmp_path)

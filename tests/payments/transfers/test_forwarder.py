@@ -30,7 +30,7 @@ def test_forwarder_confirms_claims_automatically_until_phone_is_disconnected(mak
     assert waiting["proposed_ids"] == ["ULTABCQZXA"]
     attach = ("payment", "attach", waiting["payment_id"], "ULTABCQZXA", "--yes", "--amount")
     assert "isn't a valid amount" in admin(cluster, *attach, "1.500", exit_code=Exit.USAGE)
-    assert "has been confirmed" in admin(cluster, *attach, "1,500.00")
+    assert "has been confirmed. The customer bought 10.0 MB." in admin(cluster, *attach, "1,500.00")
 
     forward(url, mpesa.receive("ULTABCQZXB", 1500))
     assert claim("ULTABCQZXB") == []
