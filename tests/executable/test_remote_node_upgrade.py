@@ -11,6 +11,7 @@ from contextlib import ExitStack
 
 import pytest
 
+import cloudgrpc
 from cloudgrpc import __version__
 from support.executable import ARCHIVE, FOLDER
 from support.servers.drive import Drive
@@ -39,8 +40,10 @@ def patch_version(program: bytes) -> bytes:
         if b"cloudgrpc/__init__.py" in module:
             size_bytes = len(window) - len(stream.unused_data)
             # Blank out the docstring to make sure that the patched module compresses to a smaller size.
-            module = re.sub(rb"Programs begin with[^\n]*", lambda line: b" " * len(line[0]), module)
+            docstring = cloudgrpc.__doc__.encode()
+            module = module.replace(docstring, b" " * len(docstring))
             packed = zlib.compress(module.replace(__version__.encode(), NEXT_VERSION.encode()), level=9)
+            assert len(packed) <= size_bytes
             return program.replace(window[:size_bytes], packed.ljust(size_bytes, b"\0"))
     raise AssertionError("the executable has no module cloudgrpc")
 
