@@ -1,4 +1,4 @@
-"""Write the tables in docs/ that the program's own code defines. With `--check`, only report those that are stale.
+"""Generate the reference tables in docs/ from the code. With `--check`, only report which are out of date.
 
     table       page in docs/              source
     settings    running/configuration.md   cloudgrpc/config/settings.py, and the comment above each key in config.toml
@@ -370,13 +370,13 @@ def update_table(text: str, name: str) -> str:
     table, closed, after = rest.partition(f"\n{end}\n")
     page, make = TABLES[name]
     if not found or not closed:
-        raise ValueError(f"{page.relative_to(ROOT)} has no {begin} … {end}")
+        raise ValueError(f"{page.relative_to(ROOT)} is missing the markers {begin} … {end}")
     return f"{before}{begin}\n\n{make(table.strip())}\n\n{end}\n{after}"
 
 
 def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="docs.py", description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("--check", action="store_true", help="change nothing, and fail if something is stale")
+    parser.add_argument("--check", action="store_true", help="fail if a table is out of date; don't change any files")
     return parser
 
 
@@ -391,7 +391,7 @@ def main(words: list[str]) -> int:
             if not options.check:
                 page.write_text(updated, encoding="utf-8")
     if options.check and stale:
-        print(f"stale: {', '.join(stale)}; run: python3 scripts/docs.py")
+        print(f"out of date: {', '.join(stale)}; run: python3 scripts/docs.py")
     return 1 if options.check and stale else 0
 
 

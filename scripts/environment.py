@@ -59,7 +59,7 @@ def ensure(flavour: str) -> None:
                 try:
                     _set_up(flavour, lock)
                 except OSError as error:
-                    _fail(f"cannot set up {VENV}: {error.strerror or error}.{_diagnose(str(error))}")
+                    _fail(f"couldn't set up {VENV}: {error.strerror or error}.{_diagnose(str(error))}")
     if is_generated_stale():
         regenerate()
 
@@ -67,12 +67,14 @@ def ensure(flavour: str) -> None:
 def require_python() -> None:
     if sys.version_info < MIN_PYTHON:
         current = ".".join(map(str, sys.version_info[:3]))
-        _fail(f"CloudGrpc needs Python {MIN_PYTHON[0]}.{MIN_PYTHON[1]} or newer; this is {current} ({sys.executable}).")
+        _fail(
+            f"CloudGrpc needs Python {MIN_PYTHON[0]}.{MIN_PYTHON[1]} or newer, but found {current} ({sys.executable})."
+        )
     # Several packages have no 32-bit wheels. Check Python rather than the kernel, because 32-bit Raspberry Pi OS often
     # runs on a 64-bit kernel.
     if sys.maxsize < 2**32:
         _fail(
-            f"CloudGrpc needs a 64-bit system and Python, and {sys.executable} has 32 bits. "
+            f"CloudGrpc needs a 64-bit system and Python, but {sys.executable} is 32-bit. "
             "On a Raspberry Pi 3 or newer, install Raspberry Pi OS (64-bit)."
         )
 
@@ -110,8 +112,8 @@ def regenerate() -> None:
     with _lock() as lock:
         if not _is_ready("dev"):
             _set_up("dev", lock)
-        say("the proto has changed: generating cloudgrpc/pb again")
-        _run([str(PYTHON), str(ROOT / "scripts" / "generate.py")], "the generated code could not be made", lock)
+        say("The proto file has changed. Regenerating cloudgrpc/pb...")
+        _run([str(PYTHON), str(ROOT / "scripts" / "generate.py")], "couldn't generate cloudgrpc/pb", lock)
 
 
 def say(words: str) -> None:
@@ -147,7 +149,7 @@ def lock_path(flavour: str) -> Path:
 
 
 def _set_up(flavour: str, lock: int) -> None:
-    say("setting up .venv, this takes about a minute, once")
+    say("Setting up .venv. This one-time step takes about a minute.")
     if UNFINISHED.exists() or _is_outdated() or not PYTHON.exists():
         _make_venv(lock)
     installed = {pin for name in FLAVOURS if _is_ready(name) for pin in pins(name)}
@@ -165,8 +167,8 @@ def _set_up(flavour: str, lock: int) -> None:
     with tempfile.TemporaryDirectory(dir=VENV) as wheels:
         if _fetch_wheels(pip, [pin for pin in pins(flavour) if pin not in installed], Path(wheels), lock):
             pinned += ["--no-index", "--find-links", wheels]
-        _run([*pip, *pinned], "pip could not install the dependencies", lock)
-    _run([*pip, "check"], f"{lock_path(flavour).relative_to(ROOT)} does not fit this Python", lock)
+        _run([*pip, *pinned], "pip couldn't install the dependencies", lock)
+    _run([*pip, "check"], f"{lock_path(flavour).relative_to(ROOT)} isn't compatible with this Python", lock)
     SETUP_RECORD.write_text(json.dumps(_expected_setup(flavour), indent=1), encoding="utf-8")
     UNFINISHED.unlink()
 
@@ -249,19 +251,19 @@ def _run(command: list[str], failure: str, lock: int) -> None:
     )
     if result.returncode:
         tail = "\n".join("  " + line for line in result.stdout.strip().splitlines()[-15:])
-        _fail(f"{failure}; the last lines:\n{tail}\n{_diagnose(result.stdout)}The next start tries again.")
+        _fail(f"{failure}. Last lines of output:\n{tail}\n{_diagnose(result.stdout)}Run the command again to retry.")
 
 
 def _diagnose(output: str) -> str:
     """Return the cause of a failed installation and how to fix it, or "" if the cause is unknown."""
     full = [folder for folder in (str(ROOT), tempfile.gettempdir()) if shutil.disk_usage(folder).free < MIN_FREE_BYTES]
     if full or "No space left on device" in output:
-        return f"The disk is full: free 1 GB in {' and in '.join(full) or ROOT}.\n"
+        return f"The disk is full. Free up 1 GB in {' and in '.join(full) or ROOT}.\n"
     if re.search(r"ensurepip is not\s+available|No module named '?(venv|ensurepip)", output):
         name = "python{}.{}-venv".format(*sys.version_info)
-        return f"This Python has no venv module: install it (Debian, Ubuntu: apt install {name}).\n"
+        return f"This Python has no venv module. Install it (Debian, Ubuntu: apt install {name}).\n"
     if re.search(r"(Connection|Timeout|ProxyError|SSLError)\w*\(|Name or service not known", output):
-        return "The package index cannot be reached: check the network, or name your own index in PIP_INDEX_URL.\n"
+        return "Couldn't reach the package index. Check your connection, or set PIP_INDEX_URL to use another index.\n"
     return ""
 
 
@@ -275,7 +277,7 @@ def _lock() -> Iterator[int]:
     lock = os.open(__file__ if IS_WINDOWS else ROOT, os.O_RDONLY)
     try:
         if not _try_lock(lock):
-            say("another start is setting up .venv; waiting for it")
+            say("Waiting for another process to finish setting up .venv...")
             while not _try_lock(lock):
                 time.sleep(0.1)
         yield lock

@@ -52,7 +52,7 @@ def _read_files(folder: Path) -> dict[str, bytes]:
 
 def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="generate.py", description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("--check", action="store_true", help="change nothing, and fail if something is stale")
+    parser.add_argument("--check", action="store_true", help="fail if the code is out of date; don't change any files")
     return parser
 
 
@@ -63,7 +63,7 @@ def main(words: list[str]) -> int:
         return 0
     stale = find_stale_files()
     if stale:
-        print(f"stale: {', '.join(stale)}; run: python3 scripts/generate.py")
+        print(f"out of date: {', '.join(stale)}; run: python3 scripts/generate.py")
     return 1 if stale else 0
 
 

@@ -39,16 +39,16 @@ def check(language: LanguageCatalogue) -> list[str]:
     problems = list(language.find_problems(must_be_complete=must_be_complete))
     if must_be_complete:
         for path in language.stale_files():
-            problems.append(f"stale: {language.folder.name}/{path.name}; run: python3 scripts/languages.py")
+            problems.append(f"out of date: {language.folder.name}/{path.name}; run: python3 scripts/languages.py")
     return problems
 
 
 def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="languages.py", description=__doc__)
     action = parser.add_mutually_exclusive_group()
-    action.add_argument("--check", action="store_true", help="change nothing, and fail if something is stale or wrong")
-    action.add_argument("--new", metavar="CODE", help="start a language, such as sw or pt_BR")
-    action.add_argument("--prune", action="store_true", help="also drop the translations that are no longer used")
+    action.add_argument("--check", action="store_true", help="fail on errors or outdated files; don't change anything")
+    action.add_argument("--new", metavar="CODE", help="add a language, such as sw or pt_BR")
+    action.add_argument("--prune", action="store_true", help="also remove unused translations")
     return parser
 
 
@@ -60,7 +60,7 @@ def main(words: list[str]) -> int:
     parser = build_parser()
     options = parser.parse_args(words)
     if options.new and (options.new in folders.list_available() or not folders.CODE_PATTERN.fullmatch(options.new)):
-        parser.error("--new needs the code of a language that is not there yet, such as sw or pt_BR")
+        parser.error("--new needs a language code that hasn't been added yet, such as sw or pt_BR")
     codes = [options.new] if options.new else [code for code in folders.list_available() if code != folders.ENGLISH]
 
     used = collect_sources()
@@ -69,7 +69,7 @@ def main(words: list[str]) -> int:
         try:
             language = LanguageCatalogue(folders.FOLDER / code, used)
         except ValueError as error:
-            problems.append(f"{code}: a file cannot be read: {error}")
+            problems.append(f"{code}: couldn't read a translation file: {error}")
             continue
         if options.check:
             problems += check(language)

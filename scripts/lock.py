@@ -70,8 +70,8 @@ def find_stale_files() -> list[str]:
 def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="lock.py", description=(__doc__ or "").partition("\n")[0])
     mode = parser.add_mutually_exclusive_group()
-    mode.add_argument("--upgrade", action="store_true", help="take the newest versions that fit")
-    mode.add_argument("--check", action="store_true", help="only report whether the files fit pyproject.toml")
+    mode.add_argument("--upgrade", action="store_true", help="use the newest versions that meet the requirements")
+    mode.add_argument("--check", action="store_true", help="only report whether the lock files match pyproject.toml")
     return parser
 
 
@@ -79,7 +79,7 @@ def main(words: list[str]) -> int:
     options = build_parser().parse_args(words)
     if options.check:
         if names := find_stale_files():
-            print(f"pyproject.toml asks for something else than {', '.join(names)}; run: python3 scripts/lock.py")
+            print(f"out of sync with pyproject.toml: {', '.join(names)}; run: python3 scripts/lock.py")
         return 1 if names else 0
     environment.ensure("dev")
     for flavour in FLAVOURS:

@@ -1,4 +1,4 @@
-"""Build the web app from cloudgrpc/web/src into cloudgrpc/web/static. With `--check`, only report whether it's stale.
+"""Build the web app from cloudgrpc/web/src into cloudgrpc/web/static. With `--check`, only report outdated files.
 
 The bundle is committed, so users don't need deno or node. deno.lock pins the web app's packages.
 """
@@ -155,7 +155,7 @@ def _read_files(folder: Path) -> dict[str, bytes]:
 
 def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="page.py", description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("--check", action="store_true", help="change nothing, and fail if something is stale")
+    parser.add_argument("--check", action="store_true", help="fail if the build is out of date; don't change any files")
     return parser
 
 
@@ -168,7 +168,7 @@ def main(words: list[str]) -> int:
         build(STATIC)
         return 0
     if stale := find_stale_files():
-        print(f"stale: {', '.join(stale)}; run: python3 scripts/page.py")
+        print(f"out of date: {', '.join(stale)}; run: python3 scripts/page.py")
         return 1
     return 0
 

@@ -25,7 +25,7 @@ def install(words: list[str]) -> None:
     os.umask(0o022)
     packages = ["binutils", "python3-venv", "libpython3-dev"]
     if subprocess.run(["dpkg", "--status", *packages], capture_output=True, check=False).returncode:
-        environment.say(f"installing {', '.join(packages)}")
+        environment.say(f"Installing {', '.join(packages)}...")
         subprocess.run(["apt-get", "-qq", "update"], check=False)
         command = ["apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300", "install", *packages]
         env = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
@@ -44,7 +44,7 @@ def main(words: list[str]) -> None:
             install(words)
         environment.ensure("run")
     except KeyboardInterrupt:
-        environment.say("\nstopped; the next start goes on with the set-up")
+        environment.say("\nSetup was interrupted. Run the command again to finish it.")
         sys.exit(130)
     python = str(environment.PYTHON)
     command = [python, "-m", "cloudgrpc", *(words or ["--help"])]

@@ -26,7 +26,7 @@ def build_parser() -> argparse.ArgumentParser:
 def main() -> None:
     build_parser().parse_args()
     if not shutil.which("micromamba"):
-        sys.exit("error: this needs micromamba, to install Python for Windows from conda-forge")
+        sys.exit("error: this script needs micromamba to install Python for Windows from conda-forge")
     environment.ensure("dev")
     shutil.rmtree(FOLDER, ignore_errors=True)
     pins = [pin for pin in environment.pins("run") if "!= 'win32'" not in pin]

@@ -156,7 +156,7 @@ def test_dependency_missing_from_lock_file_is_reported(checkout: ProjectCheckout
     result = checkout.set_up()
     assert result.returncode == 1
     assert "viewer 1.0 requires parser, which is not installed." in result.stderr
-    assert "scripts/locks/run.txt does not fit this Python" in result.stderr
+    assert "scripts/locks/run.txt isn't compatible with this Python" in result.stderr
 
 
 def test_packages_on_pythonpath_do_not_count_as_installed(checkout: ProjectCheckout, tmp_path: Path) -> None:
@@ -178,4 +178,4 @@ def test_unreachable_package_index_error_explains_cause_and_fix(checkout: Projec
             PIP_NO_INDEX="0", PIP_FIND_LINKS="", PIP_INDEX_URL=index, PIP_RETRIES="1", no_proxy="*"
         )
     assert result.returncode == 1
-    assert "The package index cannot be reached: check the network" in result.stderr
+    assert "Couldn't reach the package index. Check your connection" in result.stderr

@@ -120,4 +120,4 @@ def test_lock_check_reports_outdated_lock_file(tmp_path: Path) -> None:
             [sys.executable, tmp_path / "scripts" / "lock.py", "--check"], capture_output=True, text=True, check=False
         )
         assert result.returncode == exit_code, result.stderr
-    assert result.stdout == ("pyproject.toml asks for something else than dev.txt; run: python3 scripts/lock.py\n")
+    assert result.stdout == ("out of sync with pyproject.toml: dev.txt; run: python3 scripts/lock.py\n")
