@@ -142,7 +142,7 @@ def build(kinds: list[str]) -> None:
 
 
 def _freeze(kinds: list[str], target: Path) -> None:
-    environment.say("building, this takes about a minute")
+    environment.say("Building CloudGrpc. This takes about a minute.")
     # Delete the previous build, but keep build/cache for PyInstaller to reuse.
     shutil.rmtree(BUILD / "work", ignore_errors=True)
     BUILD.mkdir(exist_ok=True)
@@ -150,7 +150,7 @@ def _freeze(kinds: list[str], target: Path) -> None:
     describe = [str(environment.PYTHON), "-m", "cloudgrpc.about.bundle"]
     if x265.is_replaceable():
         describe.append("--without-x265")
-    bundle = _run(describe, "the licences could not be collected")
+    bundle = _run(describe, "couldn't collect the licences")
     (BUILD / "bundle.json").write_bytes(bundle)
     command = [str(environment.PYTHON), "-m", "PyInstaller", str(ROOT / "build.spec"), "--noconfirm"]
     command += ["--distpath", str(target), "--workpath", str(BUILD / "work"), "--log-level", "WARN", "--", *kinds]
@@ -161,7 +161,7 @@ def _run(command: list[str], failure: str) -> bytes:
     result = subprocess.run(command, cwd=ROOT, env=_make_environment(), capture_output=True, check=False)
     if result.returncode:
         lines = result.stderr.decode(errors="replace").strip().splitlines()[-15:]
-        _fail(f"{failure}; its last lines:\n" + "\n".join(lines))
+        _fail(f"{failure}. Last lines of output:\n" + "\n".join(lines))
     return result.stdout
 
 
@@ -210,7 +210,7 @@ def _run_executable(target: Path, *words: str) -> bytes:
     # Use an empty environment, because the executable must work on a machine without Python.
     result = subprocess.run([str(target / "cloudgrpc"), *words], cwd=target, env={}, capture_output=True, check=False)
     if result.returncode or not result.stdout:
-        _fail(f"what was built fails at `cloudgrpc {' '.join(words)}`:\n{result.stderr.decode(errors='replace')}")
+        _fail(f"the new build failed to run `cloudgrpc {' '.join(words)}`:\n{result.stderr.decode(errors='replace')}")
     return result.stdout
 
 
@@ -218,7 +218,8 @@ def _pack(source: Path, target: Path) -> None:
     """Archive a folder reproducibly: the bytes don't depend on who creates the archive, or when."""
     with (
         target.open("wb") as raw,
-        gzip.GzipFile(filename="", mode="wb", fileobj=raw, mtime=source_date()) as packed,
+        # Python's default level, 9, takes several times as long and saves less than 1 %.
+        gzip.GzipFile(filename="", mode="wb", compresslevel=6, fileobj=raw, mtime=source_date()) as packed,
         tarfile.open(fileobj=packed, mode="w", format=tarfile.PAX_FORMAT) as tar,
     ):
         for path in [source, *sorted(source.rglob("*"))]:
@@ -250,7 +251,7 @@ def complete_release() -> None:
     for name in ("pyproject.toml", "README.md", "LICENSE"):
         shutil.copy(ROOT / name, source)
     pip = [str(environment.PYTHON), "-I", "-m", "pip", "wheel", "--no-deps", "--no-build-isolation", "--no-index"]
-    _run([*pip, "--wheel-dir", str(DIST), str(source)], "the wheel could not be built")
+    _run([*pip, "--wheel-dir", str(DIST), str(source)], "couldn't build the wheel")
     files = sorted(path for path in DIST.glob(f"cloudgrpc-{version()}-*") if path.is_file())
     (DIST / "SHA256SUMS").write_text("".join(f"{_sha256(path)}  {path.name}\n" for path in files), "utf-8")
 
@@ -261,7 +262,7 @@ def print_summary(kinds: list[str]) -> None:
     for path in built:
         print(f"{_relative(path)}   {path.stat().st_size / 1e6:.1f} MB\n  sha256 {_sha256(path)}\n")
     program = FILE if "file" in kinds else folder() / "cloudgrpc"
-    print(f"Try it, anywhere:   {_relative(program)} demo-cluster")
+    print(f"Try it (runs from any folder):   {_relative(program)} demo-cluster")
 
 
 def _relative(path: Path) -> str:
@@ -276,10 +277,10 @@ def _fail(words: str) -> None:
 
 def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="build.py", description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("--onedir", action="store_true", help="a folder that starts at once, and a .tar.gz of it")
-    parser.add_argument("--both", action="store_true", help="one file, and the folder")
-    parser.add_argument("--release", action="store_true", help="as --onedir, and a wheel and checksums")
-    parser.add_argument("--if-needed", action="store_true", help="nothing, when sources and libraries are the same")
+    parser.add_argument("--onedir", action="store_true", help="build as a folder, which starts faster, and a .tar.gz")
+    parser.add_argument("--both", action="store_true", help="build both the single file and the folder")
+    parser.add_argument("--release", action="store_true", help="same as --onedir, plus a wheel and checksums")
+    parser.add_argument("--if-needed", action="store_true", help="only rebuild if sources or libraries have changed")
     return parser
 
 
