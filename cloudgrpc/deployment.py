@@ -21,6 +21,9 @@ STATE_FILE = "serve.json"
 _FOLDER_VARIABLE = "_CLOUDGRPC_SERVED_FOLDER"
 _DEFAULT_FOLDER = "cloudgrpc-data"
 
+# The start of a suggested command, in English or French. `gateway` and `node` are left out: they mustn't run as root.
+_SUGGESTED_COMMAND = r"(^|: +|\b(?:[Rr]un|avec|par) )(?=cloudgrpc (?:admin|certs|secrets|doctor|move)\b)"
+
 
 def is_container() -> bool:
     return bool(os.environ.get(CONTAINER_VARIABLE))
@@ -52,4 +55,4 @@ def without_sudo(text: str) -> str:
 
 def with_sudo(text: str) -> str:
     """Add sudo to the commands in a message if this command needed it too (see setup/service_user.py)."""
-    return text.replace(": cloudgrpc ", ": sudo cloudgrpc ") if "SWITCHED_TO" in os.environ else text
+    return re.sub(_SUGGESTED_COMMAND, r"\1sudo ", text) if "SWITCHED_TO" in os.environ else text

@@ -263,7 +263,7 @@ def _print_findings(findings: Iterable[DoctorFinding]) -> None:
 
 def _wrap(text: str, extra_indent: int = 0) -> str:
     """Wrap text to the terminal width. Words are never split, so that commands can be copied."""
-    printable_text = render.printable(text)
+    printable_text = deployment.with_sudo(render.printable(text))
     if not sys.stdout.isatty():
         return printable_text
     columns = max(MARGIN + 20, terminal_width()) - MARGIN - extra_indent

@@ -103,13 +103,15 @@ def use(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
         return
     authority.use_ca(chosen.authority_id)
     common.print_status(f"CA {chosen.authority_id} is now signing certificates.")
-    print(
+    common.print_status(
         f"The gateway and running nodes will renew their certificates within {RENEWAL_S} s. Check progress with: "
         f"{PROG} list"
     )
     # The signing CA is first in `trusted_cas`, so the others can be removed later.
     for old_ca in authority.trusted_cas[1:]:
-        print(f"Once no certificates are signed by {old_ca.authority_id}, run: {PROG} ca remove {old_ca.authority_id}")
+        common.print_status(
+            f"Once no certificates are signed by {old_ca.authority_id}, run: {PROG} ca remove {old_ca.authority_id}"
+        )
 
 
 def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
@@ -156,7 +158,9 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         "s."
     )
     print(f"Existing connections that use it will close within {rpc.CONNECTION_S / 60:.0f} minutes.")
-    print(f"Users can keep their current --ca file, or switch to the shorter one from: {PROG} ca show > ca.crt")
+    common.print_status(
+        f"Users can keep their current --ca file, or switch to the shorter one from: {PROG} ca show > ca.crt"
+    )
 
 
 def _load_authority(config: Config) -> CertificateAuthority:

@@ -144,7 +144,7 @@ def revoke(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     common.print_status(reply.message)
     if reply.invites:
         common.print_status(f"{render.count(reply.invites, 'join code')} can no longer be used.")
-    print(
+    common.print_status(
         f"To let the node rejoin: {PROG} invite {node_id}   To remove it: cloudgrpc admin node remove --lost {node_id}"
     )
 
@@ -167,7 +167,7 @@ def show(config: Config, args: argparse.Namespace, role_args: argparse.Namespace
         render.print_table(COLUMN_TITLES, [_format_row(item) for item in shown])
     elif listing.authorities:
         print("No nodes have certificates yet.")
-        print(f"Invite a node with: {PROG} invite NODE_ID")
+        common.print_status(f"Invite a node with: {PROG} invite NODE_ID")
     for item in listing.invites:
         common.print_status(
             f"A join code for {item.node_id}, created by {item.created_by}, is valid until "
@@ -180,7 +180,7 @@ def show(config: Config, args: argparse.Namespace, role_args: argparse.Namespace
         print(
             "The gateway has no certificate authority (CA). Either it doesn't use TLS, or the CA is on another machine."
         )
-        print(f"Create one on the gateway's machine with: {PROG} init")
+        common.print_status(f"Create one on the gateway's machine with: {PROG} init")
     if listing.nodes_behind:
         common.print_status(f"These nodes may not trust every CA yet: {', '.join(listing.nodes_behind)}.")
 

@@ -251,7 +251,7 @@ def _create(client: AdminClient, args: argparse.Namespace) -> None:
         user = client.create_user(args.email, name, args.quota, notify=not args.no_mail)
         common.print_status(f"Created {_format_user(user)} with {format_size(user.storage_allocated)} of storage.")
         if client.site().has_no_codes:
-            print(sign_in_links.NO_EMAIL_HINT)
+            common.print_status(sign_in_links.NO_EMAIL_HINT)
 
 
 def _rename(client: AdminClient, args: argparse.Namespace) -> None:

@@ -150,7 +150,7 @@ def _check(client: AdminClient, args: argparse.Namespace) -> int:
     else:
         _show_summary(summary)
         if routine - Counter(MAX_LISTED_CHUNKS):
-            print("To list every chunk, run: cloudgrpc admin check --verbose")
+            common.print_status("To list every chunk, run: cloudgrpc admin check --verbose")
     return check_exit_code(summary)
 
 
@@ -213,7 +213,8 @@ def _backup(client: AdminClient, args: argparse.Namespace) -> None:
         f"Saved and verified {args.file} ({format_size(content.size)}). It contains the metadata as of "
         f"{render.local_time(content.made_at)}."
     )
-    print(SECRETS_REMINDER)
+    for line in SECRETS_REMINDER.splitlines():
+        common.print_status(line)
 
 
 # Restore
@@ -246,7 +247,7 @@ def show_restored(client: AdminClient, reply: pb.RestoreMetadataResponse) -> Non
     print("All users must sign in again. Create new keys for your admins.")
     print("\n".join(restored_access.warning_lines(client)))
     print("The gateway needs the original nodes, and the original secrets in secrets/ in its data folder.")
-    print("Then, to check progress and allow writes again, run: cloudgrpc admin reconcile")
+    common.print_status("Then, to check progress and allow writes again, run: cloudgrpc admin reconcile")
 
 
 def _format_row_counts(rows: dict[str, int]) -> list[str]:
@@ -291,15 +292,15 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
 
 def _print_next_step(reply: pb.ReconcileClusterResponse) -> None:
     if reply.is_open:
-        print("To compare the metadata with the nodes, run: cloudgrpc admin check")
+        common.print_status("To compare the metadata with the nodes, run: cloudgrpc admin check")
     elif reply.newer_state_at:
-        print("To recover the newer data on the nodes: cloudgrpc admin reconcile --use-nodes")
-        print(
+        common.print_status("To recover the newer data on the nodes: cloudgrpc admin reconcile --use-nodes")
+        common.print_status(
             "To continue with this database instead: cloudgrpc admin reconcile --open   (add --force to skip waiting)"
         )
         print(_data_loss_warning(reply))
     else:
-        print(
+        common.print_status(
             "To allow writes once the checks finish, run: cloudgrpc admin reconcile --open   (add --force to skip "
             "waiting)"
         )
@@ -318,7 +319,7 @@ def _use_nodes(client: AdminClient, args: argparse.Namespace) -> None:
         render.print_json(_reconcile_to_json(client.reconcile_cluster()))
         return
     common.print_status(f"Recovered the data as of {render.local_time(reply.made_at)}. The server is still read-only.")
-    print("To allow writes once the nodes have been checked, run: cloudgrpc admin reconcile --open")
+    common.print_status("To allow writes once the nodes have been checked, run: cloudgrpc admin reconcile --open")
 
 
 def _data_loss_warning(reply: pb.ReconcileClusterResponse) -> str:

@@ -129,7 +129,7 @@ def _show(client: AdminClient, args: argparse.Namespace, url: str = "") -> None:
             excess = format_money(forwarder.max_overpayment, forwarder.currency)
             print(f"Overpayments of up to {excess} are also confirmed.")
     else:
-        print(f"You confirm each payment manually. To change this, run: {PROG} set --confirm yes")
+        common.print_status(f"You confirm each payment manually. To change this, run: {PROG} set --confirm yes")
     for entry in forwarder.deliveries:
         print(
             render.printable(

@@ -59,7 +59,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         ]
         render.print_table(("address", "invited", "by"), rows)
     else:
-        print(f"No pending invitations. To invite someone, run: {PROG} add EMAIL")
+        common.print_status(f"No pending invitations. To invite someone, run: {PROG} add EMAIL")
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
@@ -101,9 +101,9 @@ def _invite(client: AdminClient, args: argparse.Namespace, emails: list[str]) ->
         common.print_status(f"{email} already has an account.")
     site = client.site()
     if site.has_no_codes:
-        print(sign_in_links.NO_EMAIL_HINT)
+        common.print_status(sign_in_links.NO_EMAIL_HINT)
     elif site.settings.join == OPEN:
-        print(
+        common.print_status(
             "Anyone can sign up without an invitation. To change this, run: cloudgrpc admin site set --join invitation"
         )
 

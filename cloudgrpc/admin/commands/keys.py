@@ -90,7 +90,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         render.print_table(COLUMNS, [_row(key) for key in keys])
     else:
         print(f"The only key is {GATEWAY_KEY_NAME}.")
-        print(f"To create another, run: {PROG} add NAME --role operate")
+        common.print_status(f"To create another, run: {PROG} add NAME --role operate")
 
 
 def _row(key: pb.AdminKeyInfo) -> list[str]:
@@ -130,4 +130,4 @@ def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
         return
     client.revoke_key(args.name)
     common.print_status(f"Revoked the key {args.name}. Its name can't be reused, because events refer to it.")
-    print(f"To create a new key, run: {PROG} add NAME --role {info.role}")
+    common.print_status(f"To create a new key, run: {PROG} add NAME --role {info.role}")

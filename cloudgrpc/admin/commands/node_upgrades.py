@@ -78,7 +78,7 @@ def _print_outdated(nodes: list[pb.NodeInfo], upgrade_command: str) -> None:
             f"{node.node_id} ({node_text.format_version(node)}, {node.status}): {node_text.describe_upgrade(node)}"
         )
     if any(node.upgrade in RUNNING for node in nodes):
-        print("To check progress, run: cloudgrpc admin --nodes")
+        common.print_status("To check progress, run: cloudgrpc admin --nodes")
     print("To upgrade a machine manually, run this command on it:")
     common.print_status(f"  {upgrade_command}")
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
 from cloudgrpc.admin.commands import common, node_upgrades
 from cloudgrpc.admin.commands.accounts import parse_absolute_size
 from cloudgrpc.admin.views import node_text
@@ -166,7 +165,7 @@ def _print_drained(node_id: str, nodes: Sequence[pb.NodeInfo]) -> None:
         common.print_status(f"Draining was cancelled while you were waiting. {node_id} is accepting chunks again.")
     else:
         common.print_status(f"{node_id} is empty.")
-        common.print_status(deployment.with_sudo(f"To remove it, run: cloudgrpc admin node remove {node_id}"))
+        common.print_status(f"To remove it, run: cloudgrpc admin node remove {node_id}")
 
 
 def _undrain(client: AdminClient, args: argparse.Namespace) -> None:
@@ -183,7 +182,7 @@ def _undrain(client: AdminClient, args: argparse.Namespace) -> None:
         return
     client.drain(node.node_id, undrain=True)
     common.print_status(f"{node.node_id} is accepting chunks again. Chunks will be moved back to it in the background.")
-    print(LIST_NODES_HINT)
+    common.print_status(LIST_NODES_HINT)
 
 
 def _limit(client: AdminClient, args: argparse.Namespace) -> None:
@@ -227,7 +226,7 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
         return
     for line in loss_lines(result):
         common.print_status(line)
-    print("Its copies will be restored on other nodes. To check progress, run: cloudgrpc admin --status")
+    common.print_status("Its copies will be restored on other nodes. To check progress, run: cloudgrpc admin --status")
 
 
 def loss_lines(reply: pb.RemoveNodeResponse) -> list[str]:
@@ -254,9 +253,9 @@ def _repair(client: AdminClient, args: argparse.Namespace) -> None:
     missing = render.count(reply.chunks_missing, "chunk")
     print(f"Repair started: {missing} with too few copies, {reply.chunks_lost:,} with none.")
     if reply.chunks_lost:
-        print("To see which files are lost, run: cloudgrpc admin check")
+        common.print_status("To see which files are lost, run: cloudgrpc admin check")
     else:
-        print("To check progress, run: cloudgrpc admin --status")
+        common.print_status("To check progress, run: cloudgrpc admin --status")
 
 
 def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
@@ -275,7 +274,7 @@ def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
         return
     common.print_status(f"Started scrubbing {', '.join(started)}. Damaged copies will be restored automatically.")
     if not args.wait:
-        print(f"To see progress and results, run: {LIST_NODES_HINT.partition(': ')[2]}")
+        common.print_status(f"To see progress and results, run: {LIST_NODES_HINT.partition(': ')[2]}")
         return
     online_ids = [name for name in started if name not in before or before[name].status != node_text.OFFLINE]
     for node_id in [name for name in started if name not in online_ids]:
@@ -288,7 +287,9 @@ def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
     common.print_status(
         f"Scrub finished. Damaged copies: {damaged}." if damaged else "Scrub finished. All copies are intact."
     )
-    print("To list the damaged copies, run: cloudgrpc admin --events --type copy.bad" if damaged else LIST_NODES_HINT)
+    common.print_status(
+        "To list the damaged copies, run: cloudgrpc admin --events --type copy.bad" if damaged else LIST_NODES_HINT
+    )
 
 
 def _scrub_progress(client: AdminClient, online_ids: Sequence[str], before: dict[str, pb.NodeInfo]) -> str:

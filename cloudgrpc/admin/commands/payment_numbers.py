@@ -81,7 +81,7 @@ def _has_name(number: pb.PaymentPlace, name: str) -> bool:
 
 def _show(reply: pb.GetPaymentPlacesResponse) -> None:
     if not reply.places:
-        print(f"No payment numbers. To add one, run: {PROG} add NAME NUMBER --holder NAME")
+        common.print_status(f"No payment numbers. To add one, run: {PROG} add NAME NUMBER --holder NAME")
         return
     rows = [[render.printable(text) for text in payment_number_to_json(number).values()] for number in reply.places]
     render.print_table(("Name", "Number", "Holder", "Instructions"), rows)

@@ -147,4 +147,4 @@ def _print_tiers(site: pb.SiteResponse) -> None:
     for line in lines or ["No tiers are for sale."]:
         common.print_status(line)
     if "tiers" in site.overridden:
-        print(f"These tiers override [payments] tiers. To undo this, run: {PROG} reset")
+        common.print_status(f"These tiers override [payments] tiers. To undo this, run: {PROG} reset")

@@ -60,7 +60,7 @@ def _reclaim(client: AdminClient, args: argparse.Namespace) -> None:
     if result.waiting_bytes:
         print(f"Another {format_size(result.waiting_bytes)} will be freed when the nodes that store it respond again.")
     if result.backups:
-        print("To create a new backup, run: cloudgrpc admin backup FILE")
+        common.print_status("To create a new backup, run: cloudgrpc admin backup FILE")
 
 
 def _format_sizes(reply: pb.ReclaimSpaceResponse, waiting_bytes: int = 0) -> str:

@@ -137,7 +137,7 @@ def _suspend_or_resume(client: AdminClient, args: argparse.Namespace) -> None:
         return
     print(f"{verb} {_format_counts(changed)}.")
     if args.action == "suspend":
-        print(RESUME_HINT + (" --accounts" if args.accounts else ""))
+        common.print_status(RESUME_HINT + (" --accounts" if args.accounts else ""))
 
 
 def _apply_newer_backup(client: AdminClient, args: argparse.Namespace) -> None:

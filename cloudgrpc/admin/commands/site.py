@@ -251,4 +251,6 @@ def _print_settings(site: pb.SiteResponse) -> None:
             f"{name:<16} {_format_value(value)}{'  (set by an admin)' if name in site.overridden else ''}"
         )
     if is_selling(site.settings) and site.settings.currency and not site.settings.tiers:
-        print(f"No plans are for sale. Set prices in {site.settings.currency} with: cloudgrpc admin price set")
+        common.print_status(
+            f"No plans are for sale. Set prices in {site.settings.currency} with: cloudgrpc admin price set"
+        )

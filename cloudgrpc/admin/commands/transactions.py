@@ -133,7 +133,9 @@ def _print_unverified(listing: pb.ListTransactionsResponse) -> None:
     if listing.alarms:
         print("\nThese confirmed payments were reversed or are missing from your statement:")
         _print_table(listing.alarms)
-        print(f"Resolve each one with: cloudgrpc admin payment refund ID --reason TEXT   or: {PROG} keep ID")
+        common.print_status(
+            f"Resolve each one with: cloudgrpc admin payment refund ID --reason TEXT   or: {PROG} keep ID"
+        )
 
 
 def _print_table(transactions: Sequence[pb.IncomingTransaction]) -> None:

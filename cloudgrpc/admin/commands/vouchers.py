@@ -59,7 +59,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
     elif vouchers:
         render.print_table(("ID", "Created", "Value", "Payment", "Note"), [_row(voucher) for voucher in vouchers])
     else:
-        print(f"No vouchers yet. Create some with: {PROG} add TIER")
+        common.print_status(f"No vouchers yet. Create some with: {PROG} add TIER")
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:

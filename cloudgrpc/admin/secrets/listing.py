@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
+from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.views import charts
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.terminal import render
@@ -41,7 +42,7 @@ def show(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
             "upgrade a node."
         )
     else:
-        print("You don't have a confirmed recovery code. Get one with: cloudgrpc secrets code")
+        common.print_status("You don't have a confirmed recovery code. Get one with: cloudgrpc secrets code")
     if backup.made_at:
         age = charts.format_time_ago(_format_utc_time(backup.made_at), now)
         print(f"The last backup was created {age}: {render.printable(backup.file)}")

@@ -201,4 +201,4 @@ def _wait_until_applied(file: SecretFile) -> None:
 
 def _print_lines(lines: Sequence[str]) -> None:
     for line in lines:
-        print(render.printable(line))
+        common.print_status(line)

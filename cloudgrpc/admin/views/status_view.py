@@ -8,6 +8,7 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
+from cloudgrpc import deployment
 from cloudgrpc.admin.views import charts, status_text
 from cloudgrpc.admin.views.status_text import ClusterState
 from cloudgrpc.core.monitoring.admin_warnings import DatabaseBehind
@@ -56,7 +57,7 @@ def show(client: AdminClient, is_json: bool) -> int:
         render.print_json(to_json(status))
         return status_text.get_exit_code(status)
     for warning in status.warnings:
-        print(render.styled(render.printable(f"! {warning}"), YELLOW))
+        print(render.styled(render.printable(f"! {deployment.with_sudo(warning)}"), YELLOW))
     if status.warnings:
         print()
     for label, text, style in _format_lines(status, client.address, datetime.fromisoformat(status.asked_at)):
