@@ -6,7 +6,7 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
-from cloudgrpc.core.monitoring.admin_warnings import ServerDiskFull, ServerDiskLow
+from cloudgrpc.core.monitoring.admin_warnings import NodeDiskFailed, ServerDiskFull, ServerDiskLow
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_percent, format_size
@@ -111,7 +111,13 @@ def describe_encryption(status: pb.SystemStatusResponse) -> str:
 
 def describe_nodes(status: pb.SystemStatusResponse) -> str:
     offline = status.total_nodes - status.online_nodes
-    return f"{status.online_nodes} online" + (f", {offline} offline" if offline else "")
+    nodes = f"{status.online_nodes} online" + (f", {offline} offline" if offline else "")
+    failed_disks = count_failed_disks(status)
+    return f"{nodes} ({count(failed_disks, 'disk')} missing or failed)" if failed_disks else nodes
+
+
+def count_failed_disks(status: pb.SystemStatusResponse) -> int:
+    return sum(NodeDiskFailed.code in (warning.coded.code, warning.diagnosis.code) for warning in status.concerns)
 
 
 def describe_users(status: pb.SystemStatusResponse) -> str:

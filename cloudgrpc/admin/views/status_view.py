@@ -73,7 +73,11 @@ def _format_lines(status: pb.SystemStatusResponse, address: str, now: datetime) 
     """
     state = status_text.get_state(status)
     health = charts.format_health(status.system_health)
-    yield "Cluster", f"{state.value} (health {health})", STYLES.get(state, YELLOW)
+    if state is ClusterState.HEALTHY and status_text.count_failed_disks(status):
+        # Not a `ClusterState`, because scripts rely on the released values of "state" in the JSON.
+        yield "Cluster", f"a disk is missing or has failed (health {health})", YELLOW
+    else:
+        yield "Cluster", f"{state.value} (health {health})", STYLES.get(state, YELLOW)
     uptime = charts.format_time_ago(status.started_at, now).removesuffix(" ago")
     yield "Gateway", f"{address}, version {render.printable(status.version)}, up for {uptime}", ""
     if status.database:
