@@ -109,11 +109,16 @@ def _refund(client: AdminClient, before: pb.PaymentRecord, args: argparse.Namesp
     """
     reply = client.refund_payment(before.payment_id, args.reason)
     payment = reply.payment
+    removed = format_size(payment.storage_bytes)
     if payment.is_gift:
-        print(render.printable(f"Payment {short(payment)} from {payment.email}: {payment.message}"))
+        outcome = (
+            f"removed {removed} of storage from the recipient's account"
+            if payment.is_gift_used
+            else "revoked its gift voucher"
+        )
+        print(render.printable(f"Marked payment {short(payment)} from {payment.email} as refunded and {outcome}."))
         print(REFUND_REMINDER)
         return
-    removed = format_size(payment.storage_bytes)
     print(
         render.printable(
             f"Marked payment {short(payment)} from {payment.email} as refunded and removed {removed} of storage."

@@ -398,5 +398,5 @@ def test_gift_is_paid_through_campay_redeemed_and_refunded(alice: ShellUser, acc
     assert "any paid gifts" in alice.run_in_process("pay", "gift", exit_code=Exit.NOT_FOUND)
 
     refunded = admin(shop, "payment", "refund", voucher["payment_id"], "--reason", "asked for", "--yes")
-    assert "removed from the recipient's account" in refunded
+    assert "as refunded and removed 250.0 MB of storage from the recipient's account" in refunded
     assert (account.quota(), father.quota()) == (free_bytes, free_bytes)
