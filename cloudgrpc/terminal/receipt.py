@@ -30,6 +30,9 @@ def show(payment: pb.PaymentRecord) -> None:
 
 
 def format_status(payment: pb.PaymentRecord) -> str:
+    # Only admins receive `attention`. Their totals count such a payment under "To review" rather than "Unclear".
+    if payment.attention and payment.transaction_ref:
+        return payment.status
     return "unclear" if payment.is_unclear and payment.status in OPEN else payment.status
 
 
