@@ -116,6 +116,10 @@ class SetupPlan:
         if not is_installed():
             self.add(tr("install CloudGrpc as {program}", program=PROGRAM), _install_program)
             self.announce(tr("install CloudGrpc and start it automatically at boot"))
+        elif names := _list_missing_downloads():
+            description = tr("copy {names} for remote nodes to download", names=format_name_list(names))
+            self.add(description, partial(add_release, running_release()))
+            self.announce(description)
         if not os.path.lexists(PATH_SYMLINK):
             self.add(
                 tr("create a link to CloudGrpc at {path}", path=PATH_SYMLINK), partial(PATH_SYMLINK.symlink_to, PROGRAM)
@@ -319,12 +323,22 @@ def add_release(source: Path) -> Path:
     gateway serves them to remote nodes, which download them to install and upgrade.
     """
     (offered := RELEASES.add(source) / DOWNLOADS_FOLDER).mkdir(exist_ok=True)
-    version = [*source.name.split("-"), __version__][1]
-    for extension in ("tar.gz", "whl"):
-        for file in source.parent.glob(f"cloudgrpc-{version}-*.{extension}"):
-            shutil.copyfile(file, temp_path := offered.with_name(".offered"))
-            temp_path.replace(offered / file.name)
+    for file in _find_downloads(source):
+        shutil.copyfile(file, temp_path := offered.with_name(".offered"))
+        temp_path.replace(offered / file.name)
     return offered.parent
+
+
+def _find_downloads(source: Path) -> list[Path]:
+    version = [*source.name.split("-"), __version__][1]
+    patterns = [f"cloudgrpc-{version}-*.{extension}" for extension in ("tar.gz", "whl")]
+    return [file for pattern in patterns for file in source.parent.glob(pattern)]
+
+
+def _list_missing_downloads() -> list[str]:
+    """Return the names of the release files next to this program that the current release doesn't offer yet."""
+    offered = RELEASES.root / "current" / DOWNLOADS_FOLDER
+    return [file.name for file in _find_downloads(running_release()) if not (offered / file.name).exists()]
 
 
 def adopt_program(fallback: Path) -> Path:

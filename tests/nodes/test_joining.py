@@ -440,6 +440,7 @@ def test_certs_command_invites_lists_and_revokes(cluster: TlsCluster, machine: J
     assert decode(code).host == "localhost"
     assert "cloudgrpc node node7 PORT CAPACITY_GB" in stderr
     assert "cloudgrpc setup node --join -" in stderr
+    assert "install CloudGrpc on that machine first" in stderr
     assert "A join code for node7" in run_certs(*gateway_args(cluster), "list")[0]
     assert machine.join(replace_code_fields(code.strip(), host=HOST), "node7")
     listed = json.loads(run_certs(*gateway_args(cluster), "list", "--json")[0])

@@ -10,6 +10,7 @@ from cloudgrpc import deployment
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.admin.role import connect_to_gateway
+from cloudgrpc.core.nodes.offered_release import SCRIPT
 from cloudgrpc.errors import CertificateUnknown, NameTaken
 from cloudgrpc.network import home_address
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -25,6 +26,10 @@ if TYPE_CHECKING:
 PROG = "cloudgrpc certs"
 SHORT_SERIAL_LENGTH = 12
 FILE_EXISTS_MESSAGE = "{path} already exists. Choose a different file for the join code."
+NO_DOWNLOAD_WARNING = (
+    "This server has no release to download, so install CloudGrpc on that machine first. To offer a download, see "
+    "Remote nodes in the manual."
+)
 COLUMN_TITLES = ["Node", "Certificate", "Authority", "Given", "Expires", "State"]
 
 
@@ -57,6 +62,7 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         f"  cloudgrpc node {args.node_id} PORT CAPACITY_GB --host NODE_ADDRESS --join -",
         "This command will ask for the code. Only share the code over a private channel.",
         deployment.with_sudo(f"If you lose the code, revoke it with: {PROG} revoke {args.node_id}"),
+        *([] if SCRIPT in setup_line else [NO_DOWNLOAD_WARNING]),
         *_get_loopback_warnings(reply.address),
         *_describe_direct_access(config),
     ]:
