@@ -78,7 +78,7 @@ def _show(report: pb.ShopReportResponse) -> None:
     else:
         print("No sales yet.")
     print(f"\nRenewed: {report.periods_renewed:,} of {report.periods_ended:,} plan periods that ended in the last year")
-    for name, group in (("Free", report.free), ("Paying", report.paying)):
+    for name, group in (("Free", report.free), ("Other (paid, refunded or given storage)", report.paying)):
         sizes = f"{format_size(group.used_bytes)} of {format_size(group.quota_bytes)} used"
         print(f"{name}: {render.count(group.accounts, 'account')}, {sizes}")
     if report.ending:

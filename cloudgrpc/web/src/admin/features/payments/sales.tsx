@@ -100,7 +100,10 @@ function FreeAndPaidStorage({ report }: { report: ShopReportResponse }): JSX.Ele
   return (
     <Section isPart title={t("Free and paid storage")}>
       <Table
-        rows={[{ name: t("Free accounts"), ...report.free }, { name: t("Paying accounts"), ...report.paying }]}
+        rows={[
+          { name: t("Free accounts"), ...report.free },
+          { name: t("Other accounts (paid, refunded or given storage)"), ...report.paying },
+        ]}
         id="name"
         columns={[
           [t("Type"), (group) => group.name],
