@@ -209,6 +209,17 @@ def test_abuse_report_without_javascript_leads_to_takedown_explained_to_owner(ma
             owner.link(owner.resolve("/gagnez.txt").file.file_id)
 
 
+@pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0"])
+def test_add_node_defaults_to_another_machine_if_one_can_connect(tmp_path, console, host):
+    with closing(
+        TlsCluster(tmp_path, nodes=0, web_port=free_port(), cluster_listen=f"{host}:{free_port()}")
+    ) as cluster:
+        tab = console(cluster.start(), "/nodes")
+        tab.press("Add node")
+        assert tab.page.get_by_label("Node address").input_value() == host
+        tab.page.close()
+
+
 def test_cluster_recovers_from_dead_node_using_only_console(two_nodes, console):
     alice, content = two_nodes.enroll("alice@example.org"), os.urandom(1 << 20)
     file_id = alice.upload("thesis.pdf", content).file_id

@@ -270,4 +270,12 @@ def _console_routes(config: Config, components: GatewayComponents, calls: HttpRe
     cookie = AdminCookie(shared_secret(config, DIGEST), secure=calls.cookie.is_secure, port=config.web.port)
     gateway = rpc.address(config.gateway.host, config.gateway.port)
     node_options = shlex.join(["--gateway", gateway, "--data-dir", str(config.data_folder.absolute())])
-    return ConsoleApp(calls, cookie, components.people.admins, build_admin_service(components), node_options).routes()
+    is_local_only = rpc.is_loopback(config.cluster_endpoint[0]) or rpc.is_loopback(config.cluster.gateway_host)
+    return ConsoleApp(
+        calls,
+        cookie,
+        components.people.admins,
+        build_admin_service(components),
+        node_options,
+        accepts_remote_nodes=not is_local_only,
+    ).routes()

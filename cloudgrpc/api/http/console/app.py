@@ -99,11 +99,14 @@ class ConsoleApp:
         admins: AdminKeys,
         rpcs: Iterable[GuardedRpc],
         node_options: str,
+        *,
+        accepts_remote_nodes: bool,
     ) -> None:
         self._calls = calls
         self._cookie = cookie
         self._admins = admins
         self._node_options = node_options
+        self._accepts_remote_nodes = accepts_remote_nodes
         self._endpoints: dict[str, Endpoint] = {
             **{
                 rpc.method.name: partial(self._restore if rpc.method.client_streaming else self._call, rpc)
@@ -169,7 +172,14 @@ class ConsoleApp:
 
     async def _describe_admin(self, key: str) -> Response:
         admin = await self._admins.check(key, AdminRole.VIEW)
-        return JSONResponse({"name": admin.name, "role": admin.role, "nodeOptions": self._node_options})
+        return JSONResponse(
+            {
+                "name": admin.name,
+                "role": admin.role,
+                "nodeOptions": self._node_options,
+                "acceptsRemoteNodes": self._accepts_remote_nodes,
+            }
+        )
 
     async def _call(self, rpc: GuardedRpc, request: Request) -> Response:
         """Run an AdminService RPC with the JSON request body and the admin key from the cookie."""

@@ -8,6 +8,8 @@ export interface Admin {
   role?: "view" | "operate" | "own";
   /** The command-line options needed by a node that runs on the same machine as the gateway. */
   nodeOptions?: string;
+  /** Whether the gateway listens for nodes on an address that other machines can reach. */
+  acceptsRemoteNodes?: boolean;
 }
 interface Calls extends AdminCalls {
   SignIn: [{ adminKey: string }, Admin];

@@ -20,7 +20,8 @@ export async function addNode(): Promise<unknown> {
   const all = nodes.value;
   const names = [...all, ...certificates, ...await fetchRemovalEvents()].map((each) => each.nodeId ?? "");
   const number = 1 + Math.max(0, ...names.map((name) => num(/^node(\d+)$/.exec(name)?.[1])));
-  const isHere = all.every((each) => each.way !== "tunnel" && LOOPBACK.test(each.host ?? ""));
+  const canJoinRemotely = authorities && currentAdmin.value?.acceptsRemoteNodes;
+  const isHere = !canJoinRemotely && all.every((each) => each.way !== "tunnel" && LOOPBACK.test(each.host ?? ""));
   return confirmAction({
     title: t("Add node"),
     lines: [
