@@ -213,8 +213,8 @@ def _backup(client: AdminClient, args: argparse.Namespace) -> None:
         f"Saved and verified {args.file} ({format_size(content.size)}). It contains the metadata as of "
         f"{render.local_time(content.made_at)}."
     )
-    for line in SECRETS_REMINDER.splitlines():
-        common.print_status(line)
+    for reminder in SECRETS_REMINDER.splitlines():
+        common.print_status(reminder)
 
 
 # Restore
