@@ -55,6 +55,8 @@ WINDOWS_MYPY_ARGS = """--platform win32 --cache-dir .mypy_cache/win32 --follow-i
 WORKERS = min(2 * (os.cpu_count() or 1), 4)
 # Tests in the same file share a cluster, so they all run on one worker. Slow files are listed first and start first.
 PARALLEL_ARGS = ["-n", str(WORKERS), "--dist", "loadfile", "--no-loadscope-reorder"]
+# Each slow `setup` test takes minutes and has its own machines, so keeping a file together would leave workers idle.
+SETUP_PARALLEL_ARGS = ["-n", str(WORKERS), "--dist", "worksteal"]
 
 SLOWEST_TESTS = 20
 SLOWEST_FILES = 10
@@ -315,7 +317,8 @@ def run_release(parts: list[str], folder: Path) -> Counter[str]:
     results: Counter[str] = Counter()
     for part in parts:
         print(f"Release tests: {part}", flush=True)
-        results += run_tests(["--release", *PARALLEL_ARGS, *expand_topics(topics.release_part_topics(part))], folder)
+        parallel_args = SETUP_PARALLEL_ARGS if part == "setup" else PARALLEL_ARGS
+        results += run_tests(["--release", *parallel_args, *expand_topics(topics.release_part_topics(part))], folder)
     return results
 
 
