@@ -222,7 +222,7 @@ def test_reinstall_keeps_files_and_node_only_setup_installs_no_gateway(world):
     server.sh(f"sudo cloudgrpc setup node --yes; cloudgrpc upgrade {server.release('next')} --yes")
     assert "gateway" not in server.sh("find /etc/systemd/system"), "a former server may serve as a box"
     server.sh("sudo /opt/venv/cloudgrpc setup --yes")
-    assert server.sh(f"ls {HOME}/before-upgrade").split() == ["0018_bad_days.backup"]
+    assert server.sh(f"ls {HOME}/before-upgrade").split() == [f"{RELEASED_STATE[1]}.backup"]
     check_state(drive, NEW_STATE)
 
 
