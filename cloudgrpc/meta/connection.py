@@ -58,9 +58,9 @@ class PostgresConnection(psycopg2.extensions.connection):
             raise psycopg2.OperationalError(error.object.decode("cp1252", errors="replace")) from None
         except psycopg2.OperationalError as error:
             # Before 3.11.5, Python drops a message that it can't decode, leaving an error with no text.
-            if error.args:
-                raise
-            raise psycopg2.OperationalError(UNREADABLE_REJECTION) from None
+            # Fill in the same error, because callers report the first one in a chain.
+            error.args = error.args or (UNREADABLE_REJECTION,)
+            raise
 
 
 def is_pooled(conn: psycopg2.extensions.connection) -> bool:
