@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import io
 import subprocess
-import tarfile
 
 import pytest
 
@@ -69,8 +67,8 @@ def recover_and_list(cluster, name="newest"):
 
 def check_out(commit, folder):
     archive = subprocess.check_output(["git", "archive", commit, "cloudgrpc"], cwd=ROOT)
-    with tarfile.open(fileobj=io.BytesIO(archive)) as files:
-        files.extractall(folder, filter="data")
+    folder.mkdir()
+    subprocess.run(["tar", "-xC", folder], input=archive, check=True)
     return folder
 
 

@@ -6,7 +6,6 @@ import io
 import json
 import subprocess
 import sys
-import tarfile
 from dataclasses import replace
 from pathlib import Path
 
@@ -101,8 +100,8 @@ def write_journal(database, **options):
 def replay_on_0_4_0(journal_file, folder):
     """Use release 0.4.0 to restore its backup and replay a journal, and return the resulting rows."""
     archive = subprocess.check_output(["git", "archive", RELEASE_0_4_0, "cloudgrpc"], cwd=ROOT)
-    with tarfile.open(fileobj=io.BytesIO(archive)) as files:
-        files.extractall(folder, filter="data")
+    folder.mkdir()
+    subprocess.run(["tar", "-xC", folder], input=archive, check=True)
     (folder / "journal").write_bytes(journal_file.getvalue())
     command = [sys.executable, "-c", RESTORE_AND_REPLAY, str(BACKUP_OF_0_4_0), "journal"]
     return json.loads(subprocess.check_output(command, cwd=folder))
