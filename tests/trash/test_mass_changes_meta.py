@@ -99,19 +99,19 @@ def test_continuous_deletions_by_guest_device_are_reported_to_owner(database: Me
     assert database.read(mass_changes.list_open_reports, alice) == []
 
 
-def test_mass_change_check_does_not_read_folder_contents_in_write(database: Meta) -> None:
+def test_mass_change_check_does_not_read_folder_contents_in_write(new_database: Meta) -> None:
     def measure_check(file_count: int) -> int:
-        owner = database.enroll()
-        folder_id = database.mkdir(owner, "deleted")
-        kept_id = database.mkdir(owner, "kept")
-        file_id = database.put(owner, "original", 1, parent_id=kept_id)
+        owner = new_database.enroll()
+        folder_id = new_database.mkdir(owner, "deleted")
+        kept_id = new_database.mkdir(owner, "kept")
+        file_id = new_database.put(owner, "original", 1, parent_id=kept_id)
         for statement in large_folder.clone_statements(file_id, [folder_id, kept_id], 2 * file_count):
-            database.sql(statement)
-        delete(database, as_device(owner), [folder_id])
+            new_database.sql(statement)
+        delete(new_database, as_device(owner), [folder_id])
         subject = mass_changes.job_subject(owner.account_id, "k1")
-        counted = database.read(mass_changes.prepare_check_job, subject)
-        work = database.run(measure_work, partial(mass_changes.run_check_job, subject, counted))
-        (report,) = database.read(mass_changes.list_open_reports, owner)
+        counted = new_database.read(mass_changes.prepare_check_job, subject)
+        work = new_database.run(measure_work, partial(mass_changes.run_check_job, subject, counted))
+        (report,) = new_database.read(mass_changes.list_open_reports, owner)
         assert (report.entry_count, report.size_bytes) == (file_count + 1, file_count)
         return work
 

@@ -413,7 +413,8 @@ def _count_trashed_files(account_id: str, key_id: str, since_at: int) -> Any:
     """Return the number and total size of the files that were trashed on their own."""
     query = Entry.select(fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
     query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
-    return query.where(_is_trashed_by(account_id, key_id, since_at), Entry.kind == "file")
+    # With `kind == "file"`, PostgreSQL may choose the `entry_files` index and read every file in the drive.
+    return query.where(_is_trashed_by(account_id, key_id, since_at), Entry.kind != "folder")
 
 
 @prepared.rows(tuple[int, prepared.Sum, prepared.Sum])

@@ -84,6 +84,18 @@ def database(request: pytest.FixtureRequest, tmp_path: Path, keyring: None) -> I
 
 
 @pytest.fixture
+def new_database(settings: config.Database, tmp_path: Path) -> Iterator[Meta]:
+    """Open a database like `database`, but one that no other test has used.
+
+    A test that measures queries needs this, because rows deleted by earlier tests affect PostgreSQL's plans.
+    """
+    with opened(settings, tmp_path) as meta:
+        meta.run(schema.migrate)
+        meta.run(schema.cluster_id)
+        yield meta
+
+
+@pytest.fixture
 def alice(database: Meta) -> Caller:
     """Create an account in `database`. Tests with a real gateway use the `user` fixture instead."""
     return database.enroll()
