@@ -53,8 +53,8 @@ def measure(disk: Path, files: int, repeats: int) -> dict[str, list[Figures]]:
 
 
 def table(engines: dict[str, list[Figures]], files: int) -> str:
-    sizes = f"{files // 10:,} own files, ms | with {files:,} of others | with {files:,} own, too"
-    lines = [f"| call | engine | {sizes} |", "|---" * 5 + "|"]
+    sizes = f"{files // 10:,} own files, ms | plus another user's {files:,} | {files:,} files each"
+    lines = [f"| request | database | {sizes} |", "|---" * 5 + "|"]
     for engine, (small, *larger) in engines.items():
         for name, small_ms in small.items():
             cells = " | ".join(f"{figures[name]:.2f} ({figures[name] / small_ms:.1f} \u00d7)" for figures in larger)
@@ -75,7 +75,7 @@ def _measure_growth(settings: config.Database, disk: Path, files: int, repeats: 
             (other, files, 2 * files),
             (customer, initial_files, files),
         ):
-            say(f"generating the rows of {end - first:,} files …")
+            say(f"generating metadata for {end - first:,} files …")
             common_requests.grow(database, owner, first, end)
             timings.append(_time_calls(database, customer, repeats))
         return timings

@@ -78,10 +78,12 @@ def measure_saves(folder: Path, postgres: DeployedPostgres | None, count: int) -
         _wait_for_log(users["on"].cluster)
         cpu_s = {name: _cpu_s(user.cluster) - cpu_before_s[name] for name, user in users.items()}
     yield WebBenchResult(
-        f"{folder.name}: a save of 4 kB without the log, ms", 1000 * seconds["off"] / (turns * saves_per_turn)
+        f"{folder.name}: saving 4 kB without the log, ms", 1000 * seconds["off"] / (turns * saves_per_turn)
     )
-    yield WebBenchResult("  with the log, times that", seconds["on"] / seconds["off"], maximum=1.1)
-    yield WebBenchResult("  CPU of gateway, database and nodes, likewise", cpu_s["on"] / cpu_s["off"], maximum=1.1)
+    yield WebBenchResult("  elapsed time relative to no log", seconds["on"] / seconds["off"], maximum=1.1)
+    yield WebBenchResult(
+        "  gateway, database and node CPU time relative to no log", cpu_s["on"] / cpu_s["off"], maximum=1.1
+    )
 
 
 def measure_day(folder: Path, hours: int, saves_per_hour: int) -> Iterator[WebBenchResult]:
@@ -89,7 +91,7 @@ def measure_day(folder: Path, hours: int, saves_per_hour: int) -> Iterator[WebBe
 
     Each file gets its own log segment, which is the worst case.
     """
-    say("living through two days …")
+    say("simulating two days …")
     with closing(LocalCluster(folder, 2, movable=True, production=True)) as cluster:
         user = cluster.start().enroll("person@example.org")
         user.token = user.add_key("phone").key
@@ -106,7 +108,7 @@ def measure_day(folder: Path, hours: int, saves_per_hour: int) -> Iterator[WebBe
                 cluster.advance_to_heartbeat()
                 cluster.run_round("change log", "backups", "backup copies")
             yield WebBenchResult(
-                f"{hours} hours with {hours * count} single files: kB to a node", received.scan() / 1000
+                f"{hours} hours with {hours * count} individual files: kB per node", received.scan() / 1000
             )
 
 
@@ -120,7 +122,7 @@ def measure_recovery(folder: Path, files: int, later_files: int) -> Iterator[Web
         archive = cluster.enroll("archive@example.org")
         cluster.wait(lambda: not cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NULL"), what="inventories")
         cluster.stop_gateway()
-        say(f"generating the rows of {files:,} files …")
+        say(f"generating metadata for {files:,} files …")
         with closing(db.open_database(config.Database(), cluster.data)) as database:
             database.call(generated.files, archive.user_id, 0, files, 2)
 
@@ -129,7 +131,7 @@ def measure_recovery(folder: Path, files: int, later_files: int) -> Iterator[Web
         del cluster.settings["upkeep_backup_s"]
         cluster.start_gateway()
         _wait_for_log(cluster)
-        yield WebBenchResult(f"the whole backup of {files:,} files: MB", received.scan() / 1e6)
+        yield WebBenchResult(f"full backup of {files:,} files: MB", received.scan() / 1e6)
         _save(user, later_files)
         _wait_for_log(cluster)
 
@@ -143,8 +145,8 @@ def measure_recovery(folder: Path, files: int, later_files: int) -> Iterator[Web
         began_s = time.monotonic()
         args = ("admin", "--data-dir", str(cluster.data), "backups", "--restore", "newest", "--yes")
         result = cluster.run(*args, timeout_s=STEP_TIMEOUT_S)
-        yield WebBenchResult(f"its recovery, with {later_files:,} more in the log: s", time.monotonic() - began_s)
-        yield WebBenchResult("  CPU of gateway and nodes: s", _cpu_s(cluster) - cpu_before_s)
+        yield WebBenchResult(f"recovery with {later_files:,} more files in the log: s", time.monotonic() - began_s)
+        yield WebBenchResult("  gateway and node CPU time: s", _cpu_s(cluster) - cpu_before_s)
         if cluster.rows("SELECT COUNT(*) FROM version") != [(files + later_files,)]:
             raise RuntimeError(f"the recovered drive lacks files: {result.stderr}")
 

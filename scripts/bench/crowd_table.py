@@ -45,50 +45,50 @@ class CrowdTableRow(NamedTuple):
 
 
 ROWS = {
-    "gateway_cores": CrowdTableRow(
-        "the evening: cores of the gateways", digits=2, limit=1, compared_with=BEFORE, needs_equal_work=True
-    ),
-    "busiest_cores": CrowdTableRow("of these, the busiest gateway", digits=2),
-    "answer_ms": CrowdTableRow("the gateways' CPU ms for an answer", digits=2),
-    "whole_cores": CrowdTableRow("cores of gateways, database, decoders, Caddy and nodes", digits=2),
+    "gateway_cores": CrowdTableRow("gateway cores", digits=2, limit=1, compared_with=BEFORE, needs_equal_work=True),
+    "busiest_cores": CrowdTableRow("busiest gateway's cores", digits=2),
+    "answer_ms": CrowdTableRow("gateway CPU per response, ms", digits=2),
+    "whole_cores": CrowdTableRow("gateway, database, decoder, Caddy and node cores", digits=2),
     "database_cores": CrowdTableRow(
-        "of these, PostgreSQL", digits=2, limit=1 / 3, compared_with=BEFORE, needs_equal_work=True
+        "PostgreSQL cores", digits=2, limit=1 / 3, compared_with=BEFORE, needs_equal_work=True
     ),
-    "decoders_cores": CrowdTableRow("of these, decoders", digits=2),
-    "caddy_cores": CrowdTableRow("of these, Caddy", digits=2),
-    "nodes_cores": CrowdTableRow("of these, nodes", digits=2),
-    "load_cores": CrowdTableRow("apart from these, the load generator", digits=2),
-    "empty_cores": CrowdTableRow("an evening with only the bystanders: cores of all but the nodes", digits=2),
-    "empty_gateway_cores": CrowdTableRow("of that evening, the gateways", digits=2),
-    "empty_database_cores": CrowdTableRow("of that evening, PostgreSQL", digits=2),
+    "decoders_cores": CrowdTableRow("decoder cores", digits=2),
+    "caddy_cores": CrowdTableRow("Caddy cores", digits=2),
+    "nodes_cores": CrowdTableRow("node cores", digits=2),
+    "load_cores": CrowdTableRow("load generator cores (not included above)", digits=2),
+    "empty_cores": CrowdTableRow("timed users only: total cores, excluding nodes", digits=2),
+    "empty_gateway_cores": CrowdTableRow("timed users only: gateway cores", digits=2),
+    "empty_database_cores": CrowdTableRow("timed users only: PostgreSQL cores", digits=2),
     "largest_cores": CrowdTableRow(f"cores for {CUSTOMERS[-1]:,} customers", digits=1, limit=15, needs_equal_work=True),
-    "busy_percent": CrowdTableRow("all cores of the machine were busy, %", digits=0),
-    "answers_s": CrowdTableRow("answers a second, with each thumbnail as one", digits=0),
-    "mbit_s": CrowdTableRow("Mbit/s to and from customers", digits=0),
-    "failures": CrowdTableRow("requests that failed or were refused", digits=0, limit=0),
-    "calm_failures": CrowdTableRow("of these, before a tenth of all accounts begin a photo at once", digits=0),
-    "calm_listing": CrowdTableRow("a bystander's listing, s, nine times in ten", digits=2),
-    "calm_thumbnail": CrowdTableRow("her thumbnail, s longer than the listing", digits=2),
-    "calm_save": CrowdTableRow("her save of 4 kB, likewise", digits=2),
-    "burst_listing": CrowdTableRow("her listing while a tenth of all accounts begin a photo at once", digits=2),
-    "burst_thumbnail": CrowdTableRow("her thumbnail meanwhile, s longer", digits=2),
-    "burst_save": CrowdTableRow("her save meanwhile, s longer", digits=2),
-    "log_lag_s": CrowdTableRow("the oldest change that the nodes lacked, s", digits=1, limit=10),
-    "log_kb_s": CrowdTableRow("change log to one node, kB/s", digits=1),
-    "gateway_mb": CrowdTableRow("the gateways' memory at most, MB", digits=0),
-    "database_mb": CrowdTableRow("memory of PostgreSQL, MB", digits=0),
-    "others_mb": CrowdTableRow("memory of decoders and Caddy, MB", digits=0),
-    "slow_bytes": CrowdTableRow("bytes from the nodes for a slow download, times the file", digits=2),
-    "link_bytes": CrowdTableRow("the same for all visitors of one link", digits=2),
-    "fast_ms": CrowdTableRow("a fast photo, ms of the gateway's CPU", digits=0),
-    "slow_photo": CrowdTableRow("a slow photo, times that", digits=2),
+    "busy_percent": CrowdTableRow("machine CPU usage (all cores), %", digits=0),
+    "answers_s": CrowdTableRow("responses per second (each thumbnail counts as one)", digits=0),
+    "mbit_s": CrowdTableRow("customer traffic, Mbit/s", digits=0),
+    "failures": CrowdTableRow("failed or rejected requests", digits=0, limit=0),
+    "calm_failures": CrowdTableRow("failed or rejected requests before the upload burst", digits=0),
+    "calm_listing": CrowdTableRow("another customer's wait for a listing, 90th percentile, s", digits=2),
+    "calm_thumbnail": CrowdTableRow("extra for a thumbnail, s", digits=2),
+    "calm_save": CrowdTableRow("extra to save 4 kB, s", digits=2),
+    "burst_listing": CrowdTableRow(
+        "upload burst (a tenth of the accounts start together): wait for a listing, s", digits=2
+    ),
+    "burst_thumbnail": CrowdTableRow("upload burst: extra for a thumbnail, s", digits=2),
+    "burst_save": CrowdTableRow("upload burst: extra to save 4 kB, s", digits=2),
+    "log_lag_s": CrowdTableRow("maximum change log lag, s", digits=1, limit=10),
+    "log_kb_s": CrowdTableRow("change log traffic per node, kB/s", digits=1),
+    "gateway_mb": CrowdTableRow("peak gateway memory, MB", digits=0),
+    "database_mb": CrowdTableRow("PostgreSQL memory, MB", digits=0),
+    "others_mb": CrowdTableRow("decoder and Caddy memory, MB", digits=0),
+    "slow_bytes": CrowdTableRow("node traffic for a slow download, relative to file size", digits=2),
+    "link_bytes": CrowdTableRow("node traffic for all visitors to one link, relative to file size", digits=2),
+    "fast_ms": CrowdTableRow("gateway CPU for a fast photo upload, ms", digits=0),
+    "slow_photo": CrowdTableRow("gateway CPU for a slow photo upload, relative to a fast one", digits=2),
     "copy_ms": CrowdTableRow(
-        "photo up and down by WebDAV, servers' CPU ms for each stored copy", digits=0, limit=1, compared_with=MINIO
+        "server CPU for a WebDAV photo upload and download, ms per stored copy", digits=0, limit=1, compared_with=MINIO
     ),
-    "home_screen": CrowdTableRow(
-        "nodes at home: first screen of Photos beside a download, s longer than with fast nodes", digits=2
+    "home_screen": CrowdTableRow("home nodes vs fast nodes: extra wait to open Photos during a download, s", digits=2),
+    "home_video": CrowdTableRow(
+        f"home nodes vs fast nodes: extra wait for a recent video's first byte, s ({MAX_WAIT_S} = timed out)", digits=2
     ),
-    "home_video": CrowdTableRow(f"the same for a recent video's first byte; {MAX_WAIT_S} means that or more", digits=2),
 }
 
 
@@ -107,7 +107,7 @@ def format_tables(figures: dict[str, dict[str, float]], accounts: int, baseline:
         if by_system:
             cells = [_format_cell(by_system.get(system), row.digits) for system in columns]
             rows.append([row.title, *cells, _format_target(row, by_system, columns, caveat)])
-    comparison = _format_markdown([f"{accounts:,} accounts", *columns.values(), "aim"], rows)
+    comparison = _format_markdown([f"{accounts:,} accounts", *columns.values(), "target"], rows)
 
     if "gateway_cores" not in ours:
         return comparison
@@ -171,17 +171,17 @@ def _format_target(row: CrowdTableRow, by_system: dict[str, float], columns: dic
 def _format_server_table(ours: dict[str, float], accounts: int, gateways: int) -> str:
     """Return the server sizing table with its caveats, or the reason why this run can't provide one."""
     if ours["failures"]:
-        return "Requests failed, so this evening does not tell which server a crowd needs."
+        return "Requests failed, so server sizes can't be estimated from this run."
     rows = [_estimate_server(customers, ours, accounts, gateways) for customers in CUSTOMERS]
     headings = ["customers", "cores", "memory"]
     notes = []
     if "database_cores" in ours:
-        headings.append("of these, PostgreSQL")
+        headings.append("PostgreSQL's share")
     else:
-        notes.append("The rows with PostgreSQL lack its share; measure it with --gateways.")
+        notes.append("These estimates exclude PostgreSQL's own CPU and memory. Use --gateways to include them.")
     if saturated := _find_bottleneck(ours):
         notes.append(
-            f"{saturated.capitalize()} was saturated, so these servers may be too small; measure fewer --accounts."
+            f"{saturated.capitalize()} was saturated, so these servers may be too small; try fewer --accounts."
         )
     return "\n\n".join([_format_markdown(headings, rows), *notes])
 

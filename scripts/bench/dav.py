@@ -80,7 +80,7 @@ def measure_small_files(disk: Path, files: Path, options: argparse.Namespace) ->
     peers = _measure_peers(disk, files, options)
     for name, rates in peers.items():
         for method, rate in rates.items():
-            yield WebBenchResult(f"{name}, {method}: files a second", rate)
+            yield WebBenchResult(f"{name}, {method}: files per second", rate)
     if options.baseline:
         releases.unpack(options.baseline, disk / "baseline")
 
@@ -92,13 +92,13 @@ def measure_small_files(disk: Path, files: Path, options: argparse.Namespace) ->
             with _running_cluster(disk / f"{engine}-before", disk / "baseline", engine) as server:
                 before = _measure_rates(server, files / f"{engine}-before", options)
         for method, rate in ours.items():
-            yield WebBenchResult(f"{engine}, {method}: files a second", rate)
+            yield WebBenchResult(f"{engine}, {method}: files per second", rate)
             for name, rates in peers.items():
                 if method in rates:
-                    yield WebBenchResult(f"  times {name}", rate / rates[method])
+                    yield WebBenchResult(f"  speed relative to {name}", rate / rates[method])
             if before:
-                target = TARGET_SPEEDUP if method.endswith("up") else None
-                yield WebBenchResult(f"  times {options.baseline}", rate / before[method], minimum=target)
+                target = TARGET_SPEEDUP if method.endswith("upload") else None
+                yield WebBenchResult(f"  speed relative to {options.baseline}", rate / before[method], minimum=target)
 
 
 def _measure_peers(disk: Path, files: Path, options: argparse.Namespace) -> dict[str, dict[str, float]]:
@@ -124,7 +124,7 @@ def _measure_rates(server: DavBenchServer, home: Path, options: argparse.Namespa
             for method, spent_s in _run_round(server, home / f"round{number}", options.files):
                 rates[method].append(options.files / spent_s)
             for method, spent_s in _run_round(distant, home / f"slow{number}", slow_count):
-                rates[f"{method} at {SLOW_ROUND_TRIP_MS} ms"].append(slow_count / spent_s)
+                rates[f"{method}, {SLOW_ROUND_TRIP_MS} ms"].append(slow_count / spent_s)
     return {method: median(rounds) for method, rounds in rates.items()}
 
 
@@ -138,8 +138,8 @@ def _run_round(server: DavBenchServer, home: Path, count: int) -> Iterator[tuple
     remote = f":webdav:{home.name}"
     flags = [f"--webdav-url={server.address}", "--webdav-vendor=owncloud", f"--webdav-bearer-token={server.key}"]
     flags += [f"{PACER_FLAG}=0", "--transfers=8", "--retries=1"]
-    yield "rclone up", _time_call(lambda: _rclone(home, "copy", str(source), remote, *flags))
-    yield "rclone down", _time_call(lambda: _rclone(home, "copy", remote, str(back), *flags))
+    yield "rclone upload", _time_call(lambda: _rclone(home, "copy", str(source), remote, *flags))
+    yield "rclone download", _time_call(lambda: _rclone(home, "copy", remote, str(back), *flags))
     if any((back / name).read_bytes() != (source / name).read_bytes() for name in names):
         raise RuntimeError(f"{server.address} returned other bytes")
 
@@ -149,7 +149,7 @@ def _run_round(server: DavBenchServer, home: Path, count: int) -> Iterator[tuple
         computer.port = server.port
         for name in names:
             computer.write(name, os.urandom(ops.SMALL_BYTES))
-        yield "nextcloudcmd up", _time_call(computer.sync)
+        yield "nextcloudcmd upload", _time_call(computer.sync)
 
 
 def _time_call(work: Callable[[], object]) -> float:
@@ -162,7 +162,7 @@ def measure_big_file(bench: TransferBenchmark, key: str, source: Path, rounds: i
     port = bench.cluster.settings["web_port"]
     for op in ("upload", "download"):
         file_arg = source if op == "upload" else bench.user.resolve(f"/{source.name}").file.file_id
-        jobs = {"the page": [f"{op}-http", port, file_arg], OURS: [f"{op}-dav", port, key, source]}
+        jobs = {"web app": [f"{op}-http", port, file_arg], OURS: [f"{op}-dav", port, key, source]}
         samples: dict[str, list[TransferBenchSample]] = defaultdict(list)
         for _ in range(rounds):
             for name, job in jobs.items():
@@ -171,10 +171,10 @@ def measure_big_file(bench: TransferBenchmark, key: str, source: Path, rounds: i
                 samples[name].append(bench.run_clients([job])[0])
         max_cpu_s = None
         for name in jobs:
-            row = ops.summarise(f"{op} by {name}", source.stat().st_size, samples[name])
+            row = ops.summarise(f"{name} {op}", source.stat().st_size, samples[name])
             yield WebBenchResult(f"{row.op}: MiB/s", row.mib_s)
-            yield WebBenchResult(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], max_cpu_s)
-            yield WebBenchResult(f"{row.op}: gateway's growth, MiB", row.rss_growth_mib["gateway"], 200)
+            yield WebBenchResult(f"{row.op}: gateway CPU, s/GiB", row.cpu_s_per_gib["gateway"], max_cpu_s)
+            yield WebBenchResult(f"{row.op}: extra gateway memory, MiB", row.rss_growth_mib["gateway"], 200)
             max_cpu_s = row.cpu_s_per_gib["gateway"]
 
 

@@ -117,14 +117,14 @@ def measure(disk: Path, files: Path, options: argparse.Namespace) -> DeploymentR
                 with results.attempt("zip"):
                     comparison.measure_zip(drive, options.files * ZIPPED_PER_FILE, options.rounds)
             if "far" in parts:
-                environment.say("the far line …")
-                with results.attempt("far line"):
+                environment.say("measuring with high latency …")
+                with results.attempt("high latency"):
                     HighLatencyBenchmark(site, drive, files, options.size // options.far_divisor, results).measure()
             systems: dict[str, System] = {OURS: drive} if "near" in parts else {}
             for name, start in (
                 {SEAWEEDFS: peers.start_seaweedfs, MINIO: peers.start_minio}.items() if "peers" in parts else ()
             ):
-                with results.attempt(f"start of {name}"):
+                with results.attempt(f"starting {name}"):
                     systems[name] = start(site)
             if systems:
                 comparison.run_rounds(systems, options.size, options.files, options.rounds)

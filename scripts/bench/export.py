@@ -69,7 +69,7 @@ def measure_photos(bench: TransferBenchmark, count: int) -> Iterator[WebBenchRes
     for name, run in runs.items():
         target = 0.25 if name == "import" else 0.5
         yield WebBenchResult(f"{name}: MB/s", size_mb / run.seconds)
-        yield WebBenchResult(f"{name}: share of the speed of cp -a", copied.seconds / run.seconds, minimum=target)
+        yield WebBenchResult(f"{name}: speed relative to cp -a", copied.seconds / run.seconds, minimum=target)
 
 
 def measure_many_files(bench: TransferBenchmark, count: int) -> Iterator[WebBenchResult]:
@@ -88,8 +88,12 @@ def measure_many_files(bench: TransferBenchmark, count: int) -> Iterator[WebBenc
     first = _time_cli(cluster, "export", cluster.folder / "out", "--yes")
     unchanged = _time_cli(cluster, "export", cluster.folder / "out", "--yes")
     yield WebBenchResult(f"first export of {exported_count:,} small files: s", first.seconds)
-    yield WebBenchResult("the same unchanged: s", unchanged.seconds, maximum=60 * max(1, exported_count / 100_000))
-    yield WebBenchResult("highest memory of both: MB", max(first.peak_bytes, unchanged.peak_bytes) / MB, maximum=300)
+    yield WebBenchResult(
+        "second export, with nothing changed: s", unchanged.seconds, maximum=60 * max(1, exported_count / 100_000)
+    )
+    yield WebBenchResult(
+        "peak memory across both exports: MB", max(first.peak_bytes, unchanged.peak_bytes) / MB, maximum=300
+    )
 
 
 def _time_cli(cluster: LocalCluster, role: str, *words: str | Path) -> ExportBenchRun:

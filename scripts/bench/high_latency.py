@@ -50,7 +50,7 @@ class HighLatencyBenchmark:
         source = random_file(self._files / f"far-{name}.bin", self._size_bytes)
         out = self._files / f"far-{name}"
         out.mkdir()
-        with self._results.attempt(f"far line, {name}"):
+        with self._results.attempt(f"high latency, {name}"):
             # A browser stays in the network namespace of the thread that starts it.
             host.inside.call(lambda: way(host, source, out))
 

@@ -46,7 +46,7 @@ class IdleWrites:
         )
 
     def __str__(self) -> str:
-        return f"{self.size_bytes / 1e6:.1f} MB written and {self.flushes:,} flushes a day"
+        return f"{self.size_bytes / 1e6:.1f} MB written and {self.flushes:,} flushes per day"
 
 
 @dataclass(frozen=True)
@@ -58,9 +58,9 @@ class IdleServerResults:
 
     def __str__(self) -> str:
         return (
-            f"real clock   {self.real_clock}\n"
-            f"moved clock  {self.moved_clock}\n"
-            f"data disks   at rest for {self.resting_hours:.1f} hours; spin-ups: {self.spin_ups}"
+            f"extrapolated   {self.real_clock}\n"
+            f"simulated day  {self.moved_clock}\n"
+            f"data disks     spun down for {self.resting_hours:.1f} hours; spin-ups: {self.spin_ups}"
         )
 
 

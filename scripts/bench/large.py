@@ -89,7 +89,7 @@ def measure(disk: Path, options: argparse.Namespace) -> list[Figures]:
 
 
 def table(figures: list[Figures]) -> str:
-    heading = "| operation | database | reply, s | longest wait, s | longest write, s of CPU | extra memory, MB |"
+    heading = "| operation | database | response, s | longest wait, s | longest write, CPU s | extra memory, MB |"
     return "\n".join([heading, "|---" * 6 + "|", *map(_row, figures)])
 
 
@@ -116,7 +116,7 @@ def _folder_operations(cluster: LocalCluster, options: argparse.Namespace) -> It
     copy = pb.CopyFileRequest(session_token=token, file_id=folder_id, new_name="copy")
     yield "copy a folder", partial(files.CopyFile, copy, timeout=TIMEOUT_S)
     yield (
-        "move it to another drive by WebDAV",
+        "move it to another drive over WebDAV",
         partial(_move, DavClient(member), f"/shared/{owner.email}/shared/photos"),
     )
     restore = pb.RestoreFileRequest(session_token=token, file_id=folder_id)
@@ -126,7 +126,7 @@ def _folder_operations(cluster: LocalCluster, options: argparse.Namespace) -> It
 
     _trash_each_file(owner, "/copy")
     empty = pb.EmptyTrashRequest(session_token=token)
-    yield "empty a trash of single files", partial(history.EmptyTrash, empty, timeout=TIMEOUT_S)
+    yield "empty a trash of individual files", partial(history.EmptyTrash, empty, timeout=TIMEOUT_S)
 
     _trash_each_file(member, "/moved")
     remove = pb.RemoveUserRequest(admin_key=admin_key(cluster), user=member.email, confirmation=member.email)
@@ -143,13 +143,13 @@ def _photo_operations(cluster: LocalCluster, options: argparse.Namespace) -> Ite
         for number in range(options.marked_photos)
     ]
     request = pb.ImportPhotoMarksRequest(session_token=user.token, photos=marks)
-    name = f"import marks for {options.marked_photos} photos with {options.copies_of_each} copies each"
+    name = f"import dates and flags for {options.marked_photos} photos with {options.copies_of_each} copies each"
     yield name, partial(cluster.files.ImportPhotoMarks, request, timeout=TIMEOUT_S)
 
     folder_id = user.mkdir("Takeout")
     _clone_photo(user, [folder_id], options.similar_names, name=TRUNCATED_NAME)
     content = json.dumps({"photoTakenTime": {"timestamp": "1500000000"}, "archived": True}).encode()
-    name = f"upload a sidecar file that fits {options.similar_names:,} photos"
+    name = f"upload a sidecar file matching {options.similar_names:,} photos"
     yield name, partial(user.upload, f"{TRUNCATED_NAME}.json", content, folder=folder_id)
 
 

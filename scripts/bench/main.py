@@ -95,9 +95,11 @@ def build_parser() -> argparse.ArgumentParser:
         "--gateways",
         type=int,
         choices=range(1, MAX_GATEWAYS + 1),
-        help="measure the crowd with this many gateways on PostgreSQL, instead of one on SQLite",
+        help="run the crowd benchmark with this many gateways on PostgreSQL, instead of one on SQLite",
     )
-    parser.add_argument("--accounts", type=parse_positive_int, help=f"crowd size, up to {MAX_ACCOUNTS} (1000)")
+    parser.add_argument(
+        "--accounts", type=parse_positive_int, help=f"accounts to simulate, up to {MAX_ACCOUNTS} (1000)"
+    )
     parser.add_argument(
         "--seconds",
         type=parse_positive_int,
@@ -280,7 +282,7 @@ def measure_start(options: argparse.Namespace) -> int:
 
     if stale_kinds := [kind for kind in ("file", "folder") if not build.is_up_to_date(kind)]:
         build.build(stale_kinds)
-    environment.say(f"measuring starts, {options.rounds} rounds …")
+    environment.say(f"measuring startup times, {options.rounds} rounds …")
     starts = startup.measure(options.rounds)
     sizes = startup.measure_sizes()
     if options.json:

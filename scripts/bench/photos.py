@@ -77,13 +77,13 @@ def measure_previews(bench: TransferBenchmark, count: int, idle_period_s: float)
         calls_s = _list_while(browser, lambda: cluster.rows("SELECT 1 FROM media WHERE state = 'waiting' LIMIT 1"))
         # Subtract the baseline cost of the servers and the listing requests.
         spent_s = _cpu_s(servers) - before_s - idle_s * (time.monotonic() - idle_from) / (began - idle_from)
-        yield WebBenchResult("a photo's previews: CPU-s of all servers", spent_s / count, 0.3)
-        yield WebBenchResult("a photo's previews: small call meanwhile, median, ms", median(calls_s) * 1000, 50)
+        yield WebBenchResult("generating one photo's previews: total server CPU s", spent_s / count, 0.3)
+        yield WebBenchResult("small request while generating previews: median, ms", median(calls_s) * 1000, 50)
         for size, limit_kb in (("thumbnail", 9), ("preview", 150)):
             response = browser.get(f"/{size}s/{file_ids[0]}")
             response.raise_for_status()
             yield WebBenchResult(
-                f"a photo of {len(photo) / 1e6:.1f} MB: its {size}, kB", len(response.content) / 1000, limit_kb
+                f"{size} of a {len(photo) / 1e6:.1f} MB photo: kB", len(response.content) / 1000, limit_kb
             )
 
 
@@ -123,7 +123,7 @@ def measure_backup(chromium: Chromium, user: GrpcUser, camera: Path, count: int)
             yield WebBenchResult(f"{label}: seconds", time.monotonic() - began)
         tab.context.close()
     yield WebBenchResult(
-        f"backing up {count:,} unchanged photos: bytes of quota", user.storage().used_bytes - used_bytes, 0
+        f"backing up {count:,} unchanged photos: quota used, bytes", user.storage().used_bytes - used_bytes, 0
     )
 
 
@@ -170,15 +170,17 @@ def measure_first_screens(
             tab.page.goto("/photos", wait_until="commit")
             tab.page.wait_for_function(ALL_IMAGES_LOADED, arg=".photo img")
             yield WebBenchResult(
-                f"first screen of {count:,} photos: seconds", tab.page.evaluate("performance.now()") / 1000
+                f"opening Photos with {count:,} photos: seconds", tab.page.evaluate("performance.now()") / 1000
             )
             tab.page.wait_for_load_state("networkidle")
-            yield WebBenchResult(f"first screen of {count:,} photos: kB beyond the page", sum(received) / 1000, 300)
+            yield WebBenchResult(
+                f"opening Photos with {count:,} photos: kB excluding web app", sum(received) / 1000, 300
+            )
         for method in ("ListPhotoMonths", "ListPhotos"):
             request = getattr(pb, f"{method}Request")(session_token=user.token)
             call = partial(getattr(cluster.files, method), request, timeout=60)
             yield WebBenchResult(
-                f"{method} of {count:,} photos: ms", min(timeit.repeat(call, number=1, repeat=5)) * 1000
+                f"{method} with {count:,} photos: ms", min(timeit.repeat(call, number=1, repeat=5)) * 1000
             )
 
 
@@ -194,10 +196,10 @@ def measure_viewer(bench: TransferBenchmark, chromium: Chromium) -> Iterator[Web
         began = time.monotonic()
         tab.link("camera.jpg").tap()
         tab.page.wait_for_function(ALL_IMAGES_LOADED, arg=".frame img")
-        yield WebBenchResult(f"looking at a photo of {len(photo) / 1e6:.1f} MB: seconds", time.monotonic() - began)
+        yield WebBenchResult(f"viewing a {len(photo) / 1e6:.1f} MB photo: seconds", time.monotonic() - began)
         # Give the viewer time to make any further requests.
         tab.page.wait_for_timeout(2000)
-        yield WebBenchResult(f"looking at a photo of {len(photo) / 1e6:.1f} MB: kB", sum(received) / 1000, 200)
+        yield WebBenchResult(f"viewing a {len(photo) / 1e6:.1f} MB photo: kB", sum(received) / 1000, 200)
 
 
 @contextmanager

@@ -62,14 +62,14 @@ def measure(disk: Path, options: argparse.Namespace) -> list[WebBenchResult]:
 def _compare(engine: str, runs: list[RestoreRun], baseline: str, aim: float | None) -> Iterator[WebBenchResult]:
     ours = runs[0]
     yield WebBenchResult(f"{engine}, {ours.rows['version']:,} files: CPU s", ours.cpu_s)
-    yield WebBenchResult("  peak memory of the restoring process: MB", ours.peak_bytes / MB)
+    yield WebBenchResult("  peak memory of the restore process: MB", ours.peak_bytes / MB)
     if baseline:
         before = runs[1]
         if ours.rows != before.rows:
             raise RuntimeError(f"this checkout restored {ours.rows} rows, but {baseline} restored {before.rows}")
         yield WebBenchResult(f"  {baseline}: CPU s", before.cpu_s)
         yield WebBenchResult(f"  {baseline}: peak memory: MB", before.peak_bytes / MB)
-        yield WebBenchResult(f"  CPU time as a share of {baseline}'s", ours.cpu_s / before.cpu_s, maximum=aim)
+        yield WebBenchResult(f"  CPU time relative to {baseline}", ours.cpu_s / before.cpu_s, maximum=aim)
 
 
 def _restore_on_new_postgres(checkout: Path, backup: Path, disk: Path) -> RestoreRun:

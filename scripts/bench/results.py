@@ -35,17 +35,17 @@ class DeploymentResultRow:
 
 
 ROWS = {
-    "up": DeploymentResultRow("upload of {size}, MiB/s", 0, 1),
-    "down": DeploymentResultRow("download of {size}, MiB/s", 0, 1),
-    "small_up": DeploymentResultRow("{files:,} files of 4 KiB up, a second", 0, 1),
-    "small_down": DeploymentResultRow("the same down", 0, 1),
-    "up_cpu": DeploymentResultRow("servers' CPU seconds a GiB, up", 1, 1, is_cost=True),
-    "down_cpu": DeploymentResultRow("the same down", 1, 1, is_cost=True),
-    "zip": DeploymentResultRow("zip of {zipped:,} small files, servers' CPU seconds", 2, 2, is_cost=True),
-    "shell_up": DeploymentResultRow("far line: upload of {far_size} by shell, Mbit/s", 1, 0.9),
-    "shell_down": DeploymentResultRow("far line: download by shell", 1, 0.9),
-    "page_up": DeploymentResultRow("far line: upload by page", 1, 0.9),
-    "page_down": DeploymentResultRow("far line: download by page", 1, 0.9),
+    "up": DeploymentResultRow("{size} upload, MiB/s", 0, 1),
+    "down": DeploymentResultRow("{size} download, MiB/s", 0, 1),
+    "small_up": DeploymentResultRow("uploading {files:,} 4 KiB files, files/s", 0, 1),
+    "small_down": DeploymentResultRow("downloading them, files/s", 0, 1),
+    "up_cpu": DeploymentResultRow("server CPU for uploads, s/GiB", 1, 1, is_cost=True),
+    "down_cpu": DeploymentResultRow("server CPU for downloads, s/GiB", 1, 1, is_cost=True),
+    "zip": DeploymentResultRow("server CPU to zip {zipped:,} small files, s", 2, 2, is_cost=True),
+    "shell_up": DeploymentResultRow("high latency: {far_size} shell upload, Mbit/s", 1, 0.9),
+    "shell_down": DeploymentResultRow("high latency: shell download, Mbit/s", 1, 0.9),
+    "page_up": DeploymentResultRow("high latency: web app upload, Mbit/s", 1, 0.9),
+    "page_down": DeploymentResultRow("high latency: web app download, Mbit/s", 1, 0.9),
 }
 
 
@@ -76,7 +76,7 @@ class DeploymentResults:
         return figures
 
     def table(self, **facts: object) -> str:
-        lines = [["as deployed", *COLUMNS, "compared with", "ratio", "aim for the ratio"], ["---"] * (len(COLUMNS) + 4)]
+        lines = [["as deployed", *COLUMNS, "compared with", "ratio", "target ratio"], ["---"] * (len(COLUMNS) + 4)]
         for key, figures in self.figures().items():
             row = ROWS[key]
             formatted = {system: f"{value:,.{row.digits}f}" for system, value in figures.items()}

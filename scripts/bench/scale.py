@@ -129,29 +129,25 @@ def _measure_gateways(disk: Path, server: Postgres, options: argparse.Namespace)
 def _measure_loads(users: list[GrpcUser], options: argparse.Namespace) -> Figures:
     seconds = options.load_s * options.rounds
     size_mib = options.transfer_mib
-    say("measuring calls and transfers …")
+    say("measuring requests and transfers …")
     data = os.urandom(size_mib * MIB)
     names = count()
     stored = {user.email: user.upload("large", data).file_id for user in users}
     loads: list[tuple[str, str, int, Callable[[GrpcUser], object]]] = [
-        ("listings", "call", 16, lambda user: user.ls()),
-        ("uploads of 4 KiB", "call", 16, lambda user: user.upload(str(next(names)), data[:4096])),
+        ("listings", "request", 16, lambda user: user.ls()),
+        ("4 KiB uploads", "request", 16, lambda user: user.upload(str(next(names)), data[:4096])),
     ]
     for concurrency in options.transfers_at_once:
-        loads.append(
-            (f"uploads of {size_mib} MiB", "MiB", concurrency, lambda user: user.upload(str(next(names)), data))
-        )
-        loads.append(
-            (f"downloads of {size_mib} MiB", "MiB", concurrency, lambda user: user.download(stored[user.email]))
-        )
+        loads.append((f"{size_mib} MiB uploads", "MiB", concurrency, lambda user: user.upload(str(next(names)), data)))
+        loads.append((f"{size_mib} MiB downloads", "MiB", concurrency, lambda user: user.download(stored[user.email])))
     # Warm up, to open the database connections.
     _run_load(users, 16, lambda user: user.ls(), 0)
     figures = {}
     for name, unit, concurrency, work in loads:
         per_s, cpu_ms = _run_load(users, concurrency, work, seconds)
-        size, rate = (size_mib, "MiB/s") if unit == "MiB" else (1, "calls/s")
-        figures[f"{concurrency} {name} at once, {rate}"] = per_s * size
-        figures[f"{concurrency} {name} at once, gateway's CPU ms a {unit}"] = cpu_ms / size
+        size, rate = (size_mib, "MiB/s") if unit == "MiB" else (1, "requests/s")
+        figures[f"{concurrency} concurrent {name}, {rate}"] = per_s * size
+        figures[f"{concurrency} concurrent {name}, gateway CPU ms per {unit}"] = cpu_ms / size
     return figures
 
 
@@ -199,7 +195,7 @@ def _measure_metadata(folder: Path, postgres_db: Database | None, options: argpa
 
 
 def _generate_rows(database: db.Database, account_id: str, first: int, end: int) -> None:
-    say(f"generating the rows of {end:,} files …")
+    say(f"generating metadata for {end:,} files …")
     database.call(generated.files, account_id, first, end, NODES)
     # Clear the audit's stored chunk totals (tallies), as after an upgrade or a restore.
     for table in ("audit_range", "range_tally", "total_tally"):
@@ -215,7 +211,7 @@ def _measure_database(database: db.Database, files: int, repair_batches: int) ->
     """Measure the maintenance tasks that would otherwise need nodes that really store the chunks."""
     say("measuring the audit, repair and inventories …")
     figures = {
-        "first count of all, CPU s": _measure_db_cpu_s(
+        "first chunk audit after upgrading or restoring, CPU s": _measure_db_cpu_s(
             database, lambda: asyncio.run(ChunkAudit(database, COPIES).run_once())
         )
     }
@@ -227,7 +223,7 @@ def _measure_database(database: db.Database, files: int, repair_batches: int) ->
         _measure_repair_s(database) for _ in range(repair_batches)
     )
     _run_sql(database, "UPDATE node SET is_online = TRUE, offline_since_at = NULL")
-    figures["inventories, CPU ms a minute"] = (
+    figures["inventories, CPU ms per minute"] = (
         1000 * NODES * _measure_inventory_s(database) * 60 / config.Upkeep().inventory_s
     )
     postgres_bytes = "pg_database_size(current_database())"
@@ -266,7 +262,7 @@ def _measure_inventory_s(database: db.Database) -> float:
 def _measure_gateway(cluster: LocalCluster, options: argparse.Namespace) -> Figures:
     idle_s = options.idle_s * options.rounds
     say("measuring a gateway …")
-    figures = {"start of the gateway, s": _time_s(cluster.start_gateway)}
+    figures = {"gateway startup, s": _time_s(cluster.start_gateway)}
     status = partial(cluster.admin.GetSystemStatus, pb.SystemStatusRequest(admin_key=admin_key(cluster)))
     status(wait_for_ready=True)
 
@@ -276,7 +272,7 @@ def _measure_gateway(cluster: LocalCluster, options: argparse.Namespace) -> Figu
     def serving() -> list[int]:
         return [cluster.gateway.pid, *(pid for (pid,) in (cluster.rows(BACKEND_PIDS_SQL) if cluster.database else []))]
 
-    figures["status call, CPU ms"] = (
+    figures["status request, CPU ms"] = (
         1000 * _measure_cpu_s(serving, lambda: [status() for _ in range(options.status_calls)]) / options.status_calls
     )
     figures["idle minute without inventories, CPU ms"] = (

@@ -79,8 +79,8 @@ class SellerMonthResult:
         count = sum(self.needed.values())
         causes = ", ".join(f"{cause}: {number}" for cause, number in self.needed.items())
         return (
-            f"{self.network}: {self.payments} payments, {self.served_at_once} served at once,"
-            f" {count} needed the seller ({count / self.payments:.1%}; {causes})"
+            f"{self.network}: {self.payments} payments, {self.served_at_once} completed immediately,"
+            f" {count} needed manual review ({count / self.payments:.1%}; {causes})"
         )
 
 

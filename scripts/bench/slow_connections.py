@@ -33,7 +33,7 @@ class SlowConnectionResult:
 
     def __str__(self) -> str:
         what = f"{self.op:<8} {self.size_bytes / 1e6:.1f} MB, nodes at {self.mbit_s:g} Mbit/s"
-        return f"{what:<38} {self.seconds:5.1f} s, {self.ratio:.2f} of one line"
+        return f"{what:<38} {self.seconds:5.1f} s, {self.ratio:.2f} of one node's bandwidth"
 
 
 def measure(disk: Path, cases: Sequence[tuple[float, int]], round_trip_ms: int) -> list[SlowConnectionResult]:

@@ -64,7 +64,7 @@ def measure_sizes() -> dict[str, int]:
     return {
         "one file": build.FILE.stat().st_size,
         "folder": sum(path.stat().st_size for path in files),
-        "its .tar.gz": build.archive().stat().st_size,
+        "folder as .tar.gz": build.archive().stat().st_size,
     }
 
 
@@ -146,7 +146,7 @@ def show(starts: list[StartupTime], size_by_variant: dict[str, int]) -> None:
     from rich.console import Console
     from rich.table import Table
 
-    table = Table(title="from start to done, median; in brackets how many times as long as from source")
+    table = Table(title="median time (in brackets: relative to running from source)")
     for heading in ("", *VARIANTS):
         table.add_column(heading, justify="right" if heading else "left")
     for start in starts:

@@ -60,9 +60,9 @@ def measure(disk: Path, options: argparse.Namespace) -> list[WebBenchResult]:
     figures = []
     for name, (statements, planned) in counts.items():
         figures.append(WebBenchResult(f"{name}: statements", statements, maximum=TARGET_COUNTS[name].statements))
-        figures.append(WebBenchResult("  of them planned", planned, maximum=TARGET_COUNTS[name].planned))
-    figures.append(WebBenchResult("a second of maintenance after a change: statements", active.statements))
-    figures.append(WebBenchResult("  of them planned", active.planned))
+        figures.append(WebBenchResult("  statements planned", planned, maximum=TARGET_COUNTS[name].planned))
+    figures.append(WebBenchResult("maintenance after a change, per second: statements", active.statements))
+    figures.append(WebBenchResult("  statements planned", active.planned))
     return figures
 
 

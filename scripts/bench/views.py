@@ -67,20 +67,20 @@ ALBUM_SIZE = 100
 # The number of photos shown on the search results page.
 RESULTS_PAGE_SIZE = 6
 SEARCHES: dict[str, dict[str, Any]] = {
-    "a word of a caption": {"words": "wedding"},
+    "a word in a caption": {"words": "wedding"},
     "a person": {"words": "person3"},
-    "a day": {"year": 2025, "month": 6, "day": 14},
-    "a day of any year": {"month": 6, "day": 14},
+    "a date": {"year": 2025, "month": 6, "day": 14},
+    "a day in any year": {"month": 6, "day": 14},
     "videos": {"kind": "video"},
 }
 # The web app's search. The folders are named "album 4200", and the files "IMG_4213.jpg".
 WORD_PAGE_SIZE = 200
 WORD_SEARCHES: dict[str, dict[str, Any]] = {
-    "two words of a name": {"words": "4213 img"},
-    "words of a folder and a name": {"words": "album 4213"},
+    "two words from a name": {"words": "4213 img"},
+    "words from a folder and a name": {"words": "album 4213"},
     "a word in every name": {"words": "img"},
-    "that word, and a type that no file has": {"words": "img", "category": "spreadsheet"},
-    "that word, and a date that no file has": {"words": "img", "newer_than": "2020-01-01T00:00:00Z"},
+    "that word, with a type no file has": {"words": "img", "category": "spreadsheet"},
+    "that word, with a date no file has": {"words": "img", "newer_than": "2020-01-01T00:00:00Z"},
 }
 
 Row = dict[str, object]
@@ -96,7 +96,7 @@ class _Handlers(AlbumRpcs, CleanupRpcs, FileService):
 
 def prepare_calls(database: Meta, file_count: int) -> Iterator[tuple[str, Callable[[], object]]]:
     """Fill an empty database, and yield (name, call) pairs. Measure each call before fetching the next."""
-    say(f"generating the rows of {file_count:,} photos and videos …")
+    say(f"generating metadata for {file_count:,} photos and videos …")
     database.run(schema.migrate)
     database.run(schema.cluster_id)
     caller = database.enroll(quota=1 << 50)
@@ -118,7 +118,7 @@ def prepare_calls(database: Meta, file_count: int) -> Iterator[tuple[str, Callab
         return bytes(asyncio.run(handler(request, caller)).SerializeToString())
 
     yield "on this day", partial(answer, handlers.ListOnThisDay, pb.ListOnThisDayRequest(today=TODAY.isoformat()))
-    yield "search for a name", partial(answer, handlers.SearchFiles, pb.SearchFilesRequest(name="*wedding*"))
+    yield "search for a name pattern", partial(answer, handlers.SearchFiles, pb.SearchFilesRequest(name="*wedding*"))
     for name, fields in WORD_SEARCHES.items():
         words = pb.SearchFilesRequest(**fields, with_shares=True, without_hidden_photos=True, page_size=WORD_PAGE_SIZE)
         yield f"search for {name}", partial(answer, handlers.SearchFiles, words)
@@ -130,7 +130,7 @@ def prepare_calls(database: Meta, file_count: int) -> Iterator[tuple[str, Callab
         yield f"search for {name}", partial(answer, handlers.ListPhotos, request)
     for name in ("a person", "videos"):
         photo_filter = timeline.PhotoFilter(search=PhotoSearch(**SEARCHES[name]), joins_live_photos=True)
-        yield f"months with {name}", partial(database.read, timeline.list_months, caller, photo_filter)
+        yield f"month counts for {name}", partial(database.read, timeline.list_months, caller, photo_filter)
     yield "largest files", partial(answer, handlers.ListLargestFiles, pb.ListLargestFilesRequest())
     yield "largest videos", partial(answer, handlers.ListLargestFiles, pb.ListLargestFilesRequest(only_videos=True))
     list_duplicates = partial(answer, handlers.ListDuplicates, pb.ListDuplicatesRequest())
@@ -138,10 +138,10 @@ def prepare_calls(database: Meta, file_count: int) -> Iterator[tuple[str, Callab
 
     # The two worst cases for finding duplicates: the first reads the whole index, and the second does the most
     # decryption.
-    for case, size in (("no two files have one size", "modified_ns"), ("all files have one size", "1")):
+    for case, size in (("all sizes different", "modified_ns"), ("all sizes equal", "1")):
         database.run(_set_sizes, size)
         common_requests.vacuum_analyse(database)
-        yield f"duplicates if {case}", list_duplicates
+        yield f"duplicates, {case}", list_duplicates
 
 
 def _add_files(person: Caller, folder_ids: list[str], file_count: int) -> list[str]:

@@ -55,9 +55,9 @@ class WebBenchResult:
     def __str__(self) -> str:
         line = f"{self.what:58}{self.value:9.2f}"
         if self.minimum is not None:
-            return f"{line}   {'holds ' if self.value >= self.minimum else 'BROKEN'} >= {self.minimum:g}"
+            return f"{line}   {'met   ' if self.value >= self.minimum else 'MISSED'} >= {self.minimum:g}"
         if self.maximum is not None:
-            return f"{line}   {'holds ' if self.value <= self.maximum else 'BROKEN'} <= {self.maximum:.3g}"
+            return f"{line}   {'met   ' if self.value <= self.maximum else 'MISSED'} <= {self.maximum:.3g}"
         return line
 
 
@@ -108,11 +108,11 @@ def measure_scrolling(chromium: Chromium, user: GrpcUser, options: argparse.Name
         tab.page.add_init_script(USABLE_TIMER_JS)
         tab.page.goto("/files/big")
         yield WebBenchResult(
-            f"{count:,} files, {screen}: seconds until the first rows", tab.page.evaluate("usable") / 1000
+            f"{count:,} files, {screen}: seconds to show the first rows", tab.page.evaluate("usable") / 1000
         )
         tab.page.locator(f"[aria-rowcount='{count + 1}']").wait_for()
         yield WebBenchResult(
-            f"{count:,} files, {screen}: seconds until all", tab.page.evaluate("performance.now()") / 1000
+            f"{count:,} files, {screen}: seconds to load all rows", tab.page.evaluate("performance.now()") / 1000
         )
         tab.page.wait_for_timeout(1000)
         longest = max(tab.page.evaluate(SCROLL_JS, options.scrolled_frames) for _ in range(options.rounds))
@@ -134,13 +134,13 @@ def measure_transfers(bench: TransferBenchmark, source: Path, rounds: int) -> It
                 samples[protocol].append(bench.run_clients([job])[0])
         max_cpu_s = None
         for protocol in jobs:
-            row = ops.summarise(f"{op} by {protocol}", size, samples[protocol])
+            row = ops.summarise(f"{protocol} {op}", size, samples[protocol])
             yield WebBenchResult(f"{row.op}: MiB/s", row.mib_s)
-            yield WebBenchResult(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], max_cpu_s)
-            yield WebBenchResult(f"{row.op}: gateway's growth, MiB", row.rss_growth_mib["gateway"], 200)
+            yield WebBenchResult(f"{row.op}: gateway CPU, s/GiB", row.cpu_s_per_gib["gateway"], max_cpu_s)
+            yield WebBenchResult(f"{row.op}: extra gateway memory, MiB", row.rss_growth_mib["gateway"], 200)
             max_cpu_s = row.cpu_s_per_gib["gateway"]
     both: list[list[object]] = [["upload-http", port, source], ["download-http", port, file_id]]
-    yield WebBenchResult("small call beside two transfers: median, ms", _time_small_call_s(bench, both) * 1000, 50)
+    yield WebBenchResult("small request during two transfers: median, ms", _time_small_call_s(bench, both) * 1000, 50)
 
 
 def _time_small_call_s(bench: TransferBenchmark, jobs: list[list[object]]) -> float:

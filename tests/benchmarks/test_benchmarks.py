@@ -48,9 +48,9 @@ def test_crowd_benchmark_compares_with_previous_release() -> None:
     installed("caddy")
     installed("ffmpeg")
     table = run_tiny("--only", "crowd")
-    for row in ("the evening: cores of the gateway", "bytes from the nodes for a slow download", "nodes at home"):
+    for row in ("gateway cores", "node traffic for a slow download", "home nodes"):
         assert re.search(rf"(?m)^\| {row}[^|]*\| {FIGURE} \| {FIGURE} \|", table), table
-    assert "| requests that failed or were refused | 0 |" in table
+    assert "| failed or rejected requests | 0 |" in table
     assert "| customers | cores | memory |" in table
 
 
@@ -59,10 +59,10 @@ def test_crowd_benchmark_runs_two_gateways_on_postgresql() -> None:
     installed("caddy")
     installed("ffmpeg")
     table = run_tiny("--only", "crowd", "--parts", "evening", "--gateways", "2", "--no-baseline")
-    for row in ("of these, the busiest gateway", "of these, PostgreSQL", "memory of PostgreSQL, MB"):
+    for row in ("busiest gateway's cores", "PostgreSQL cores", "PostgreSQL memory, MB"):
         assert re.search(rf"(?m)^\| {row} \| {FIGURE} \|", table), table
-    assert "| requests that failed or were refused | 0 |" in table
-    assert "| customers | cores | memory | of these, PostgreSQL |" in table
+    assert "| failed or rejected requests | 0 |" in table
+    assert "| customers | cores | memory | PostgreSQL's share |" in table
 
 
 def test_main_table_has_our_figure_in_every_row() -> None:
@@ -78,9 +78,9 @@ def test_webdav_benchmark_compares_with_rclone_server() -> None:
     rclone = Path(installed(NEWER_RCLONE))
     installed("nextcloudcmd")
     figures = run_tiny("--only", "dav", "--no-baseline", "--peers", str(rclone.parent))
-    assert "times rclone serve webdav" in figures
-    assert "PostgreSQL, nextcloudcmd up at 150 ms" in figures
-    assert ("times SeaweedFS" in figures) == any(
+    assert "speed relative to rclone serve webdav" in figures
+    assert "PostgreSQL, nextcloudcmd upload, 150 ms" in figures
+    assert ("speed relative to SeaweedFS" in figures) == any(
         Path(folder, "weed").exists() for folder in (rclone.parent, *os.get_exec_path())
     )
 
@@ -91,4 +91,4 @@ def test_main_table_includes_peer_figures() -> None:
     if not peers:
         pytest.skip("needs TEST_PEERS: the folder of programs that docs/developing/benchmarks.md installs")
     table = run_tiny("--parts", "peers", "--peers", peers)
-    assert re.search(rf"(?m)^\| upload of [^|]+\|  \| {FIGURE} \| {FIGURE} \|", table), table
+    assert re.search(rf"(?m)^\| [^|]+ upload, MiB/s \|  \| {FIGURE} \| {FIGURE} \|", table), table
