@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from cloudgrpc.admin.dashboard import header
 from cloudgrpc.admin.views import status_view
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -22,3 +23,11 @@ def test_status_of_empty_server_with_missing_disk_is_not_shown_as_healthy(capsys
     assert "healthy" not in output
     assert "2 online (1 disk missing or failed)" in output
     assert status_view.to_json(status)["state"] == "healthy", "scripts rely on the released states"
+
+
+def test_dashboard_of_empty_server_with_missing_disk_is_not_shown_as_healthy():
+    status = pb.SystemStatusResponse(can_write=True)
+    data = header.HeaderData("gateway", header.Link.LIVE, status, "", "")
+    assert "HEALTHY" in header.format_header(data, 80).plain
+    status.concerns.add().diagnosis.code = "offline.disk"
+    assert "DISK PROBLEM" in header.format_header(data, 80).plain

@@ -73,6 +73,8 @@ def format_header(state: HeaderData, width: int) -> Text:
         left.append(" CloudGrpc ", f"bold {BADGE_TEXT_COLOUR} on {FAINT}")
     else:
         label, colour = STATE_LABELS[status_text.get_state(state.status)]
+        if colour == GOOD and status_text.count_failed_disks(state.status):
+            label, colour = "DISK PROBLEM", WARN
         left.append(f" {label} ", f"bold {BADGE_TEXT_COLOUR} on {colour}")
     left.append(f" {state.address}", "bold")
     if state.status is not None:
