@@ -53,6 +53,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
             DISK,
             tr("a node is waiting for its disk: nothing is mounted at {mount_point}", mount_point=mount_point),
             advice,
+            disk_path=mount_point,
         )
     if not folder.exists():
         ancestor = next(parent for parent in folder.parents if parent.exists())
@@ -280,6 +281,7 @@ def _check_node_folder(folder: Path) -> Iterator[DoctorFinding]:
                 "Mount the node's disk. If it's a new disk, also run: sudo cloudgrpc setup (on a remote node: sudo "
                 "cloudgrpc setup node)"
             ),
+            disk_path=Path(path),
         )
         return
     if not os.access(folder, os.R_OK | os.X_OK):
@@ -292,7 +294,7 @@ def _check_node_folder(folder: Path) -> Iterator[DoctorFinding]:
     # Only a write reveals a failed disk, because the OS serves everything else from its cache.
     write_result = _check_write(folder)
     if write_result.status is CheckStatus.WRONG:
-        yield wrong("node", write_result.words, write_result.to_do)
+        yield wrong("node", write_result.words, write_result.to_do, disk_path=Path(os.path.realpath(folder)))
         return
     quarantined = sum(1 for _ in folder.glob("quarantine/*"))
     if quarantined:

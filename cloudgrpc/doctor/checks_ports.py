@@ -120,7 +120,9 @@ def assess_copies(
         is_unwritable = warning.kind == admin_warnings.NodeRejectingChunks.code and warning.node_id in unwritable_ids
         has_failed = warning.kind in FAILURE_WARNINGS or is_unwritable or warning.HasField("diagnosis")
         if accepts_fewer and has_failed and warning.node_id not in draining_ids:
-            yield wrong("copies", *describe_warning(warning))
+            cause = admin_warnings.decode(warning.diagnosis.code, warning.diagnosis.facts)
+            disk_path = Path(cause.folder) if isinstance(cause, admin_warnings.NodeDiskFailed) else None
+            yield wrong("copies", *describe_warning(warning), disk_path=disk_path)
         elif warning.kind in REDUNDANCY_WARNINGS:
             yield note("copies", *describe_warning(warning))
 

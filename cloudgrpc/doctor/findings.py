@@ -12,6 +12,9 @@ from cloudgrpc.languages import ENGLISH, TranslatableText
 from cloudgrpc.terminal.language import current_locale, tr, translate, translate_advice
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
     from cloudgrpc.config import Config
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -73,6 +76,8 @@ class DoctorFinding:
     status: CheckStatus
     words: str
     to_do: str = ""
+    # A path on the missing or failed disk that caused this problem. Several checks can report the same disk.
+    disk_path: Path | None = None
 
 
 def ok(check: str, words: str) -> DoctorFinding:
@@ -83,12 +88,19 @@ def note(check: str, words: str, to_do: str = "") -> DoctorFinding:
     return DoctorFinding(check, CheckStatus.NOTE, words, to_do)
 
 
-def wrong(check: str, words: str, to_do: str) -> DoctorFinding:
-    return DoctorFinding(check, CheckStatus.WRONG, words, to_do)
+def wrong(check: str, words: str, to_do: str, *, disk_path: Path | None = None) -> DoctorFinding:
+    return DoctorFinding(check, CheckStatus.WRONG, words, to_do, disk_path)
 
 
 def failed(check: str, error: CloudError) -> DoctorFinding:
     return DoctorFinding(check, CheckStatus.WRONG, translate(error), translate_advice(error))
+
+
+def count_problems(findings: Sequence[DoctorFinding]) -> int:
+    """Count the problems, treating all findings about the same disk as one."""
+    paths = [finding.disk_path for finding in findings if finding.status is CheckStatus.WRONG]
+    disks = {path for path in paths if path and not any(parent in paths for parent in path.parents)}
+    return paths.count(None) + len(disks)
 
 
 def check_label(check: str) -> str:

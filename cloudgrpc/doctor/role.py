@@ -17,7 +17,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__, deployment
-from cloudgrpc.doctor.findings import CheckStatus, DoctorFinding, check_label, has_only_nodes, note, ok, wrong
+from cloudgrpc.doctor.findings import (
+    CheckStatus,
+    DoctorFinding,
+    check_label,
+    count_problems,
+    has_only_nodes,
+    note,
+    ok,
+    wrong,
+)
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
@@ -276,10 +285,11 @@ def _print_summary(results: list[DoctorFinding], *, is_json: bool, to_do: list[D
 
     `to_do` is the final checklist for `--production`, or None without that flag.
     """
-    problems = sum(finding.status is CheckStatus.WRONG for finding in results)
+    problems = count_problems(results)
     notes = sum(finding.status is CheckStatus.NOTE for finding in results)
     if is_json:
-        report = {"version": __version__, "wrong": problems, "notes": notes, "checks": list(_findings_to_json(results))}
+        failures = sum(finding.status is CheckStatus.WRONG for finding in results)
+        report = {"version": __version__, "wrong": failures, "notes": notes, "checks": list(_findings_to_json(results))}
         render.print_json(report if to_do is None else report | {"to_do": list(_findings_to_json(to_do))})
         return
     counts = [trn("{n} problem found", "{n} problems found", problems) if problems else tr("No problems found")]
