@@ -10,6 +10,7 @@ from cloudgrpc import deployment
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.admin.role import connect_to_gateway
+from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.offered_release import SCRIPT
 from cloudgrpc.errors import CertificateUnknown, NameTaken
 from cloudgrpc.network import home_address
@@ -58,19 +59,19 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
             "On that machine, run:"
         ),
         f"  {setup_line}",
-        "This installs a service on Debian or Ubuntu. On other systems, run:",
+        f"If it doesn't run Debian or Ubuntu, use this instead and enter the code ({join_code.PREFIX}...) when asked:",
         f"  cloudgrpc node {args.node_id} PORT CAPACITY_GB --host NODE_ADDRESS --join -",
-        "This command will ask for the code. Only share the code over a private channel.",
-        deployment.with_sudo(f"If you lose the code, revoke it with: {PROG} revoke {args.node_id}"),
+        deployment.with_sudo(f"Keep the code private. If you lose it, revoke it with: {PROG} revoke {args.node_id}"),
         *([] if SCRIPT in setup_line else [NO_DOWNLOAD_WARNING]),
         *_get_loopback_warnings(reply.address),
         *_describe_direct_access(config),
     ]:
         print(render.printable(line), file=sys.stderr)
+    is_on_screen = reply.code in setup_line and sys.stdout.isatty() and sys.stderr.isatty()
     result = reply.line if args.line else reply.code
     if args.to:
         _save_join_code(args.to, result)
-    else:
+    elif args.line or not is_on_screen:
         print(result)
 
 
