@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import claims
 from cloudgrpc.client.payments import short
-from cloudgrpc.core.payments.payment_states import OPEN
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal import receipt, render, terminal
 from cloudgrpc.terminal.flags import add_yes
@@ -138,8 +138,13 @@ def _print_change(before: pb.PaymentRecord, after: pb.PaymentRecord) -> None:
     old_status = receipt.format_status(before)
     new_status = receipt.format_status(after)
     change = f"is still {new_status}" if old_status == new_status else f"was {old_status} and is now {new_status}"
-    # Omit an open payment's message, because it's addressed to the customer.
-    message = "" if after.status in OPEN else f" {after.message}"
+    # Don't use the payment's own message, because it's addressed to the customer.
+    message = ""
+    if after.status == PaymentState.COMPLETED:
+        purchase = "a gift voucher" if after.is_gift else f"{format_size(after.storage_bytes)} of storage"
+        message = f" The customer bought {purchase}."
+    elif reason := after.reason or after.refund_reason:
+        message = f" Reason: {reason.rstrip('.')}."
     print(render.printable(f"Payment {short(after)} {change}.{message}"))
     if after.attention:
         print(render.printable(f"This payment needs an admin's attention: {after.attention}"))

@@ -216,7 +216,7 @@ def test_admin_closes_unpaid_payment_and_sets_missing_reference(alice: ShellUser
     shop = alice.cluster
     never = buy_and_wait(alice, NOT_CREATED, status="processing")
     output = admin(shop, "payment", "close", never[:8], "--reason", "unknown to Campay", "--yes")
-    assert "is now failed. The payment failed: unknown to Campay. No storage was added." in output
+    assert "is now failed. Reason: unknown to Campay." in output
     lost = buy_and_wait(alice, NOT_CREATED, "basic", status="processing")
     transaction = SandboxTransaction(
         lost, NOT_CREATED, "MTN", 10, "", status="SUCCESSFUL", made_at=0
@@ -224,4 +224,4 @@ def test_admin_closes_unpaid_payment_and_sets_missing_reference(alice: ShellUser
     campay.sandbox.transactions[transaction.reference] = transaction
     output = admin(shop, "payment", "reference", lost[:12], transaction.reference, "--yes")
     assert f"now has the Campay reference {transaction.reference}." in output
-    assert "is now completed. 512.0 MB has been added" in output
+    assert "is now completed. The customer bought 512.0 MB" in output
