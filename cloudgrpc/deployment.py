@@ -18,6 +18,9 @@ CONTAINER_EXPORT = Path("/export")
 # The file that identifies a data folder as belonging to `serve`.
 STATE_FILE = "serve.json"
 
+# Set for admin commands that keep running as root instead of switching to the service user.
+STAYS_ROOT_VARIABLE = "_CLOUDGRPC_STAYS_ROOT"
+
 _FOLDER_VARIABLE = "_CLOUDGRPC_SERVED_FOLDER"
 _DEFAULT_FOLDER = "cloudgrpc-data"
 
@@ -55,4 +58,5 @@ def without_sudo(text: str) -> str:
 
 def with_sudo(text: str) -> str:
     """Add sudo to the commands in a message if this command needed it too (see setup/service_user.py)."""
-    return re.sub(_SUGGESTED_COMMAND, r"\1sudo ", text) if "SWITCHED_TO" in os.environ else text
+    needs_sudo = "SWITCHED_TO" in os.environ or STAYS_ROOT_VARIABLE in os.environ
+    return re.sub(_SUGGESTED_COMMAND, r"\1sudo ", text) if needs_sudo else text

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc import deployment
 from cloudgrpc.system.invocation import Invocation
 from cloudgrpc.terminal import language
 from cloudgrpc.terminal.language import tr
@@ -147,6 +148,7 @@ def _enter_home() -> Invocation:
     invocation = Invocation(Path.cwd(), as_user, HOME, owner)
     environment = _environment()
     del environment["SWITCHED_TO"]
+    environment[deployment.STAYS_ROOT_VARIABLE] = "yes"
     os.environ.clear()
     os.environ.update(environment)
     os.chdir(HOME)

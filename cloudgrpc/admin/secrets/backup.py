@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc import deployment
 from cloudgrpc.terminal import recovery_kit, render
 from cloudgrpc.trust import secrets_backup
 from cloudgrpc.trust.secrets import MASTER, describe_secret_source, secret_path
@@ -75,4 +76,4 @@ def write_for_admin(path: Path, content: bytes, invocation: Invocation) -> None:
 
 
 def _print_line(line: str) -> None:
-    print(render.printable(line))
+    print(deployment.with_sudo(render.printable(line)))

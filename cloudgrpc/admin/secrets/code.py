@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc import deployment
 from cloudgrpc.admin.secrets.backup import write_for_admin
 from cloudgrpc.errors import Exit, NameTaken, UsageWrong
 from cloudgrpc.terminal import recovery_kit, recovery_sheet, render, terminal
@@ -111,4 +112,4 @@ def _warn_about_configured_master_key(config: Config) -> None:
 
 
 def _print_stderr(line: str) -> None:
-    print(render.printable(line), file=sys.stderr)
+    print(deployment.with_sudo(render.printable(line)), file=sys.stderr)

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from typing import TYPE_CHECKING
 
+from cloudgrpc import deployment
 from cloudgrpc.admin.client import PaymentFilter
 from cloudgrpc.client.payments import short
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
@@ -141,7 +142,8 @@ def _show_totals(totals: pb.PaymentTotalsResponse) -> None:
         ("Storage sold", format_size(totals.bytes_sold)),
     ]
     if totals.other_currencies:
-        lines.append(("Not included", f"amounts in {', '.join(totals.other_currencies)}; see: cloudgrpc admin sales"))
+        hint = deployment.with_sudo("see: cloudgrpc admin sales")
+        lines.append(("Not included", f"amounts in {', '.join(totals.other_currencies)}; {hint}"))
     if totals.mode:
         balance = (
             format_money(totals.balance_xaf, totals.currency) if totals.HasField("balance_xaf") else "not available"
