@@ -207,7 +207,7 @@ def replace_dead_disk_with_larger_one(family):
 
 def add_a_third_disk(family):
     family.server.add_disks(THIRD_DISK, size_gb=2 * DISK_GB)
-    family.type("sudo cloudgrpc setup", {"Additional disks": THIRD_DISK})
+    family.type("sudo cloudgrpc setup", {"Your choice": "2", "Additional disks": THIRD_DISK})
     family.wait_until_healthy(node_count=3)
     family.wait(lambda: get_quotas(family)["lea"] > 7 * GB)
 

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import os
 import pwd
+from argparse import Namespace
 from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
 
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import local_nodes, machine, nightly_export, topics
+from cloudgrpc.setup import interview, local_nodes, machine, nightly_export, topics
 from cloudgrpc.setup.recovery import MissingNodes
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.setup.topics import SetupTopic
@@ -92,3 +93,18 @@ def test_swapped_disk_is_not_mistaken_for_a_new_disk(tmp_path, mounted, is_swapp
     stores = [tmp_path / "disk1/node_storage_local1", tmp_path / "disk2/node_storage_local2"]
     with pytest.raises(SetupFailed, match=r"the disk at .* should be mounted at") if is_swapped else nullcontext():
         local_nodes.check_not_swapped(stores)
+
+
+@pytest.mark.parametrize(("node_ids", "expected"), [(["local1"], ["disks", "menu"]), (["local1", "local2"], ["menu"])])
+def test_unused_disk_is_offered_before_menu_only_as_second_disk(monkeypatch, node_ids, expected):
+    asked = []
+    settings = SettingsFile("[site]\nsells = false\n", "")
+    wizard = interview.SetupWizard(Namespace(**BASE_FLAGS), settings, {}, is_asking=True, is_new=False)
+    monkeypatch.setattr(settings, "changes", list)
+    monkeypatch.setattr(local_nodes, "installed", lambda: node_ids)
+    monkeypatch.setattr(local_nodes, "replaced_disks", dict)
+    monkeypatch.setattr(local_nodes, "empty_disks", lambda _: ["/mnt/usb"])
+    monkeypatch.setattr(wizard, "_ask_disks", lambda: asked.append("disks"))
+    monkeypatch.setattr(topics, "from_menu", lambda: asked.append("menu"))
+    wizard._choose_rerun_topics()
+    assert asked == expected
