@@ -25,6 +25,7 @@ KIT = HOME / secrets_backup.SETUP_KIT_FILE
 # On a server that doesn't sell storage, this marker file exists from the first run until the admin's account is
 # created.
 PENDING_ACCOUNT_FILE = RECORDS / "first-account"
+GATEWAY_TIMEOUT_S = 30
 
 
 @dataclass
@@ -42,31 +43,45 @@ class SetupOutcome:
 
 
 def show(config: Config, outcome: SetupOutcome) -> None:
-    # `machine.run_cli` runs a cloudgrpc command as the service user.
-    statuses = {node["node_id"]: node["status"] for node in json.loads(machine.run_cli("admin", "--nodes", "--json"))}
+    listing = _query_gateway("admin", "--nodes", "--json")
+    statuses = {node["node_id"]: node["status"] for node in json.loads(listing or "[]")}
     print()
     _show_address(config, outcome)
-    for line in outcome.results:
-        print(render.printable(line))
+    _show_results(outcome)
     if config.campay.mode and (outcome.is_first_run or _has_changed(config, outcome, "campay", "web")):
         print(tr("Add this webhook URL in Campay:  {url}/webhooks/campay", url=config.web.public_url))
     if outcome.is_recovery and not config.mail.is_enabled:
         print(tr("To get a new sign-in link, run:  {command}", command=_sign_in_command(config)))
-    if not statuses:
+    if not listing:
+        print(tr("Warning: couldn't list the storage nodes. To find out why, run:  sudo cloudgrpc doctor"))
+    elif not statuses:
         print(tr("The server can't store files yet because it has no storage nodes."))
-    has_one_copy = bool(config.cluster.accepted_copies) and _count_working(statuses) == 1
+    has_one_copy = bool(listing and config.cluster.accepted_copies) and _count_working(statuses) == 1
     if has_one_copy:
         print(tr("There's only ONE copy of each file. If the disk it's on fails, the file will be lost."))
     recovery_sheet.warn_if_no_code(config)
     nightly_export.warn_if_disabled()
 
-    if not config.cluster.accepted_copies and len(statuses) <= config.cluster.replication_factor:
+    if listing and not config.cluster.accepted_copies and len(statuses) <= config.cluster.replication_factor:
         _show_next_node(config, set(statuses))
     if PENDING_ACCOUNT_FILE.exists():
         _show_first_account(config)
     elif step := _next_step(config, outcome, has_one_copy=has_one_copy):
         for line in step.splitlines():
             print(render.printable(line))
+
+
+def _query_gateway(*words: str) -> str:
+    """Return a cloudgrpc command's output, or "" if it keeps failing. A stall mustn't fail a finished `setup`."""
+    return machine.wait_for(tr("Waiting for the gateway…"), lambda: machine.try_run_cli(*words), GATEWAY_TIMEOUT_S)
+
+
+def _show_results(outcome: SetupOutcome) -> None:
+    for line in outcome.results:
+        print(render.printable(line))
+    # A node resumes by itself when its disk returns, so `setup` can't tell which disk was missing. Confirm them all.
+    if not (outcome.is_first_run or outcome.is_recovery) and (folders := local_nodes.folders_if_all_working()):
+        print(tr("All disks are connected: {folders}.", folders=format_name_list([str(folder) for folder in folders])))
 
 
 def _has_changed(config: Config, outcome: SetupOutcome, *sections: str) -> bool:
@@ -188,7 +203,7 @@ def _describe_remote_node_ports(config: Config) -> str:
 def _show_next_node(config: Config, used_ids: set[str]) -> None:
     """Create a join code for the next node, and print instructions for using it."""
     node_id = next(name for number in range(1, len(used_ids) + 2) if (name := f"node{number}") not in used_ids)
-    command = machine.run_cli("certs", "invite", node_id, "--line").strip()
+    command = _query_gateway("certs", "invite", node_id, "--line").strip()
     print(
         tr(
             "\n"
@@ -197,8 +212,9 @@ def _show_next_node(config: Config, used_ids: set[str]) -> None:
             copies=config.cluster.replication_factor,
         )
     )
-    print(tr("To add a node, run this command within 15 minutes on a machine with a disk for storing files:"))
-    print(f"  {command}")
+    if command:
+        print(tr("To add a node, run this command within 15 minutes on a machine with a disk for storing files:"))
+        print(f"  {command}")
     if config.cluster.gateway_host:
         print(_describe_remote_node_ports(config))
     print(tr("To get a command for each additional node, run:  sudo cloudgrpc certs invite NAME"))
