@@ -35,7 +35,7 @@ export function Estimate({ files, photoCount, presentCount, isSmaller }: Estimat
   return (
     <div class="stack" role="status">
       <p class="figure">
-        <b>{t(plural("{n} to upload", "{n} to upload"), { n: photoCount })}</b>
+        <b>{t(plural("{n} photo to upload", "{n} photos to upload"), { n: photoCount })}</b>
         {presentCount > 0 &&
           t(plural("{n} is already in your drive", "{n} are already in your drive"), { n: presentCount })}
       </p>
