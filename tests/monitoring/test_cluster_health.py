@@ -94,7 +94,7 @@ def test_a_healthy_cluster_has_no_warning() -> None:
         ),
         (
             replace(HEALTHY, is_key_unsaved=True),
-            "you'll lose every file. To back up the key, run: cloudgrpc secrets code",
+            "you could lose every file: cloudgrpc secrets code",
         ),
         (
             replace(HEALTHY, endings=[ExpiringCertificate(CertificateOwner.NODE, "node4", 0)]),

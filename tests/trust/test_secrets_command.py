@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-UNSAVED_KEY_WARNING = "If you lose the master key"
+UNSAVED_KEY_WARNING = "Back up the master key, or"
 
 
 @pytest.fixture(scope="module")

@@ -557,7 +557,7 @@ class BackupOld(BackupMissing):
 
 class MasterKeyNotBackedUp(AdminWarning):
     code = "key_unsaved"
-    words = "If you lose the master key, you'll lose every file. To back up the key, run:"
+    words = "Back up the master key, or you could lose every file:"
     hint = SAVE_SECRETS_COMMAND
     extra_hint = (
         "(Run this on the server. The warning will clear once you've confirmed the recovery code and a node has stored "
