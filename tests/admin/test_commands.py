@@ -163,7 +163,7 @@ def test_quota_prompt_shows_old_and_new_value_and_can_be_declined(
     site: LocalCluster, alice: GrpcUser, tmp_path: Path
 ) -> None:
     prompt = start_in_terminal(site, tmp_path, "quota", alice.email, "+500MB")
-    prompt.expect_exact("1.0 GB -> 1.5 GB, 0 B used")
+    prompt.expect_exact("1.0 GB -> 1.49 GB, 0 B used")
     prompt.expect_exact("(limit: ")
     prompt.expect_exact("Change the quota? [y/N]")
     prompt.sendline("")

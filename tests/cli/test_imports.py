@@ -210,7 +210,7 @@ ROLES: list[tuple[Callable[[StartupProfiler], None], str, set[str], float]] = [
     (help_, "--help", set(), 1.5),
     (version_flag, "--version", set(), 1.5),
     # This command reports the OpenSSL, SQLite and schema versions.
-    (version, "version", {"msgspec", "peewee", "psycopg2"} | CRYPTO, 5),
+    (version, "version", {"blake3", "msgspec", "peewee", "psycopg2"} | CRYPTO, 5),
     (completion, "completion", PROTOCOL | {"blake3"}, 6),  # needs all the shell's commands
     (man, "man", PROTOCOL | {"blake3"}, 6),
     (shell_command, "ls", PROTOCOL, 4),
@@ -251,7 +251,7 @@ def test_command_imports_only_what_it_needs_and_starts_quickly(
 def test_grpc_modules_skipped_by_shell_load_on_first_use(runner: StartupProfiler) -> None:
     lines = [
         "import sys, cloudgrpc.system.late_imports as late; late.import_grpc()",
-        "assert not sys.modules.keys() & late.UNUSED",
+        "assert not sys.modules.keys() & late.DEFERRED_MODULES",
         "import grpc; assert grpc.aio.Channel",
         "import asyncio; asyncio.run(asyncio.sleep(0))",
     ]

@@ -23,8 +23,8 @@ PHOTOS = 12
 SAVED_BYTES = 4000
 POLL = "a desktop app's poll"
 SCREEN = f"a screen of {PHOTOS} photos"
-SAVE = "a save of 4 kB"
-IDLE = "an idle second"
+SAVE = "saving 4 kB"
+IDLE = "idle, per second"
 
 
 class StatementCounts(NamedTuple):
