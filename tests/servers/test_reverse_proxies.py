@@ -40,7 +40,7 @@ CACHING_SITE = "proxy_cache_path cache keys_zone=public:1m;\n" + get_snippets("n
 
 @pytest.fixture(scope="module")
 def plain_cluster(make_shared_cluster):
-    return make_shared_cluster(nodes=2, node_direct=False, **proxy_settings(), **IDLE)
+    return make_shared_cluster(nodes=2, capacity_gb=10, node_direct=False, **proxy_settings(), **IDLE)
 
 
 @pytest.fixture(scope="module")
