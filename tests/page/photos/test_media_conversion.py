@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import html
 from urllib.parse import urlsplit
 
 import pytest
@@ -56,7 +57,7 @@ def test_chromium_visitor_gets_photo_as_jpeg_and_video_once_converted(visit, clu
     tab.assert_accessible()
     with tab.page.expect_response("**/2") as opened:  # the first visit requests the video copy
         tab.press("Next", "link")
-    assert f'id="copy-waiting" role="status" ><p>{WAITING}' in opened.value.text()
+    assert f'id="copy-waiting" role="status" ><p>{WAITING}' in html.unescape(opened.value.text())
     wait_until_played(tab)
     expect(tab.page.locator(".note:visible")).to_have_count(0)
 
