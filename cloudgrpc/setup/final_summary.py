@@ -81,7 +81,8 @@ def _show_results(outcome: SetupOutcome) -> None:
         print(render.printable(line))
     # A node resumes by itself when its disk returns, so `setup` can't tell which disk was missing. Confirm them all.
     if not (outcome.is_first_run or outcome.is_recovery) and (folders := local_nodes.folders_if_all_working()):
-        print(tr("All disks are connected: {folders}.", folders=format_name_list([str(folder) for folder in folders])))
+        names = format_name_list([str(folder) for folder in folders])
+        print(tr("All storage disks are connected: {folders}.", folders=names))
 
 
 def _has_changed(config: Config, outcome: SetupOutcome, *sections: str) -> bool:
@@ -215,6 +216,8 @@ def _show_next_node(config: Config, used_ids: set[str]) -> None:
     if command:
         print(tr("To add a node, run this command within 15 minutes on a machine with a disk for storing files:"))
         print(f"  {command}")
+    else:
+        print(tr("Warning: couldn't create the command for adding a node."))
     if config.cluster.gateway_host:
         print(_describe_remote_node_ports(config))
     print(tr("To get a command for each additional node, run:  sudo cloudgrpc certs invite NAME"))

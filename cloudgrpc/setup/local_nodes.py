@@ -92,9 +92,11 @@ def working_ids() -> list[str]:
 
 
 def folders_if_all_working() -> list[Path]:
-    """Return the folder of each local node's disk, or [] if any local node isn't working."""
+    """Return the folder of each added storage disk, or [] if any local node isn't working."""
     node_ids = installed().keys()
-    return [_disk_folder(node_id) for node_id in node_ids] if node_ids == set(working_ids()) else []
+    if node_ids != set(working_ids()):
+        return []
+    return [_disk_folder(node_id) for node_id in node_ids if node.get_disk(node_id)]
 
 
 def missing_disks() -> list[Path]:

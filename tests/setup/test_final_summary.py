@@ -49,6 +49,7 @@ def show(monkeypatch, capsys, tmp_path):
         (["", NODES, "JOIN"], "JOIN"),
         ([NODES, "", "JOIN"], "JOIN"),
         ([NODES], "certs invite NAME"),
+        ([NODES], "couldn't create the command"),
         ([], "cloudgrpc doctor"),
     ],
 )
@@ -63,6 +64,8 @@ def test_summary_confirms_disks_once_all_are_back(show, monkeypatch):
     monkeypatch.setattr(local_nodes, "installed", lambda: {"disk1": {}, "disk2": {}})
     monkeypatch.setattr(local_nodes, "working_ids", lambda: working_ids)
     monkeypatch.setattr(local_nodes.node, "get_disk", lambda name: Path("/mnt", name, "store"))
-    assert "All disks" not in show([NODES, "JOIN"])
+    assert "All storage disks" not in show([NODES, "JOIN"])
     working_ids.append("disk2")
-    assert "All disks are connected: /mnt/disk1 and /mnt/disk2." in show([NODES, "JOIN"])
+    assert "All storage disks are connected: /mnt/disk1 and /mnt/disk2." in show([NODES, "JOIN"])
+    monkeypatch.setattr(local_nodes.node, "get_disk", lambda _: None)  # files are on the system disk
+    assert "All storage disks" not in show([NODES, "JOIN"])

@@ -59,7 +59,7 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
             "On that machine, run:"
         ),
         f"  {setup_line}",
-        f"If it doesn't run Debian or Ubuntu, use this instead and enter the code ({join_code.PREFIX}...) when asked:",
+        f"On systems other than Debian or Ubuntu, run this and enter the code ({join_code.PREFIX}...) when asked:",
         f"  cloudgrpc node {args.node_id} PORT CAPACITY_GB --host NODE_ADDRESS --join -",
         deployment.with_sudo(f"Keep the code private. If you lose it, revoke it with: {PROG} revoke {args.node_id}"),
         *([] if SCRIPT in setup_line else [NO_DOWNLOAD_WARNING]),
