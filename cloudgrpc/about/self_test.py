@@ -35,7 +35,7 @@ from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 from cloudgrpc.trust.identity import node_identity
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from cloudgrpc.core.encryption.rotation import AnySecret
 
@@ -48,6 +48,7 @@ BLOCK_BYTES = 4 << 20
 COPIES = 2
 # Timeout for receiving a sign-in code, and also for each page of a node's chunk list.
 CODE_S = 10.0
+# How long to wait for the next restored copy, and for each preview. The total time depends on the machine.
 REPAIR_S = 120.0
 PREVIEWS_S = 60.0
 LOOK_S = 0.5
@@ -178,9 +179,9 @@ class _SelfTest:
     def _wait_for_previews(self, source: Path) -> None:
         """Wait until the gateway has generated a preview for each uploaded image and PDF. Raises: SelfTestFailed."""
         with self._report_step() as report:
-            deadline = time.monotonic() + PREVIEWS_S
             pictures = [path for path in source.rglob("*") if detect_kind(path.name, "")]
             for path in pictures:
+                deadline = time.monotonic() + PREVIEWS_S
                 state = self._get_remote_file(path).media.state
                 while state == "waiting" and time.monotonic() < deadline:
                     time.sleep(LOOK_S)
@@ -241,16 +242,13 @@ class _SelfTest:
 
         `known` contains every chunk that the nodes listed before the kill.
 
-        Raises: SelfTestFailed after REPAIR_S.
+        Raises: SelfTestFailed.
         """
         with self._report_step() as report:
             started = time.monotonic()
             chunk_ids = self._nodes.known
             self._nodes.forget(lost)
-            while missing := sum(count < COPIES for count in self._nodes.counts(chunk_ids).values()):
-                if time.monotonic() - started > REPAIR_S:
-                    raise SelfTestFailed(reason=f"{missing} lost copies weren't restored within {REPAIR_S:.0f} s")
-                time.sleep(LOOK_S)
+            wait_until_repaired(lambda: sum(count < COPIES for count in self._nodes.counts(chunk_ids).values()))
             seconds = time.monotonic() - started
             report.append(f"all {len(chunk_ids)} chunks are back to {COPIES} copies after {seconds:.0f} s")
 
@@ -272,6 +270,19 @@ class _SelfTest:
         report: list[str] = []
         yield report
         print(f"{self._step:2}. {', '.join(report)}", flush=True)
+
+
+def wait_until_repaired(count_missing: Callable[[], int]) -> None:
+    """Wait until no copies are missing. Raises: SelfTestFailed if none is restored for REPAIR_S."""
+    fewest = count_missing()
+    progressed_at = time.monotonic()
+    while fewest:
+        time.sleep(LOOK_S)
+        missing = count_missing()
+        if missing < fewest:
+            fewest, progressed_at = missing, time.monotonic()
+        elif time.monotonic() - progressed_at > REPAIR_S:
+            raise SelfTestFailed(reason=f"{missing} lost copies weren't restored within {REPAIR_S:.0f} s")
 
 
 class _NodeInspector:
