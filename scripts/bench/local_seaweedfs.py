@@ -6,6 +6,7 @@ import os
 import subprocess
 import sys
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING
 
@@ -24,6 +25,8 @@ VOLUME_SERVERS = 3
 # The master only accepts volume servers after an election, which takes half a minute on a busy machine.
 START_TIMEOUT_S = 180
 TWO_COPIES = "001"
+WARM_UP_FILES = 100
+WARM_UP_THREADS = 8
 
 
 @contextmanager
@@ -53,17 +56,24 @@ def serve_webdav(folder: Path) -> Iterator[int]:
         filer = start_server("filer", "filer", f"-master={master}", "-localSocket=filer.sock")
         port = free_port()
         start("webdav", "webdav", f"-port={port}", f"-filer={filer}", "-cacheDir=.", f"-replication={TWO_COPIES}")
-        wait_until(lambda: _can_upload(port), "SeaweedFS", START_TIMEOUT_S)
+        wait_until(lambda: _can_upload(port, "warm-up"), "SeaweedFS", START_TIMEOUT_S)
         shell = ["weed", "shell", f"-master={master}", f"-filer={filer}"]
         flushing = "fs.configure -locationPrefix=/ -fsync -apply\n"
         subprocess.run(
             shell, input=flushing, env=env, text=True, capture_output=True, check=True, timeout=START_TIMEOUT_S
         )
+        wait_until(lambda: _can_upload_concurrently(port), "SeaweedFS's volumes", START_TIMEOUT_S)
         yield port
 
 
-def _can_upload(port: int) -> bool:
-    request = urllib.request.Request(f"http://{HOST}:{port}/warm-up", b"warm-up", method="PUT")
+def _can_upload_concurrently(port: int) -> bool:
+    """While a new cluster is creating its volumes, single uploads work but concurrent ones stall or fail."""
+    with ThreadPoolExecutor(WARM_UP_THREADS) as pool:
+        return all(pool.map(lambda number: _can_upload(port, f"warm-up-{number}"), range(WARM_UP_FILES)))
+
+
+def _can_upload(port: int, name: str) -> bool:
+    request = urllib.request.Request(f"http://{HOST}:{port}/{name}", b"warm-up", method="PUT")
     try:
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=START_TIMEOUT_S):
             return True
