@@ -282,7 +282,8 @@ def wait_until_repaired(count_missing: Callable[[], int]) -> None:
         if missing < fewest:
             fewest, progressed_at = missing, time.monotonic()
         elif time.monotonic() - progressed_at > REPAIR_S:
-            raise SelfTestFailed(reason=f"{missing} lost copies weren't restored within {REPAIR_S:.0f} s")
+            reason = f"repair made no progress for {REPAIR_S:.0f} s, with {missing} lost copies still to restore"
+            raise SelfTestFailed(reason=reason)
 
 
 class _NodeInspector:

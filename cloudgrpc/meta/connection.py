@@ -58,7 +58,7 @@ class PostgresConnection(psycopg2.extensions.connection):
             raise psycopg2.OperationalError(error.object.decode("cp1252", errors="replace")) from None
         except psycopg2.OperationalError as error:
             # Before 3.11.5, Python drops a message that it can't decode, leaving an error with no text.
-            # Fill in the same error, because callers report the first one in a chain.
+            # Set the message on the original error, because callers report the first exception in the chain.
             error.args = error.args or (UNREADABLE_REJECTION,)
             raise
 

@@ -72,7 +72,10 @@ def show(config: Config, outcome: SetupOutcome) -> None:
 
 
 def _query_gateway(*words: str) -> str:
-    """Return a cloudgrpc command's output, or "" if it keeps failing. A stall mustn't fail a finished `setup`."""
+    """Return a cloudgrpc command's output, or "" if it keeps failing.
+
+    Setup has already succeeded, so an unresponsive gateway shouldn't make it fail.
+    """
     return machine.wait_for(tr("Waiting for the gateway…"), lambda: machine.try_run_cli(*words), GATEWAY_TIMEOUT_S)
 
 

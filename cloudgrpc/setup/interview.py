@@ -107,7 +107,8 @@ class SetupWizard:
         if self._before.site.sells:
             # Rented servers rarely have an extra disk, so only ask a seller about exports if one is mounted.
             return set(SetupTopic) - {SetupTopic.DISKS, *([] if disks.candidate_mounts() else [SetupTopic.EXPORT])}
-        # A server with one disk was told to mount another and rerun `setup`. Any later disk may be for something else.
+        # `setup` tells admins with one disk to mount a second and rerun it, so skip the menu for them. On other
+        # servers, an empty disk may have another purpose.
         if len(local_nodes.installed()) <= 1 and local_nodes.empty_disks(nightly_export.mount_point()):
             self._asked = {SetupTopic.DISKS}
             self._run_topic(SetupTopic.DISKS, self._ask_disks)

@@ -52,7 +52,7 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     if args.to:
         # With --to, don't show the code on screen.
         setup_line = setup_line.replace(f"echo {reply.code} | ", "")
-    # Print only the code to stdout, so that it can be redirected to a file.
+    # Print only the code to stdout, so that it can be redirected to a file. Skip it if it's already on screen.
     for line in [
         (
             f"This single-use code lets a machine join as {args.node_id} until {render.local_time(reply.expires_at)}. "
