@@ -50,6 +50,13 @@ class LinkFull(Limit):
     shown_in = Shown.IN_ENGLISH
 
 
+class FormUploadTooLarge(Limit):
+    code = "form_upload_too_large"
+    words = "Without JavaScript, this link can only receive 1 GB at a time."
+    hint = "Turn on JavaScript or use another browser."
+    shown_in = Shown.IN_ENGLISH
+
+
 class TooManyAlbums(Limit):
     code = "too_many_albums"
     words = "You've reached the combined limit of {most} albums and multi-file links."

@@ -44,7 +44,7 @@ def show_photos(tab: BrowserTab) -> None:
     chooser.value.set_files(
         [{"name": f"IMG_{n}.jpg", "mimeType": "image/jpeg", "buffer": jpeg(seed=n, grain=30)} for n in range(12)]
     )
-    tab.sees("{n} photos to upload", n=12)
+    tab.sees("{n} items to upload", n=12)
 
 
 def show_computer(tab: BrowserTab) -> None:

@@ -347,6 +347,21 @@ def test_concurrent_uploads_count_against_quota_and_respect_link_limit(owner):
     assert send(link.url, "a").text == full
 
 
+@pytest.mark.slow
+def test_form_upload_over_1_gib_suggests_javascript_and_stores_nothing(idle_cluster):
+    owner = new_user(idle_cluster)
+    idle_cluster.change(f"UPDATE account SET quota_bytes = {4 << 30} WHERE email = '{owner.email}'")
+    folder = owner.mkdir("in")
+    url = owner.link(folder, access="drop", max_upload_bytes=2 << 30).url
+    header = b'--form\r\nContent-Disposition: form-data; name="files"; filename="film.mp4"\r\n\r\n'
+    body = iter([header, *[bytes(1 << 20)] * 1024, b"x\r\n--form--\r\n"])
+    response = requests.post(url, data=body, headers={"Content-Type": "multipart/form-data; boundary=form"})
+    assert response.status_code == 413
+    assert "1 GB at a time. Turn on JavaScript" in response.text
+    assert requests.post(url, files={"files": ("small", DATA)}).ok
+    assert list(owner.names(folder)) == ["small"]
+
+
 def test_truncated_form_upload_stores_nothing(owner):
     folder = owner.mkdir("in")
     form = requests.Request("POST", owner.link(folder, access="drop").url, files={"files": ("a", DATA)}).prepare()

@@ -19,6 +19,7 @@ from cloudgrpc.core.nodes.peers import PeerInfo, TrustedProxies, identify_visito
 from cloudgrpc.errors import (
     BodyTooLarge,
     CloudError,
+    FormUploadTooLarge,
     InvalidField,
     LinkFull,
     LinkUsedUp,
@@ -57,7 +58,13 @@ HTTP_STATUS = {
     Status.DEADLINE_EXCEEDED: 504,
 }
 # Errors that have a more specific HTTP status than the rest of their category.
-STATUS_OVERRIDES: dict[type[CloudError], int] = {BodyTooLarge: 413, PeerSilent: 408, LinkFull: 413, LinkUsedUp: 410}
+STATUS_OVERRIDES: dict[type[CloudError], int] = {
+    BodyTooLarge: 413,
+    FormUploadTooLarge: 413,
+    PeerSilent: 408,
+    LinkFull: 413,
+    LinkUsedUp: 410,
+}
 
 # Boilerplate in most browsers' User-Agent, besides the name and OS. It's removed because only the start of the header
 # is kept.

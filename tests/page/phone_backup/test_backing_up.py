@@ -92,7 +92,7 @@ def test_second_backup_uploads_only_photos_the_drive_never_had(phone, user, conn
     write_photo(camera, "notes.txt", b"no photo")
     user.upload("from the laptop.jpg", photos.pop("IMG_4.jpg"))
     choose_files(phone, camera)
-    phone.sees("{n} photos to upload", n=4)
+    phone.sees("{n} items to upload", n=4)
     phone.assert_accessible()
     phone.press("Back up")
     expect_text(phone, "1 photo déjà dans vos fichiers. 4 photos ajoutées.")
@@ -210,7 +210,7 @@ def test_offline_app_accepts_shared_photos_and_uploads_them_on_reconnect(phone, 
     other = write_photo(camera, "IMG-20240315-WA0002.jpg", jpeg(seed=1))
     phone.share(photo, other)
     phone.press("Back up when online")
-    phone.sees("{n} photos left to upload", n=2)
+    phone.sees("{n} items left to upload", n=2)
     phone.cluster.wait(
         lambda: phone.page.evaluate(COUNT_QUEUED_FILES.replace("count()", "getAll()"))[-1]["isConfirmed"]
     )

@@ -125,10 +125,10 @@ def test_backup_survives_closed_tab_and_full_quota_before_photos_are_safe_to_del
 
     add_photos(tab, {"IMG_20240601_new.jpg": 6000})
     tab.page.goto("/")
-    expect_text(tab, "1 photo de cet appareil n\u2019est pas sauvegardée.")
+    expect_text(tab, "1 élément de cet appareil n\u2019est pas sauvegardé.")
     tab.press("Back up", "link")
     await_comparison(tab, OFFER)
-    expect_text(tab, "1 photo à envoyer")
+    expect_text(tab, "1 élément à envoyer")
     tab.press("Back up")
     expect_text(tab, "déjà dans vos fichiers. 1 photo ajoutée.")
     for name in (*OTHER_FILES, ".nomedia"):

@@ -113,7 +113,7 @@ def test_takeout_import_backup_and_free_up_phone_leave_one_copy_of_each_photo(vi
     page.goto("/")
     tab.give(tmp_path / "Takeout")
     expect_text(
-        tab, "5 photos à envoyer", "1 est déjà dans vos fichiers", "4 doublons", "floue.jpg", "sans date.jpg.json"
+        tab, "5 éléments à envoyer", "1 est déjà dans vos fichiers", "4 doublons", "floue.jpg", "sans date.jpg.json"
     )
     tab.assert_accessible()
     tab.press("Import")
@@ -161,7 +161,7 @@ def test_takeout_import_backup_and_free_up_phone_leave_one_copy_of_each_photo(vi
     phone.take(CAMERA, date(2024, 3, 20))
     phone.receive(WHATSAPP, date(2024, 3, 21))
     page.goto("/photos")
-    expect_text(tab, "2 photos de cet appareil ne sont pas sauvegardées.")
+    expect_text(tab, "2 éléments de cet appareil ne sont pas sauvegardés.")
     page.locator(".note").get_by_role("link").tap()
     tab.press("Back up")
     expect_text(tab, "2 photos ajoutées.")

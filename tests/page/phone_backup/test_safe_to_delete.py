@@ -186,7 +186,7 @@ def test_old_photo_holds_back_safe_to_delete_date_until_marked_unwanted(owner):
     owner.check_deletable()
     owner.mark_unwanted(unwanted)
     owner.tab.press("Photos", "link")
-    expect(owner.page.locator(".note")).to_contain_text("1 photo on this device isn't backed up.")
+    expect(owner.page.locator(".note")).to_contain_text("1 item on this device isn't backed up.")
 
 
 def test_import_offers_original_when_drive_has_only_smaller_copy(visit, durable_cluster):
@@ -232,7 +232,7 @@ def test_folder_remembered_by_earlier_version_is_still_watched(visit, durable_cl
     known, _ = (phone.take(CAMERA, march(day)) for day in (10, 20))
     phone.tab.page.evaluate(SAVE_LEGACY_FOLDER, [{"path": known}])
     phone.tab.page.reload()
-    expect(phone.tab.page.locator(".note")).to_contain_text("1 photo on this device isn't backed up.")
+    expect(phone.tab.page.locator(".note")).to_contain_text("1 item on this device isn't backed up.")
 
 
 def add_photo(owner, random):

@@ -16,6 +16,9 @@ DOWNLOAD_LIMIT_REACHED = TranslatableText("This link has reached its download li
 STORAGE_FULL = TranslatableText(
     "There isn't enough storage left for this file. Contact the person who sent you the link."
 )
+NEEDS_JAVASCRIPT = TranslatableText(
+    "Without JavaScript, this link can only receive 1 GB at a time. Turn on JavaScript or use another browser."
+)
 TOO_MANY_FILES = TranslatableText(
     "This folder has too many files to download at once. Download its subfolders separately."
 )
@@ -35,6 +38,7 @@ ERROR_MESSAGES: dict[type[errors.CloudError], str] = {
     errors.LinkPasswordWrong: WRONG_PASSWORD,
     errors.PositionStays: LOCATION_NOT_REMOVABLE,
     errors.LinkFull: STORAGE_FULL,
+    errors.FormUploadTooLarge: NEEDS_JAVASCRIPT,
     errors.BodyTooLarge: STORAGE_FULL,
     errors.ArchiveTooLarge: TOO_MANY_FILES,
     errors.TooMany: TOO_MANY_ATTEMPTS,

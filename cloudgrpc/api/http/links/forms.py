@@ -14,7 +14,7 @@ from cloudgrpc.actions.transfers.spool import open_spool
 from cloudgrpc.api.http.checksum_headers import stated_checksums
 from cloudgrpc.api.http.request_body import RequestBody, get_content_length
 from cloudgrpc.core.files.mime_types import type_by_name
-from cloudgrpc.errors import BodyTooLarge, InvalidField, LinkFull, PeerSilent
+from cloudgrpc.errors import BodyTooLarge, FormUploadTooLarge, InvalidField, LinkFull, PeerSilent
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 MAX_PARTS = 1000
 MAX_FIELD_BYTES = 1 << 10
 
-# The maximum number of bytes spooled at a time across all of an account's links.
+# The maximum number of bytes spooled at a time across all of an account's links. The error messages quote it.
 MAX_SPOOLED_BYTES = 1 << 30
 
 
@@ -75,8 +75,8 @@ class VisitorUploadReceiver:
 
         The file is spooled to disk first, because an upload needs the size up front and a form doesn't provide it.
 
-        Raises: LinkFull if the file exceeds the link's remaining upload allowance, or if the owner's links have spooled
-        too much in total.
+        Raises: LinkFull if the file exceeds the link's remaining upload allowance, and FormUploadTooLarge if the
+        owner's links have spooled too much in total.
         """
         owner = visit.link.guest.account_id
         size_bytes = 0
@@ -85,8 +85,10 @@ class VisitorUploadReceiver:
                 async for data in _iter_part_data(events):
                     size_bytes += len(data)
                     self._spooled_bytes[owner] += len(data)
-                    if size_bytes > visit.link.upload_left_bytes or self._spooled_bytes[owner] > MAX_SPOOLED_BYTES:
+                    if size_bytes > visit.link.upload_left_bytes:
                         raise LinkFull
+                    if self._spooled_bytes[owner] > MAX_SPOOLED_BYTES:
+                        raise FormUploadTooLarge
                     await spool.write(data)
                 await self._visits.upload_file(
                     visit, VisitorFile(sender, name, size_bytes, type_by_name(name)), spool.read

@@ -16,7 +16,7 @@ export function BackupReminder(): JSX.Element | null {
     <div class="note">
       <Icon name="photos" />
       <p>
-        {t(plural("{n} photo on this device isn't backed up.", "{n} photos on this device aren't backed up."), {
+        {t(plural("{n} item on this device isn't backed up.", "{n} items on this device aren't backed up."), {
           n: notBackedUpCount.value,
         })}
       </p>

@@ -13,9 +13,9 @@ import { estimateSmallerBytes, totalBytes } from "./resized_photos.ts";
 
 interface EstimateProps {
   files: File[];
-  /** The number of photos in `files`. The remaining files accompany the photos. */
+  /** The number of photos and videos in `files`. The remaining files accompany them. */
   photoCount: number;
-  /** The number of additional photos that are already in the drive. */
+  /** The number of additional photos and videos that are already in the drive. */
   presentCount: number;
   /** Whether smaller copies will be uploaded instead of the originals. */
   isSmaller: boolean;
@@ -35,7 +35,7 @@ export function Estimate({ files, photoCount, presentCount, isSmaller }: Estimat
   return (
     <div class="stack" role="status">
       <p class="figure">
-        <b>{t(plural("{n} photo to upload", "{n} photos to upload"), { n: photoCount })}</b>
+        <b>{t(plural("{n} item to upload", "{n} items to upload"), { n: photoCount })}</b>
         {presentCount > 0 &&
           t(plural("{n} is already in your drive", "{n} are already in your drive"), { n: presentCount })}
       </p>

@@ -43,7 +43,7 @@ export function BackupProgress({ tally }: { tally: Tally }): JSX.Element {
     <div class="stack running">
       {current && <UploadPreview file={current.file} />}
       <p class="figure">
-        <b>{t(plural("{n} photo left to upload", "{n} photos left to upload"), { n: left })}</b>
+        <b>{t(plural("{n} item left to upload", "{n} items left to upload"), { n: left })}</b>
         {isMoving && !all.length
           ? t("Comparing with your drive…")
           : isPaused
