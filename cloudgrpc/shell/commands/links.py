@@ -47,7 +47,7 @@ def _link_parser() -> CommandParser:
 
 def _add_options(parser: CommandParser) -> None:
     parser.add_argument(
-        "--until", metavar="DATE", help="when the link expires: 2026-12-31, '2026-12-31 18:00', 12h, 7d, never"
+        "--until", metavar="DATE", help="when the link expires: 2030-12-31, '2030-12-31 18:00', 12h, 7d, never"
     )
     parser.add_argument(
         "--password",

@@ -30,7 +30,7 @@ def _share_parser() -> CommandParser:
         """,
         """
         share bob@example.org /photos/2026
-        share bob@example.org /papers --write --until 2026-12-31
+        share bob@example.org /papers --write --until 4w
         share bob@example.org plan.odt --until 7d
         share 'ann@example.org, Bob <bob@example.org>' /class --notify
         """,
@@ -45,7 +45,7 @@ def _share_parser() -> CommandParser:
     parser.add_argument(
         "--until",
         metavar="DATE",
-        help="when the share expires: 2026-12-31, '2026-12-31 18:00', 30m, 12h, 7d, 4w (default: never)",
+        help="when the share expires: 2030-12-31, '2030-12-31 18:00', 30m, 12h, 7d, 4w (default: never)",
     )
     parser.add_argument("--notify", action="store_true", help="notify them by email")
     return parser
