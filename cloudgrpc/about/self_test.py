@@ -25,6 +25,7 @@ from cloudgrpc.client.transfers.folder_download import TreeDownload, tree_into
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import plan
 from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.core.database.node_backups import is_piece
 from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.units import format_size
 from cloudgrpc.decoder.samples import SAMPLES
@@ -287,7 +288,11 @@ def wait_until_repaired(count_missing: Callable[[], int]) -> None:
 
 
 class _NodeInspector:
-    """Asks the nodes directly which chunks they store."""
+    """Asks the nodes directly which file chunks they store.
+
+    Backups and change log segments are left out. The gateway adds and deletes them at any time, so a deleted one would
+    look like a lost chunk that is never repaired.
+    """
 
     def __init__(self, ports: dict[str, int], secret: AnySecret, trust: Trust | None) -> None:
         self._trust = trust
@@ -309,7 +314,7 @@ class _NodeInspector:
         return Counter({chunk: counts[chunk] for chunk in wanted})
 
     def _list_node_chunks(self, name: str, port: int) -> set[str]:
-        """Return the IDs of all chunks on a node, authenticating with the cluster secret as a gateway does."""
+        """Return the IDs of the file chunks on a node, authenticating with the cluster secret as a gateway does."""
         with self._open_channel(name, rpc.address("127.0.0.1", port)) as channel:
             stub = NodeServiceStub(channel)
             token = ""
@@ -320,7 +325,7 @@ class _NodeInspector:
                     page = stub.ListChunks(request, timeout=CODE_S, metadata=((rpc.SECRET_KEY, self._secret.current),))
                 except grpc.RpcError as failure:
                     raise rpc.error_of(cast("grpc.Call", failure), name) from failure
-                chunk_ids.update(page.chunk_ids)
+                chunk_ids.update(chunk_id for chunk_id in page.chunk_ids if not is_piece(chunk_id))
                 token = page.next_page_token
                 if not token:
                     return chunk_ids

@@ -313,6 +313,10 @@ def test_self_test_passes(tmp_path: Path) -> None:
         check=False,
     )
     assert result.returncode == Exit.OK, result.stdout + result.stderr
+    # The nodes also store change log segments, which may be deleted while the self-test is waiting for repair.
+    with closing(sqlite3.connect(tmp_path / "data" / "metadata.sqlite3")) as database:
+        [(file_chunks,)] = database.execute("SELECT count(*) FROM chunk")
+    assert f"all {file_chunks} chunks are back" in result.stdout
 
 
 def start_shell(demo: DemoClusterRun, *words: str) -> subprocess.Popen[str]:
