@@ -59,7 +59,7 @@ analysis = Analysis(
         ("cloudgrpc/setup/files/*", "cloudgrpc/setup/files"),
         ("cloudgrpc/web/static/*", "cloudgrpc/web/static"),
         ("cloudgrpc/web/templates/*", "cloudgrpc/web/templates"),
-        ("config.toml", "cloudgrpc/about"),  # printed by `cloudgrpc config`
+        ("config.toml", "cloudgrpc/config"),  # printed by `cloudgrpc config`
         ("build/bundle.json", "cloudgrpc/about"),  # written by scripts/build.py
         *collect_data_files("fido2", includes=["*.dat"]),  # read on import
         *copy_metadata("cmd2"),  # cmd2 reads its own version from its metadata

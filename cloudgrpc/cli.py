@@ -63,7 +63,7 @@ UTILITY_MODULES = {
     "doctor": "cloudgrpc.doctor.role",
     "completion": "cloudgrpc.about.completion.role",
     "man": "cloudgrpc.about.manual.role",
-    "config": "cloudgrpc.about.settings",
+    "config": "cloudgrpc.config.sample",
 }
 WINDOWS_MODULES = {MODULES["shell"], MODULES["admin"], UTILITY_MODULES["version"], UTILITY_MODULES["completion"]}
 # Roles that also work on the data folder of `serve`, using the settings stored in it.
@@ -149,9 +149,6 @@ def run(argv: Sequence[str]) -> int:
         config = _load_config(args)
         _set_up_log(config.logging.level)
         _set_up_grpc(args, config)
-        if getattr(args, "self_test", False):
-            # Pass the self-test in as an argument, because servers/ must not import about/.
-            args.self_test = importlib.import_module("cloudgrpc.about.self_test").run
         if args.module == MODULES["shell"]:
             # Speed up startup by importing gRPC with placeholders for the modules that the shell doesn't use.
             late_imports.import_grpc()

@@ -47,7 +47,7 @@ MOVED = {
     "clients.render.span": "terminal.render.duration_text",
     "clients.render.when": "terminal.render.local_time",
     "clients.search": "client.search",
-    "clients.self_test": "about.self_test",
+    "clients.self_test": "servers.demo.self_test",
     "clients.sending": "client.transfers.sending",
     "clients.session": "client.session",
     "clients.shared_by_me": "client.shared_by_me",

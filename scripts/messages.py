@@ -28,7 +28,8 @@ ADMINS = "operators"
 # The parts of the package whose messages only admins see.
 ADMIN_PATHS = (
     *("admin", "cli.py", "doctor", "export", "serve", "servers", "setup", "shell", "terminal"),
-    *("actions/monitoring", "config", "core/database", "core/monitoring", "core/nodes", "text/reasons.py"),
+    *("actions/monitoring", "config", "core/backups", "core/database_url.py", "core/monitoring", "core/nodes"),
+    "text/reasons.py",
 )
 
 # The calls that take a message, each with the number of leading arguments that are English text.

@@ -27,7 +27,6 @@ EXTRA_TOPICS = {
     "certs": ["nodes", "trust"],
     "cli.py": ["cli"],
     "config.toml": ["config"],
-    "database": ["backups"],
     "decoder": ["photos"],
     "deploy": ["servers", "docker"],
     "deployment.py": ["serve"],

@@ -1,1 +1,1 @@
-"""Subcommands that describe this program: version, config, completion and man."""
+"""Subcommands that describe this program: version, completion and man."""

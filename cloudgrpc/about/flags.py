@@ -1,4 +1,4 @@
-"""Command-line options for the subcommands in `about`.
+"""Command-line options for the subcommands in `about`, and for `config`.
 
 This module is imported on every start, so keep its own imports to a minimum.
 """

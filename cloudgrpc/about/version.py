@@ -14,7 +14,7 @@ from cloudgrpc import __version__
 from cloudgrpc.about.bundle import BuildInfo, bundle
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta import db, schema_steps
-from cloudgrpc.meta.database import inspection
+from cloudgrpc.meta.backups import inspection
 from cloudgrpc.terminal.render import print_json
 
 if TYPE_CHECKING:

@@ -1,6 +1,6 @@
 """Split large operations into short transactions, so that other users can write in between.
 
-These operations grow with the size of a drive, but no transaction may change more than `db.MAX_CHANGED_ROWS` rows.
+These operations grow with the size of a drive, but no transaction may change more than `MAX_CHANGED_ROWS` rows.
 There are two ways to stay within that limit:
 
 - If stopping after any step leaves the drive valid, and the client can simply retry, call the step in a loop. Emptying

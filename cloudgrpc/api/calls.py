@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.accounts import Accounts
     from cloudgrpc.actions.accounts.admin_keys import AdminKeys
     from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
-    from cloudgrpc.actions.database.restore_mode import RestoreMode
+    from cloudgrpc.actions.backups.restore_mode import RestoreMode
     from cloudgrpc.actions.monitoring.overload import AdmissionControl
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.system.meters import ProcessMetrics

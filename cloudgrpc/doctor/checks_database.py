@@ -5,15 +5,15 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.backups.key_check import KeyCheck
 from cloudgrpc.core.clock import CONFIRM_COMMAND, find_jump
-from cloudgrpc.core.database.key_check import KeyCheck
 from cloudgrpc.core.encryption.sealing import Keyring
 from cloudgrpc.core.monitoring.admin_warnings import DatabaseExposed
 from cloudgrpc.doctor.checks_machine import check_clock_skew
 from cloudgrpc.doctor.findings import DoctorFinding, failed, note, ok, wrong
 from cloudgrpc.errors import CloudError, DatabaseUnavailable, SchemaNewer, SqliteTooOld
 from cloudgrpc.meta import connection, db, schema_steps
-from cloudgrpc.meta.database import inspection
+from cloudgrpc.meta.backups import inspection
 from cloudgrpc.terminal.language import tr, translate_advice, trn
 from cloudgrpc.trust.secrets import existing_master_keys
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.database.inspection import PostgresInspection
+    from cloudgrpc.meta.backups.inspection import PostgresInspection
 
 CHECK = "database"
 INTEGRITY_TIMEOUT_S = 5.0

@@ -13,7 +13,7 @@ from cloudgrpc.core.units import format_day
 from cloudgrpc.doctor import checks_terms
 from cloudgrpc.doctor.checks_ports import connect_to_gateway
 from cloudgrpc.doctor.findings import DoctorFinding, decode_warning, note, ok, wrong
-from cloudgrpc.meta.database import inspection
+from cloudgrpc.meta.backups import inspection
 from cloudgrpc.terminal.language import format_name_list, size_words, tr, translate, translate_advice, trn
 from cloudgrpc.trust.secret_files import kept
 from cloudgrpc.trust.secrets import SECRET_NAMES, is_generated

@@ -13,7 +13,7 @@ from cloudgrpc.doctor.checks_database import report_damaged_keys
 from cloudgrpc.doctor.findings import DoctorFinding, failed, ok, wrong
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta import db, schema
-from cloudgrpc.meta.database import restoring
+from cloudgrpc.meta.backups import restoring
 from cloudgrpc.meta.encryption import sealing, stored_keys
 from cloudgrpc.servers.restore_folders import scratch_folder
 from cloudgrpc.terminal.language import tr, trn

@@ -10,9 +10,9 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.database import spool
-from cloudgrpc.actions.database.key_repair import BackupKeyRepair
-from cloudgrpc.actions.database.name_repair import rename_duplicates
+from cloudgrpc.actions.backups import spool
+from cloudgrpc.actions.backups.key_repair import BackupKeyRepair
+from cloudgrpc.actions.backups.name_repair import rename_duplicates
 from cloudgrpc.errors import BackupUnreadable, ExportFailed
 from cloudgrpc.export.source import ChangeLogGap
 from cloudgrpc.meta.export.snapshot import open_backup
@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator
     from typing import BinaryIO
 
-    from cloudgrpc.actions.database.backup_reader import BackupReader, RestorePoint, RestorePointListing
-    from cloudgrpc.actions.database.sealed_files import SealedFile
+    from cloudgrpc.actions.backups.backup_reader import BackupReader, RestorePoint, RestorePointListing
+    from cloudgrpc.actions.backups.sealed_files import SealedFile
     from cloudgrpc.core.encryption.sealing import Keyring
     from cloudgrpc.meta.export.snapshot import ExportSnapshot
 

@@ -11,7 +11,7 @@ from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.chunks.base import ChunkData
 from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.core.accounts import server_proof
-from cloudgrpc.core.database.backup_format import BackupDigestCheck
+from cloudgrpc.core.backups.backup_format import BackupDigestCheck
 from cloudgrpc.errors import ChunkCorrupt
 from cloudgrpc.export import keys
 from cloudgrpc.meta.export.snapshot import open_backup

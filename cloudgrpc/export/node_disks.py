@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
 from cloudgrpc import deployment
-from cloudgrpc.actions.database.backup_reader import BackupReader
+from cloudgrpc.actions.backups.backup_reader import BackupReader
 from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.core.encryption.sealing import Keyring
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, DiskFailed, ExportFailed

@@ -1,7 +1,7 @@
 """Run functions on the metadata database, each as one transaction, in the database's own threads.
 
-SQLite has one writer thread. It runs the queued calls in one commit, and returns all results after the commit. Readers
-have their own connections. PostgreSQL has a pool with one connection per running call.
+SQLite has one writer thread (see `sqlite_writer`), and readers with their own connections. PostgreSQL has a pool with
+one connection per running call.
 """
 
 from __future__ import annotations
@@ -10,23 +10,17 @@ import asyncio
 import contextlib
 import errno
 import functools
-import logging
 import mmap
-import os
 import sqlite3
 import tempfile
-import time
-from collections import defaultdict
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 import peewee
-import psycopg2
-from psycopg2 import errorcodes
 
 from cloudgrpc.errors import DatabaseDamaged, DatabaseUnavailable, SqliteTooOld, SqliteUnsupported
-from cloudgrpc.meta import connection, prepared
-from cloudgrpc.meta.events import event_notifier
+from cloudgrpc.meta import connection, prepared, sqlite_writer
+from cloudgrpc.meta.db_errors import translate_error
 from cloudgrpc.meta.events.event_notifier import EventNotifier, PostgresNotifier
 from cloudgrpc.meta.lanes import Call, Lane
 from cloudgrpc.meta.models import DATABASE
@@ -44,23 +38,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc import config
 
-log = logging.getLogger(__name__)
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
-# A call with its result or its error.
-_Answer = tuple[Call, Any, BaseException | None]
-
 SQLITE_READER_THREADS = 4
-MAX_WRITES_PER_COMMIT = 256
-
-# A batch of writes is committed early once it has used this much CPU time, because everyone waits for the commit.
-COMMIT_AFTER_CPU_S = 0.1
-
-# The maximum number of rows that a write should change, including rows changed by triggers. The tests enforce this
-# limit. See `actions.large_operations` for how to split larger work into steps.
-MAX_CHANGED_ROWS = 25_000
 
 # The number of compiled statements cached by each SQLite connection.
 STATEMENT_CACHE_SIZE = 512
@@ -82,16 +64,8 @@ PRECONDITION: ContextVar[Callable[[], None] | None] = ContextVar("precondition",
 # True while `Database.quick_read` is running a function directly in the event loop.
 _IS_IN_LOOP: ContextVar[bool] = ContextVar("is_in_loop", default=False)
 
-# The value of SQLite's `total_changes` above which the current write is too large for a savepoint. Only set while a
-# write is running in one.
-_SAVEPOINT_LIMIT: ContextVar[int | None] = ContextVar("savepoint_limit", default=None)
-
 _CLOCK_US = "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint"
 _CLOCK = SqlStatement(f"SELECT {_CLOCK_US}")
-
-# An error that Python's sqlite3 module can raise after a bit flip in a text value. It has no error code.
-_NOT_UTF_8 = "Could not decode to UTF-8"
-_DISK_FULL = "database or disk is full"
 
 SQLITE_FILE = "metadata.sqlite3"
 
@@ -101,34 +75,13 @@ MIN_SQLITE_VERSION = (3, 35, 5)
 # Without "fullfsync", macOS leaves commits in the disk's cache. SQLite falls back to fsync if a volume rejects it.
 DURABILITY_PRAGMAS = {"synchronous": "full", "fullfsync": 1}
 
-# Every commit empties the page caches of all other connections, so only the writer gains much from a large one.
+# See `sqlite_writer.WRITER_CACHE_KIB` for why this is small.
 READER_CACHE_KIB = 12_000
-WRITER_CACHE_KIB = 64_000
 PRAGMAS = {**DURABILITY_PRAGMAS, "journal_mode": "wal", "foreign_keys": 1, "cache_size": -READER_CACHE_KIB}
-
-# The value that `PRAGMA temp_store` returns for MEMORY.
-TEMP_STORE_MEMORY = 2
 
 
 class _TooManyRows(Exception):
     """A function running in the event loop would block the loop for too long."""
-
-
-class _NeedsTempFiles(Exception):
-    """A write is too large for SQLite's in-memory temporary storage."""
-
-
-class _TooLargeForSavepoint(Exception):
-    """The write must be rerun at the start of a transaction, where it doesn't need a savepoint."""
-
-
-class _SqliteEngine(peewee.SqliteDatabase):
-    def execute_sql(self, sql: str, *args: Any, **kwargs: Any) -> Any:
-        limit = _SAVEPOINT_LIMIT.get()
-        if limit is not None and self.connection().total_changes > limit:  # type: ignore[no-untyped-call]
-            _SAVEPOINT_LIMIT.set(None)
-            raise _TooLargeForSavepoint
-        return super().execute_sql(sql, *args, **kwargs)  # type: ignore[no-untyped-call]
 
 
 class Database:
@@ -331,8 +284,8 @@ def require_temp_files() -> None:
 
     This can only be set before a transaction begins, so the current call is rolled back and rerun on its own.
     """
-    if not is_postgres() and DATABASE.execute_sql("PRAGMA temp_store").fetchone()[0] == TEMP_STORE_MEMORY:
-        raise _NeedsTempFiles
+    if not is_postgres():
+        sqlite_writer.require_temp_files()
 
 
 def refresh_stamps() -> None:
@@ -342,7 +295,7 @@ def refresh_stamps() -> None:
     drive's lock is held until the change tokens have been updated.
     """
     if not is_postgres():
-        _apply_entry_changes(DATABASE.connection())
+        sqlite_writer.apply_entry_changes(DATABASE.connection())
 
 
 def disable_timeouts() -> None:
@@ -404,7 +357,7 @@ async def _wait_until_done(future: Future[T]) -> T:
 def _open_sqlite(path: Path) -> Database:
     # Without IMMEDIATE, a transaction that reads before it writes could fail with "database is locked" instead of
     # waiting.
-    engine = _SqliteEngine(
+    engine = sqlite_writer.SqliteEngine(
         str(path),
         pragmas=PRAGMAS,
         timeout=LOCK_WAIT_S,
@@ -414,140 +367,9 @@ def _open_sqlite(path: Path) -> Database:
     )
     DATABASE.initialize(engine)
     notifier = EventNotifier()
-    writers = Lane("sqlite-writer", 1, MAX_WRITES_PER_COMMIT, functools.partial(_commit_batch, engine, notifier))
+    writers = sqlite_writer.start(engine, notifier)
     readers = Lane("sqlite-reader", SQLITE_READER_THREADS, 1, functools.partial(_read_snapshot, engine))
     return Database(engine, writers, readers, notifier)
-
-
-def _commit_batch(
-    engine: peewee.SqliteDatabase, notifier: EventNotifier, calls: list[Call], temp_store: str = "MEMORY"
-) -> list[Call]:
-    """Run a batch of writes in one transaction (group commit), so that they share one flush to the disk.
-
-    No caller gets its result before the commit has succeeded. The notifier then wakes the listeners for events.
-    Return the calls that have to wait for the next commit.
-    """
-    event_notifier.clear_mark()
-    try:
-        if engine.connect(reuse_if_open=True):
-            # `temp_store` defaults to MEMORY, because otherwise each savepoint would write its pages to a file.
-            DATABASE.execute_sql(f"PRAGMA temp_store = {temp_store}")
-            DATABASE.execute_sql(f"PRAGMA cache_size = -{WRITER_CACHE_KIB}")
-        with engine.atomic() as transaction:
-            outcomes = _run_batch(engine, transaction, calls)
-            _apply_entry_changes(engine.connection())  # type: ignore[no-untyped-call]
-    except Exception as error:  # noqa: BLE001 - the batch was rolled back: all its callers get the error
-        unavailable = _translate_error(error)
-        outcomes = [(call, None, unavailable) for call in calls]
-        engine.close()
-    else:
-        notifier.on_commit()
-    if temp_store == "FILE":
-        outcomes = [(call, result, _mention_temp_folder(failure)) for call, result, failure in outcomes]
-    _deliver_results(engine, notifier, outcomes)
-    return calls[len(outcomes) :]
-
-
-def _run_batch(engine: peewee.SqliteDatabase, transaction: Any, calls: list[Call]) -> list[_Answer]:
-    """Run calls in order until the transaction's time limit is reached. Return the outcomes of those that ran."""
-    answers: list[_Answer] = []
-    has_work_to_keep = False
-    cpu_s_by_account = defaultdict[str, float](float)
-    for call in calls:
-        if call.starts_transaction and answers:
-            break
-        began_s = time.thread_time()
-        try:
-            result = _run_in_savepoint(engine, call) if has_work_to_keep else call.work()
-        except _TooLargeForSavepoint:
-            call.starts_transaction = True
-            break
-        except Exception as error:
-            if not engine.connection().in_transaction:  # type: ignore[no-untyped-call]
-                # The disk is full or failing, and SQLite has already rolled back the whole batch.
-                raise
-            if not has_work_to_keep:
-                # This also begins the next transaction.
-                transaction.rollback()
-            answers.append((call, None, _translate_error(error)))
-        else:
-            has_work_to_keep = True
-            answers.append((call, result, None))
-
-        cpu_s = time.thread_time() - began_s
-        cpu_s_by_account[call.account] += cpu_s
-        if sum(cpu_s_by_account.values()) > COMMIT_AFTER_CPU_S:
-            _yield_to_others(calls[len(answers) :], cpu_s_by_account, is_slow=cpu_s > COMMIT_AFTER_CPU_S)
-            break
-    return answers
-
-
-def _yield_to_others(waiting: list[Call], cpu_s_by_account: dict[str, float], *, is_slow: bool) -> None:
-    """Move the busiest account's calls to the back of the queue.
-
-    This way, an account that sends many concurrent requests only delays itself.
-    """
-    busiest = max(cpu_s_by_account, key=cpu_s_by_account.__getitem__)
-    for call in waiting:
-        if call.account == busiest:
-            call.move_to_back(starts_transaction=is_slow)
-
-
-def _run_in_savepoint(engine: peewee.SqliteDatabase, call: Call) -> object:
-    """Run a call so that its failure doesn't undo the earlier calls of the transaction. Raises: _TooLargeForSavepoint.
-
-    Inside a savepoint, SQLite keeps the journal of every statement until the savepoint ends. In memory that journal is
-    a linked list, which each statement walks, so a large write would take quadratic time and gigabytes of memory.
-    """
-    with engine.atomic():
-        _SAVEPOINT_LIMIT.set(engine.connection().total_changes + MAX_CHANGED_ROWS)  # type: ignore[no-untyped-call]
-        try:
-            return call.work()
-        finally:
-            _SAVEPOINT_LIMIT.set(None)
-
-
-def _mention_temp_folder(failure: BaseException | None) -> BaseException | None:
-    """Mention the temporary folder in a "disk is full" error.
-
-    SQLite doesn't say which disk is full, and an admin would only check the one with the database.
-    """
-    if not isinstance(failure, DatabaseUnavailable) or str(failure.reason) != _DISK_FULL:
-        return failure
-    folder = os.environ.get("SQLITE_TMPDIR") or os.environ.get("TMPDIR") or "/var/tmp"  # noqa: S108 - SQLite's choice
-    return DatabaseUnavailable(
-        reason=(
-            f"{_DISK_FULL}; check the free space in the data folder and in {folder}, or set SQLITE_TMPDIR to use a "
-            "different temporary folder"
-        )
-    )
-
-
-def _deliver_results(engine: peewee.SqliteDatabase, notifier: EventNotifier, outcomes: list[_Answer]) -> None:
-    """Deliver the results to the callers, then separately rerun each call that asked for temporary files."""
-    large_calls = []
-    for call, result, failure in outcomes:
-        if isinstance(failure, _NeedsTempFiles):
-            large_calls.append(call)
-        else:
-            _set_result(call, result, failure)
-    for call in large_calls:
-        # Reconnect before and after this call, so that no setting or temporary file is left behind.
-        engine.close()
-        _commit_batch(engine, notifier, [call], temp_store="FILE")
-        engine.close()
-
-
-def _apply_entry_changes(conn: sqlite3.Connection) -> None:
-    """Fire the trigger that updates folder change tokens and sizes. PostgreSQL does this itself on commit."""
-    try:
-        if conn.execute("SELECT 1 FROM entry_change LIMIT 1").fetchall():
-            # Other triggers have queued changes in this table. Inserting a row with an empty entry ID applies them all.
-            conn.execute("INSERT INTO entry_change (entry_id, added_bytes) VALUES ('', 0)")
-    except sqlite3.OperationalError as error:
-        # The table is missing until its migration has run.
-        if "no such table" not in str(error):
-            raise
 
 
 def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:
@@ -555,9 +377,9 @@ def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:
         try:
             result = _run_on_snapshot(engine, call.work)
         except Exception as error:  # noqa: BLE001 - the caller gets it
-            _set_result(call, None, error)
+            call.resolve(None, error)
         else:
-            _set_result(call, result, None)
+            call.resolve(result, None)
 
 
 def _run_on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
@@ -571,7 +393,7 @@ def _run_on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
         finally:
             conn.rollback()
     except (peewee.PeeweeException, sqlite3.Error) as error:
-        raise _translate_error(error)  # noqa: B904 - a translated error has its cause
+        raise translate_error(error)  # noqa: B904 - a translated error has its cause
 
 
 def _open_postgres(settings: config.Database) -> Database:
@@ -590,55 +412,10 @@ def _open_postgres(settings: config.Database) -> Database:
             # waiting.
             lane.postpone(call)
         except Exception as error:  # noqa: BLE001 - the caller gets it
-            _set_result(call, None, _translate_error(error))
+            call.resolve(None, translate_error(error))
         else:
             notifier.on_commit()
-            _set_result(call, result, None)
+            call.resolve(result, None)
 
     lane = Lane("postgres", POSTGRES_CONNECTIONS, 1, serve)
     return Database(engine, lane, lane, notifier)
-
-
-def _translate_error(error: Exception) -> Exception:
-    """Convert an error that means the database isn't working to DatabaseUnavailable. Return others as is."""
-    is_operational = isinstance(
-        error, peewee.OperationalError | peewee.InterfaceError | sqlite3.OperationalError | psycopg2.OperationalError
-    )
-    is_damage = _is_damage(error)
-    # The other DatabaseError subclasses indicate bugs in our own code.
-    if is_operational or is_damage or type(error) is peewee.DatabaseError:
-        reason = _root_cause_message(error)
-        log.warning("database: %s", reason)
-        unavailable = (DatabaseDamaged if is_damage else DatabaseUnavailable)(reason=reason)
-        unavailable.__cause__ = error
-        return unavailable
-    return error
-
-
-def _is_damage(error: BaseException) -> bool:
-    """Return whether this driver or peewee error, or any error that led to it, reports data corruption."""
-    if not isinstance(error, peewee.PeeweeException | sqlite3.Error | psycopg2.Error):
-        return False
-    if getattr(error, "pgcode", None) in {errorcodes.DATA_CORRUPTED, errorcodes.INDEX_CORRUPTED}:
-        return True
-    # Python raises this exact class, rather than a subclass, for SQLITE_CORRUPT and SQLITE_NOTADB.
-    if type(error) is sqlite3.DatabaseError or str(error).startswith(_NOT_UTF_8):
-        return True
-    return error.__context__ is not None and _is_damage(error.__context__)
-
-
-def _root_cause_message(error: BaseException) -> str:
-    """Return the first error message in a chain. Later errors, such as a failed rollback, hide the cause."""
-    while isinstance(error.__context__, peewee.PeeweeException | sqlite3.Error | psycopg2.Error):
-        error = error.__context__
-    if str(error).startswith(_NOT_UTF_8):
-        # The rest of the message quotes the value, which could be a file name or a key.
-        return str(error).partition(" with text ")[0]
-    return next(iter(str(error).strip().splitlines()), "no reason given")
-
-
-def _set_result(call: Call, result: object, failure: BaseException | None) -> None:
-    if failure is None:
-        call.future.set_result(result)
-    else:
-        call.future.set_exception(failure)

@@ -51,6 +51,13 @@ class Call:
         self.due_s = time.monotonic() + self.patience
         self.starts_transaction |= starts_transaction
 
+    def resolve(self, result: object, failure: BaseException | None) -> None:
+        """Give the caller the result, or the failure if there is one."""
+        if failure is None:
+            self.future.set_result(result)
+        else:
+            self.future.set_exception(failure)
+
     @property
     def waited_s(self) -> float:
         return time.monotonic() - self.postponed_s if self.postponed_s else 0.0

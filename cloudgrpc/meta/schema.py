@@ -24,10 +24,10 @@ if TYPE_CHECKING:
 # An arbitrary PostgreSQL advisory lock ID, shared by all gateways.
 SCHEMA_LOCK_ID = 0x636C6F7564
 
-# A table that exists in the target database during a copy from SQLite to PostgreSQL. See meta.database.copy_target.
+# A table that exists in the target database during a copy from SQLite to PostgreSQL. See meta.backups.copy_target.
 COPY_MARKER_TABLE = "database_copy"
 
-# The name prefix of the triggers in `meta.database.change_triggers`. They aren't created by migrations.
+# The name prefix of the triggers in `meta.backups.change_triggers`. They aren't created by migrations.
 CHANGE_TRIGGER_PREFIX = "change_log_"
 
 SQLITE_TRIGGERS = "SELECT name, tbl_name FROM sqlite_master WHERE type = 'trigger'"

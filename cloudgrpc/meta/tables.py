@@ -7,7 +7,7 @@ from importlib import import_module
 from cloudgrpc.meta.models import Cluster, Lease, NamedLock, Table
 
 TOPICS = (
-    "clock database monitoring accounts nodes replication files sharing jobs photos links webdav "
+    "clock backups monitoring accounts nodes replication files sharing jobs photos links webdav "
     "transfers payments events"
 )
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, cast
 
-from cloudgrpc.actions.database.disk_ownership import DiskClaim, DiskOwnership, examine
+from cloudgrpc.actions.backups.disk_ownership import DiskClaim, DiskOwnership, examine
 from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.terminal.language import tr
 

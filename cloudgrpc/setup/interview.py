@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from cloudgrpc.core import database_url
 from cloudgrpc.core.accounts.site import EXAMPLE_TIERS, from_config
-from cloudgrpc.core.database import database_url
 from cloudgrpc.doctor import checks_database, checks_integrations
 from cloudgrpc.doctor.findings import CheckStatus
 from cloudgrpc.errors import CloudError, SetupFailed

@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.doctor.checks_ports import listening_program
 from cloudgrpc.errors import CloudError, DatabaseInUse, SetupFailed, UpgradeUndone
-from cloudgrpc.meta.database import database_reset, snapshots
+from cloudgrpc.meta.backups import database_reset, snapshots
 from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS, lock_data_folder
 from cloudgrpc.setup import gateways, machine, node, recovery, rollback_space, server_setup, settings_file, smoke_test
 from cloudgrpc.setup.machine import RELEASES, UNITS

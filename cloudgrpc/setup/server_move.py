@@ -1,6 +1,6 @@
 """The `cloudgrpc move` command: make this server read-only and explain how to move it to a new machine.
 
-The gateway does the actual work, in `actions/database/server_move.py`. This command adds the part that needs root:
+The gateway does the actual work, in `actions/backups/server_move.py`. This command adds the part that needs root:
 writing a fresh recovery kit.
 """
 

@@ -14,7 +14,7 @@ import tomlkit
 from tomlkit.exceptions import TOMLKitError
 
 from cloudgrpc import config
-from cloudgrpc.about import settings as defaults
+from cloudgrpc.config import sample
 from cloudgrpc.errors import SettingsWrong, UsageWrong
 from cloudgrpc.setup.service_user import HOME, as_user
 from cloudgrpc.terminal.language import tr, translate, trn
@@ -37,7 +37,7 @@ class SettingsFile:
 
     def __init__(self, text: str, dotenv: str = "", path: Path = PATH) -> None:
         self.path = path
-        self.text = text or defaults.FILE.read_text(encoding="utf-8")
+        self.text = text or sample.FILE.read_text(encoding="utf-8")
         self.dotenv = dotenv
         self._saved_text = self.text
         self._before = _parse_values(self.text, path)

@@ -7,10 +7,10 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file
+from cloudgrpc.core.backups.node_backups import retention_s
 from cloudgrpc.core.clock import SECOND_US
-from cloudgrpc.core.database.node_backups import retention_s
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.database import snapshots
+from cloudgrpc.meta.backups import snapshots
 from cloudgrpc.meta.payments import downgrade_check
 from cloudgrpc.setup import nightly_export, settings_file
 from cloudgrpc.setup.release_switch import BACKUPS, ReleaseSwitch, get_version, open_database

@@ -43,7 +43,7 @@ SLOW_READ_S = 8
 SERVERS = ("gateway", "database", "decoders", "caddy", "nodes")
 
 # A release supports the change log if it contains this file.
-CHANGE_LOG = "cloudgrpc/actions/database/log_shipping.py"
+CHANGE_LOG = "cloudgrpc/actions/backups/log_shipping.py"
 
 # MinIO stores two data shards and one parity shard.
 MINIO_COPIES = 1.5

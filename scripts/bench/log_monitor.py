@@ -7,7 +7,7 @@ import time
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.database.node_backups import is_piece
+from cloudgrpc.core.backups.node_backups import is_piece
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

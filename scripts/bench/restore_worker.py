@@ -18,7 +18,7 @@ import psutil
 
 from cloudgrpc import __version__, config
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.database import backup, restoring
+from cloudgrpc.meta.backups import backup, restoring
 from cloudgrpc.meta.models import DATABASE
 from support.metadata import generated
 from support.metadata.meta_database import MASTER_KEYS, Meta, opened, sealing_with

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.database.backup_format import (
+from cloudgrpc.core.backups.backup_format import (
     DIGEST_BYTES,
     GZIP_WBITS,
     PIECE_BYTES,

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.core.database.backup_format import BackupPacker, read
+from cloudgrpc.core.backups.backup_format import BackupPacker, read
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts.accounts import Caller
 from cloudgrpc.meta.accounts.models import AdminKey
-from cloudgrpc.meta.database import backup, restore_mode, restoring
+from cloudgrpc.meta.backups import backup, restore_mode, restoring
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import changes, copying

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.core.database import backup_format
-from cloudgrpc.core.database.backup_format import DIGEST_BYTES, FORMAT, BackupHeader, BackupTableHeading, TableRows
+from cloudgrpc.core.backups import backup_format
+from cloudgrpc.core.backups.backup_format import DIGEST_BYTES, FORMAT, BackupHeader, BackupTableHeading, TableRows
 from cloudgrpc.core.encryption.rotation import parse_master_keys
 from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.database import backup, restoring
+from cloudgrpc.meta.backups import backup, restoring
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.meta.models import DATABASE
 from support.metadata import generated

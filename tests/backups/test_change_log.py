@@ -7,9 +7,9 @@ import subprocess
 import pytest
 
 from backups.test_node_backups import SETTINGS, back_up, lose_database, pieces, reopen
-from cloudgrpc.actions.database.log_maintenance import BUSY_INTERVAL_RUNS
-from cloudgrpc.core.database.change_log import MAX_SEGMENTS
-from cloudgrpc.core.database.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
+from cloudgrpc.actions.backups.log_maintenance import BUSY_INTERVAL_RUNS
+from cloudgrpc.core.backups.change_log import MAX_SEGMENTS
+from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.core.monitoring.admin_warnings import ChangesUnsaved
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER

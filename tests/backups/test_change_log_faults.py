@@ -14,8 +14,8 @@ import pytest
 
 from backups.test_change_log import compare_nodes, pass_hours, recover_and_list, stored_pieces, upload_and_log
 from backups.test_node_backups import lose_database
-from cloudgrpc.core.database.change_log import MAX_SEGMENTS, MIN_OUTGROWN_BYTES
-from cloudgrpc.core.database.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
+from cloudgrpc.core.backups.change_log import MAX_SEGMENTS, MIN_OUTGROWN_BYTES
+from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.errors import Exit
 from support.acknowledged_files import seeded_rng
 from support.clients.admin_cli import admin, admin_json

@@ -9,12 +9,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from cloudgrpc.core.database import backup_format
+from cloudgrpc.core.backups import backup_format
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import account_admin
 from cloudgrpc.meta.accounts.models import SiteSetting
-from cloudgrpc.meta.database import backup, change_log, change_marks, change_triggers, log_compaction, node_backups
-from cloudgrpc.meta.database.restoring import read_parts
+from cloudgrpc.meta.backups import backup, change_log, change_marks, change_triggers, log_compaction, node_backups
+from cloudgrpc.meta.backups.restoring import read_parts
 from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.models import key_of
 from support.metadata.backups import another_database, find_faults, restore

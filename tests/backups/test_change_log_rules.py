@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 
 import pytest
 
-from cloudgrpc.core.database.change_log import MAX_SEGMENTS, find_paths, has_outgrown, replaces, select_for_merge
-from cloudgrpc.core.database.retention import RestorePointRecord, find_obsolete
+from cloudgrpc.core.backups.change_log import MAX_SEGMENTS, find_paths, has_outgrown, replaces, select_for_merge
+from cloudgrpc.core.backups.retention import RestorePointRecord, find_obsolete
 
 pytestmark = pytest.mark.quick
 

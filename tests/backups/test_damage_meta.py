@@ -8,12 +8,12 @@ from itertools import product
 
 import pytest
 
-from cloudgrpc.core.database import backup_format
-from cloudgrpc.core.database.backup_format import FORMAT, BackupHeader, BackupTableHeading, TableRows
-from cloudgrpc.core.database.key_check import ACCOUNT, VERSION, KeyCheck, StoredKey
+from cloudgrpc.core.backups import backup_format
+from cloudgrpc.core.backups.backup_format import FORMAT, BackupHeader, BackupTableHeading, TableRows
+from cloudgrpc.core.backups.key_check import ACCOUNT, VERSION, KeyCheck, StoredKey
 from cloudgrpc.core.encryption.sealing import AccountKey, Keyring
 from cloudgrpc.errors import DatabaseDamaged
-from cloudgrpc.meta.database import integrity
+from cloudgrpc.meta.backups import integrity
 from cloudgrpc.meta.db import is_postgres
 from cloudgrpc.meta.export.snapshot import open_backup
 from cloudgrpc.meta.models import DATABASE

@@ -8,7 +8,7 @@ import pytest
 
 from backups.test_change_log import compare_nodes, recover_and_list, stored_pieces, upload_and_log
 from backups.test_node_backups import back_up, pieces
-from cloudgrpc.core.database.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
+from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.settings import IDLE

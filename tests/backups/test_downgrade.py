@@ -13,7 +13,7 @@ import pytest
 
 from cloudgrpc.core.payments.offers import StorageOffer
 from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
-from cloudgrpc.meta.database import journal, money_replay
+from cloudgrpc.meta.backups import journal, money_replay
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import claims, downgrade_check, gifts, payment_admin, payment_rebuild, vouchers
 from cloudgrpc.meta.payments.claims import ClaimConfirmation
@@ -41,7 +41,7 @@ from pathlib import Path
 from cloudgrpc import __version__, config
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.meta import db, schema
-from cloudgrpc.meta.database import money_journal, restoring
+from cloudgrpc.meta.backups import money_journal, restoring
 from cloudgrpc.meta.encryption import sealing
 
 assert __version__ == "0.4.0"

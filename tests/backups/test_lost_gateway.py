@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.core.database.backup_format import BackupPacker
+from cloudgrpc.core.backups.backup_format import BackupPacker
 from cloudgrpc.errors import Exit
 from support.acknowledged_files import AcknowledgedFiles, BackgroundTraffic, check_integrity, seeded_rng
 from support.clients.admin_cli import admin, admin_json

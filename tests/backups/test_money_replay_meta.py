@@ -11,7 +11,7 @@ import pytest
 
 from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
 from cloudgrpc.meta.accounts import account_admin
-from cloudgrpc.meta.database import journal, money_replay
+from cloudgrpc.meta.backups import journal, money_replay
 from cloudgrpc.meta.payments import claims, payments, vouchers
 from cloudgrpc.meta.payments.claims import ClaimConfirmation
 from cloudgrpc.meta.payments.incoming import transactions

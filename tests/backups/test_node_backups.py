@@ -11,7 +11,7 @@ import requests
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.database.node_backups import SEGMENT_PREFIX, is_piece, next_name
+from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX, is_piece, next_name
 from cloudgrpc.errors import BackupUnreadable, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json

@@ -9,7 +9,7 @@ from contextlib import suppress
 import grpc
 import pytest
 
-from cloudgrpc.core.database.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
+from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.core.monitoring.admin_warnings import (
     BackupFailedWarning,
     BackupForged,

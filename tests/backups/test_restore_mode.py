@@ -8,7 +8,7 @@ import pytest
 
 from cloudgrpc.core.payments.payment_states import CampayHistoryEntry, PaymentState
 from cloudgrpc.errors import NotReconciled, NotRestored
-from cloudgrpc.meta.database import restore_mode
+from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.nodes import nodes
@@ -20,7 +20,7 @@ from support.metadata.meta_database import HOUR, Meta
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.meta.database.restore_mode import Reconciliation
+    from cloudgrpc.meta.backups.restore_mode import Reconciliation
 
 pytestmark = pytest.mark.quick
 

@@ -11,13 +11,13 @@ import pytest
 
 from cloudgrpc.admin.commands.restored_access import format_revocations
 from cloudgrpc.core.accounts.site import SiteSettings
+from cloudgrpc.core.backups.revocations import RevocationKind, stricter_terms
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.database.revocations import RevocationKind, stricter_terms
 from cloudgrpc.core.files.link_policy import LinkOptions, LinkPolicy
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.database import journal, money_replay, restored_access, restoring, revocation_replay, revocations
+from cloudgrpc.meta.backups import journal, money_replay, restored_access, restoring, revocation_replay, revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.links import albums, links, reports

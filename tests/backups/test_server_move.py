@@ -13,7 +13,7 @@ from contextlib import ExitStack
 import grpc
 import pytest
 
-from cloudgrpc.core.database.node_backups import MARK_PREFIX, mark_id
+from cloudgrpc.core.backups.node_backups import MARK_PREFIX, mark_id
 from cloudgrpc.errors import Exit
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb

@@ -7,11 +7,10 @@ from dataclasses import replace
 
 import pytest
 
-from cloudgrpc.actions.database.backup_reader import BackupReader
-from cloudgrpc.actions.database.sealed_files import SealedFile, SealedFileListing
-from cloudgrpc.core.clock import DAY_US, SECOND_US
-from cloudgrpc.core.database.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX, BackupManifest, BackupPiece
-from cloudgrpc.core.database.timelines import (
+from cloudgrpc.actions.backups.backup_reader import BackupReader
+from cloudgrpc.actions.backups.sealed_files import SealedFile, SealedFileListing
+from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX, BackupManifest, BackupPiece
+from cloudgrpc.core.backups.timelines import (
     MAX_WRITERS,
     LogPoint,
     compute_expiry,
@@ -19,6 +18,7 @@ from cloudgrpc.core.database.timelines import (
     is_brief_failover,
     is_brief_loss,
 )
+from cloudgrpc.core.clock import DAY_US, SECOND_US
 
 pytestmark = pytest.mark.quick
 

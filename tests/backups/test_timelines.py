@@ -21,8 +21,8 @@ from backups.test_damaged_copies import flip_last_bit
 from backups.test_node_backups import SETTINGS as ROUNDS_BY_THEMSELVES
 from backups.test_node_backups import back_up, lose_database, pieces, reopen
 from backups.test_payment_recovery import redeem
-from cloudgrpc.core.database.change_log import MAX_SEGMENTS
-from cloudgrpc.core.database.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
+from cloudgrpc.core.backups.change_log import MAX_SEGMENTS
+from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.errors import BackupUnreadable, Exit
 from support.clients.admin_cli import admin, admin_exit_code, admin_json, warning_codes
 from support.clients.grpc_user import rejected

@@ -17,7 +17,7 @@ import pytest
 
 from cloudgrpc import cli
 from cloudgrpc.doctor import checks_folder, checks_machine, role
-from cloudgrpc.meta.database import inspection
+from cloudgrpc.meta.backups import inspection
 from cloudgrpc.trust.certificate_authority import DAY_S, CertificateAuthority
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import certify

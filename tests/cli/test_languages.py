@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import cli, languages
-from cloudgrpc.core.database import database_url
+from cloudgrpc.core import database_url
 from cloudgrpc.core.monitoring.admin_warnings import NodeOfflineWarning
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.doctor import findings, role

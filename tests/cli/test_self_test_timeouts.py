@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from cloudgrpc.about import self_test
 from cloudgrpc.errors import SelfTestFailed
+from cloudgrpc.servers.demo import self_test
 
 pytestmark = pytest.mark.quick
 

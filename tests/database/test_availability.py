@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta import db, schema
-from cloudgrpc.meta.database import backup, inspection, restoring
+from cloudgrpc.meta.backups import backup, inspection, restoring
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_transactions import MAX_LOCK_WAIT_S
 from support.metadata.meta_database import Meta, database_settings, opened

@@ -17,7 +17,7 @@ from cloudgrpc import config
 from cloudgrpc.doctor import checks_database
 from cloudgrpc.errors import DatabaseUnavailable, SettingsWrong
 from cloudgrpc.meta import db
-from cloudgrpc.meta.database import inspection
+from cloudgrpc.meta.backups import inspection
 from support.clients.admin_cli import admin
 from support.metadata.meta_database import database_settings, opened
 from support.program import HOST

@@ -24,8 +24,8 @@ from cloudgrpc.errors import (
     RowNotCopied,
 )
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.database import comparison, copy_target
-from cloudgrpc.meta.database.sqlite_source import SqliteSource
+from cloudgrpc.meta.backups import comparison, copy_target
+from cloudgrpc.meta.backups.sqlite_source import SqliteSource
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event

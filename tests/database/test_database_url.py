@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.core.database.database_url import DatabaseAddress, parse
+from cloudgrpc.core.database_url import DatabaseAddress, parse
 from cloudgrpc.errors import UsageWrong
 
 pytestmark = pytest.mark.quick

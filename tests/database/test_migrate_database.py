@@ -17,7 +17,7 @@ import pytest
 
 from cloudgrpc import cli
 from cloudgrpc.errors import Exit
-from cloudgrpc.meta.database import copy_target
+from cloudgrpc.meta.backups import copy_target
 from cloudgrpc.meta.models import DATABASE
 from support.settings import IDLE
 from support.waiting import wait_until
@@ -41,7 +41,7 @@ KILL_MID_COPY_SCRIPT = """
 import os
 import signal
 from cloudgrpc import cli
-from cloudgrpc.meta.database import copy_target
+from cloudgrpc.meta.backups import copy_target
 
 copy_in, copied = copy_target._copy_in, []
 

@@ -12,8 +12,8 @@ import pytest
 from cloudgrpc.core.accounts.admin_roles import AdminRole
 from cloudgrpc.core.files.name_patterns import NamePattern
 from cloudgrpc.meta.accounts import account_admin, accounts, admin_keys, closed_accounts, exports, users
+from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
-from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.db import is_postgres, now
 from cloudgrpc.meta.encryption import plain_data, sealing
 from cloudgrpc.meta.encryption.plain_data import CopyRequirement, EncryptedChunk

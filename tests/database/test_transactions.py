@@ -18,6 +18,7 @@ import pytest
 from cloudgrpc import config
 from cloudgrpc.errors import DatabaseUnavailable, Missing, SqliteTooOld
 from cloudgrpc.meta import db as meta_db
+from cloudgrpc.meta import sqlite_writer
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
@@ -134,7 +135,7 @@ def test_failed_first_write_of_batch_is_rolled_back_alone(sqlite: Meta) -> None:
 
 
 def test_large_write_is_not_finished_inside_savepoint(sqlite: Meta) -> None:
-    series = f"SELECT 0 UNION ALL SELECT n + 1 FROM series WHERE n < {meta_db.MAX_CHANGED_ROWS}"
+    series = f"SELECT 0 UNION ALL SELECT n + 1 FROM series WHERE n < {sqlite_writer.MAX_CHANGED_ROWS}"
 
     def large_write() -> int:
         DATABASE.execute_sql(f"WITH RECURSIVE series (n) AS ({series}) INSERT INTO lease SELECT n, '', 0 FROM series")
@@ -146,14 +147,14 @@ def test_large_write_is_not_finished_inside_savepoint(sqlite: Meta) -> None:
     calls = [functools.partial(add_lease, "before"), large_write, functools.partial(add_lease, "after")]
     # The large write gets a new transaction, so only its own two statements follow the BEGIN.
     assert run_in_one_batch(sqlite, [("", work) for work in calls]) == ["before", 2, "after"]
-    assert len(sqlite.run(list_leases)) == meta_db.MAX_CHANGED_ROWS + 4
+    assert len(sqlite.run(list_leases)) == sqlite_writer.MAX_CHANGED_ROWS + 4
 
 
 def test_slow_writes_of_one_account_let_other_accounts_go_first(sqlite: Meta) -> None:
     order = []
 
     def slow_write() -> None:
-        until_s = time.thread_time() + 1.1 * meta_db.COMMIT_AFTER_CPU_S
+        until_s = time.thread_time() + 1.1 * sqlite_writer.COMMIT_AFTER_CPU_S
         while time.thread_time() < until_s:
             pass
         order.append("slow")

@@ -8,10 +8,10 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from cloudgrpc import config
-from cloudgrpc.actions.database.backup_reader import BackupReader
+from cloudgrpc.actions.backups.backup_reader import BackupReader
 from cloudgrpc.chunks.folder_reader import FolderReader
-from cloudgrpc.meta.database.backup import TABLES_WITH_KEYS, get_column_names, get_table_name
-from cloudgrpc.meta.database.restoring import read_parts
+from cloudgrpc.meta.backups.backup import TABLES_WITH_KEYS, get_column_names, get_table_name
+from cloudgrpc.meta.backups.restoring import read_parts
 from cloudgrpc.meta.models import key_of
 from cloudgrpc.servers.gateway.self_backup import sealing_keys
 from drive_model.drive import NODE_IDS, InvariantViolation

@@ -19,7 +19,7 @@ from cloudgrpc.errors import KeyDamaged, MasterKeyMissing, Missing
 from cloudgrpc.meta.accounts import accounts, closed_accounts, exports
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.database import restoring
+from cloudgrpc.meta.backups import restoring
 from cloudgrpc.meta.encryption import key_agreement, sealing
 from cloudgrpc.meta.files import changes, chunk_lists, copying, descriptions, file_search, files, folder_lists, versions
 from cloudgrpc.meta.files.copying import CopyTarget

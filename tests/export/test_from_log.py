@@ -8,7 +8,7 @@ import shutil
 import pytest
 
 from backups.test_change_log import stored_pieces, upload_and_log
-from cloudgrpc.core.database.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
+from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin
 from support.clients.file_transfers import MIB, content

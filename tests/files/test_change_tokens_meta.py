@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
-from cloudgrpc.core.database.backup_format import (
+from cloudgrpc.core.backups.backup_format import (
     DIGEST_BYTES,
     BackupHeader,
     BackupPacker,

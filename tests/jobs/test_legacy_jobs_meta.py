@@ -10,7 +10,7 @@ from datetime import UTC
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.core.database.backup_format import (
+from cloudgrpc.core.backups.backup_format import (
     FORMAT,
     BackupHeader,
     BackupPacker,
@@ -20,7 +20,7 @@ from cloudgrpc.core.database.backup_format import (
 from cloudgrpc.core.jobs import PREVIEW, VIDEO_COPY
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import notifications, sms
-from cloudgrpc.meta.database import restoring
+from cloudgrpc.meta.backups import restoring
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.photos import video_copies

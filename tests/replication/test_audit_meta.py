@@ -14,7 +14,7 @@ import pytest
 from cloudgrpc.actions.replication.audit import ChunkAudit
 from cloudgrpc.core.replication.repair import CopyOrder
 from cloudgrpc.errors import NodeNotOffline
-from cloudgrpc.meta.database import backup
+from cloudgrpc.meta.backups import backup
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes, versions
 from cloudgrpc.meta.models import new_id

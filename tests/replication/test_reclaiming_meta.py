@@ -11,9 +11,9 @@ from cloudgrpc.core.clock import ClockState
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication.pool import MIN_COUNTED_CHUNK_BYTES, PoolUsage, excess_bytes
 from cloudgrpc.errors import DriveRestored
+from cloudgrpc.meta.backups import node_backups, recent_backups
+from cloudgrpc.meta.backups.backup import BackupResult
 from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.database import node_backups, recent_backups
-from cloudgrpc.meta.database.backup import BackupResult
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes, copying
 from cloudgrpc.meta.models import new_id

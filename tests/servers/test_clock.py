@@ -22,8 +22,8 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import ClockDiffers
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import closed_accounts, rate_limits
+from cloudgrpc.meta.backups.backup import get_column_names
 from cloudgrpc.meta.clock import confirmed_time, timestamp_repair
-from cloudgrpc.meta.database.backup import get_column_names
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes

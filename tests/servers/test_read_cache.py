@@ -11,7 +11,7 @@ import pytest
 
 from backups.test_restore_mode import mark_restored
 from cloudgrpc.actions.accounts.site import SiteAdmin
-from cloudgrpc.actions.database.restore_mode import RestoreMode
+from cloudgrpc.actions.backups.restore_mode import RestoreMode
 from cloudgrpc.config import Config
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
 from cloudgrpc.errors import DriveRestored

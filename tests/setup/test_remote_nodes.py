@@ -33,7 +33,7 @@ def build_wheel(version):
         f"{info}/METADATA": f"Metadata-Version: 2.1\nName: cloudgrpc\nVersion: {version}\n".encode(),
         f"{info}/WHEEL": b"Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
         f"{info}/entry_points.txt": b"[console_scripts]\ncloudgrpc = cloudgrpc.cli:main\n",
-        "cloudgrpc/about/config.toml": (ROOT / "config.toml").read_bytes(),
+        "cloudgrpc/config/config.toml": (ROOT / "config.toml").read_bytes(),
     }
     for path in (ROOT / "cloudgrpc").rglob("*"):
         if path.is_file() and not {"__pycache__", "src", "node_modules"} & set(path.relative_to(ROOT).parts):

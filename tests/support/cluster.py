@@ -25,7 +25,7 @@ import grpc
 import psycopg2
 
 from cloudgrpc import config
-from cloudgrpc.core.database.node_backups import is_piece
+from cloudgrpc.core.backups.node_backups import is_piece
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs

@@ -13,16 +13,17 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.meta.db import MAX_CHANGED_ROWS, Database, is_postgres
+from cloudgrpc.meta.db import Database, is_postgres
 from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.meta.sqlite_writer import MAX_CHANGED_ROWS
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
 # Migrations, restores and the change log have to be atomic, and no user's request starts them.
 EXEMPT_MODULES = (
-    "cloudgrpc.actions.database.",
-    "cloudgrpc.meta.database.",
+    "cloudgrpc.actions.backups.",
+    "cloudgrpc.meta.backups.",
     "cloudgrpc.meta.schema",
     "cloudgrpc.servers.database.",
 )

@@ -34,7 +34,7 @@ from cloudgrpc.errors import (
     TooManyTries,
 )
 from cloudgrpc.meta.accounts import rate_limits
-from cloudgrpc.meta.database import restore_mode
+from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.nodes import certificates
 from cloudgrpc.meta.nodes.certificates import NewCertificate
 from cloudgrpc.system import clock

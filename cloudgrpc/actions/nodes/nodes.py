@@ -35,7 +35,7 @@ from cloudgrpc.errors import (
     NodeUnknown,
     PoolFull,
 )
-from cloudgrpc.meta.database import restore_mode
+from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import copies
 from cloudgrpc.system import clock

@@ -25,8 +25,8 @@ from cloudgrpc.core.payments.payment_states import (
     find_mismatch,
 )
 from cloudgrpc.errors import CampayDown, CloudError, PaymentsOff, ReferenceKnown, ReferenceTaken, ReferenceWrong
+from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.clock.confirmed_time import earliest_now
-from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.payments import payment_rebuild, payments, webhook_calls
 from cloudgrpc.system import clock
 from cloudgrpc.system.shielding import shielded

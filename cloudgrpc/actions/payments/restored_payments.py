@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.payments.payment_states import GIVE_UP_US
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.database import restore_mode
+from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:

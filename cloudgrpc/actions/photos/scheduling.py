@@ -24,7 +24,7 @@ from cloudgrpc.system.shielding import shielded
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
 
-    from cloudgrpc.actions.database.restore_mode import RestoreMode
+    from cloudgrpc.actions.backups.restore_mode import RestoreMode
     from cloudgrpc.actions.maintenance import Step
     from cloudgrpc.actions.photos.preview_generation import PreviewGenerator
     from cloudgrpc.actions.photos.sidecar_files import SidecarFiles

@@ -15,7 +15,7 @@ from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.photos import photo_dates
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.database.restore_mode import RestoreMode
+    from cloudgrpc.actions.backups.restore_mode import RestoreMode
     from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.actions.transfers.upload_receiver import TransferContext

@@ -26,7 +26,7 @@ from cloudgrpc.meta.photos import video_copies
 from cloudgrpc.meta.photos.video_copies import VideoCopyLimits
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.database.restore_mode import RestoreMode
+    from cloudgrpc.actions.backups.restore_mode import RestoreMode
     from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.actions.maintenance import Step
     from cloudgrpc.actions.photos.preview_generation import PreviewGenerator

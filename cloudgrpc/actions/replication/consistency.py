@@ -14,7 +14,7 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.database.node_backups import exclude_pieces
+from cloudgrpc.core.backups.node_backups import exclude_pieces
 from cloudgrpc.core.replication.consistency import FindingLevel, find_under_replicated, find_unknown_files
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.replication import consistency

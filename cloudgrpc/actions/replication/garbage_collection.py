@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.base import require_checksum
-from cloudgrpc.core.database.node_backups import exclude_pieces
+from cloudgrpc.core.backups.node_backups import exclude_pieces
 from cloudgrpc.core.nodes import disk_spindown
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError
-from cloudgrpc.meta.database import restore_mode
+from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import orphans, scrubs

@@ -13,7 +13,7 @@ from cloudgrpc.actions.replication.garbage_collection import DELETE_BATCH_SIZE, 
 from cloudgrpc.core.accounts.item_limits import DELETED_CHUNKS
 from cloudgrpc.core.replication.pool import excess_bytes, pool_excess_bytes, unused_limit_bytes
 from cloudgrpc.errors import DatabaseDamaged
-from cloudgrpc.meta.database import recent_backups
+from cloudgrpc.meta.backups import recent_backups
 from cloudgrpc.meta.files import versions
 from cloudgrpc.meta.files.tree import split_batches
 from cloudgrpc.meta.replication import reclaiming

@@ -31,7 +31,7 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.database.backup_scrub import BackupScrubber
+    from cloudgrpc.actions.backups.backup_scrub import BackupScrubber
     from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Upkeep
     from cloudgrpc.core.replication.scrub import ExpectedChunk

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.database import backup_format
+from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import BackupUnreadable, LocalFile, NameTaken
 from cloudgrpc.system.files import write_private

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file, common
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import NotOffered, UsageWrong
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes

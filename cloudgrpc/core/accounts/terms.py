@@ -17,7 +17,7 @@ from cloudgrpc.core.accounts.custom_texts import FRENCH
 from cloudgrpc.core.accounts.earlier_terms import EARLIER_WORDINGS
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.site import SiteSettings
-from cloudgrpc.core.database.node_backups import retention_s
+from cloudgrpc.core.backups.node_backups import retention_s
 from cloudgrpc.languages import ENGLISH, TranslatableText
 
 DAY_S = 86_400

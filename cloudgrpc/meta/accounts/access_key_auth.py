@@ -16,7 +16,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.accounts.accounts import ACCOUNT_COLUMNS, AccountRow, Caller, check_enabled
 from cloudgrpc.meta.accounts.models import AccessKey, Account
-from cloudgrpc.meta.database import restore_mode
+from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.db import clock_column, now
 from cloudgrpc.meta.files import tree
 

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.access_keys import FIRST_USE_TIMEOUT_US
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import (
     AccessKeyTaken,
@@ -25,7 +25,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.meta.accounts import users
 from cloudgrpc.meta.accounts.models import AccessKey, Account
-from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes, tree

@@ -8,7 +8,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.notifications import AccountCreatedNotification, AccountRemovedNotification
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
@@ -25,7 +25,7 @@ from cloudgrpc.meta.accounts import (
     users,
 )
 from cloudgrpc.meta.accounts.models import Account, Session
-from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import preconditions

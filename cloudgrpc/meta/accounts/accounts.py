@@ -29,8 +29,8 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import invitations, mailboxes, overcommit, pairing, rate_limits
 from cloudgrpc.meta.accounts.email_budget import EmailGrant
 from cloudgrpc.meta.accounts.models import Account, OperatorLink, OtpChallenge, Proof, Session, UsedChallenge
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files.models import Entry

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota, sessions
 from cloudgrpc.meta.accounts.accounts import use_proof
@@ -21,8 +21,8 @@ from cloudgrpc.meta.accounts.models import (
     Passkey,
     Session,
 )
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import authors, entry_updates, tree

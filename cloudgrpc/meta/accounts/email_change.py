@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import NOTIFICATION_TYPES, EmailChangedNotification
 from cloudgrpc.core.accounts.site import DOMAIN
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import EmailTaken, SessionEnded
 from cloudgrpc.meta.accounts import invitations, mailboxes, notifications, overcommit, sessions, site
 from cloudgrpc.meta.accounts.accounts import check_enabled, revoke_sign_in_link, use_proof
 from cloudgrpc.meta.accounts.models import Account, Notice
-from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import authors

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import InvitationNotification
 from cloudgrpc.core.accounts.site import CLOSED
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import JoiningClosed, Missing, NotInvited
 from cloudgrpc.meta.accounts import notifications, overcommit, site
 from cloudgrpc.meta.accounts.models import Account, Invitation, Notice
-from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 

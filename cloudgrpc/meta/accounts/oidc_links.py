@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import OidcLinkedNotification
 from cloudgrpc.core.accounts.oidc import NextStep
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import OidcEmailUnverified, OidcFailed, OidcLinkTaken
 from cloudgrpc.meta.accounts import accounts, invitations, notifications
 from cloudgrpc.meta.accounts.models import Account, OidcLink, Session
-from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree

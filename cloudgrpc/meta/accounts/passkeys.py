@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import PasskeyAddedNotification
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import PasskeyRefused, TooManyPasskeys
 from cloudgrpc.meta.accounts import accounts, notifications
 from cloudgrpc.meta.accounts.models import Account, Passkey, Session
-from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree

@@ -80,7 +80,7 @@ from cloudgrpc.meta.accounts.models import (
     Session,
     UsedChallenge,
 )
-from cloudgrpc.meta.database.models import AbandonedTimeline, Backup, ChangeLog, NodeBackup
+from cloudgrpc.meta.backups.models import AbandonedTimeline, Backup, ChangeLog, NodeBackup
 from cloudgrpc.meta.files.models import Entry, Rewind, RewindHold
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.jobs.models import Job

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.database.key_check import ACCOUNT, VERSION, KeyCheck, StoredKey
+from cloudgrpc.core.backups.key_check import ACCOUNT, VERSION, KeyCheck, StoredKey
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import disable_timeouts, rows
 from cloudgrpc.meta.encryption import sealing

@@ -15,11 +15,11 @@ from enum import StrEnum
 from operator import itemgetter
 from typing import TYPE_CHECKING, NamedTuple
 
-from cloudgrpc.core.database.backup_format import BackupHeader, TableRows
+from cloudgrpc.core.backups.backup_format import BackupHeader, TableRows
 from cloudgrpc.core.files.exported_account import FORMAT, ExportedAccount, ExportedAlbum, ExportedCaption
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import LocalFile
-from cloudgrpc.meta.database import restoring
+from cloudgrpc.meta.backups import restoring
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

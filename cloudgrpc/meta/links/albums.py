@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, Case, fn
 
 from cloudgrpc.core.accounts import item_limits
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.photos import search
 from cloudgrpc.errors import AlbumFull, AlbumUnknown, InvalidField, TooManyAlbums
 from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import change_tokens, descriptions, tree
 from cloudgrpc.meta.files.ancestry import Ancestry

@@ -9,14 +9,14 @@ from peewee import JOIN
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import item_limits
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import InvalidField, LinksSuspended, LinkUnknown, TooManyLinks
 from cloudgrpc.meta.accounts import quota, users
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import preconditions, tree

@@ -14,11 +14,11 @@ from peewee import fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import notifications as words
 from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import InvalidField, LinkEnded, LinkUnknown, TooManyCalls
 from cloudgrpc.meta.accounts import notifications, rate_limits, users
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree

@@ -9,16 +9,16 @@ from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.rate_limit import per_hour
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.core.files.link_downloads import VisitorDownloadCount, is_continuation
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS, LinkOptions
 from cloudgrpc.errors import LinkEnded, LinkUsedUp
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree

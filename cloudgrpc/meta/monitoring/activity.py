@@ -9,7 +9,7 @@ from peewee import Select, fn
 
 from cloudgrpc.core.jobs import KINDS
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.database.models import ChangeLog
+from cloudgrpc.meta.backups.models import ChangeLog
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.jobs.models import Job

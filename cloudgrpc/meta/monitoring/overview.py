@@ -11,8 +11,8 @@ from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.accounts.users import IS_NOT_REMOVED
+from cloudgrpc.meta.backups import node_backups
 from cloudgrpc.meta.clock import confirmed_time, uptime
-from cloudgrpc.meta.database import node_backups
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes import nodes

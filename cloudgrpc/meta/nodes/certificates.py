@@ -8,8 +8,8 @@ from typing import Any
 from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.clock import TOLERANCE_US
-from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.core.monitoring.admin_warnings import from_certificate_expiry
 from cloudgrpc.core.nodes.certificate_expiry import (
     REJOIN_GRACE_US,
@@ -27,9 +27,9 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import rate_limits
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.clock import uptime
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event

@@ -48,8 +48,8 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import notifications, overcommit, rate_limits
 from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.payments import crediting, payments, plans

@@ -10,7 +10,7 @@ from peewee import SQL, fn
 from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.errors import CloudError, Missing
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.database.restore_mode import is_read_only
+from cloudgrpc.meta.backups.restore_mode import is_read_only
 from cloudgrpc.meta.files import chunk_lists, files, purging, tree
 from cloudgrpc.meta.files.models import Extent
 from cloudgrpc.meta.photos import media, thumbnails

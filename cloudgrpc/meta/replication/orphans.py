@@ -21,9 +21,9 @@ from cloudgrpc.core.clock import TOLERANCE_US
 from cloudgrpc.core.replication.placement import wanted_copies
 from cloudgrpc.errors import NodeUnknown
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.backups.abandoned_timelines import deletion_cutoff
+from cloudgrpc.meta.backups.restore_mode import is_read_only
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.database.abandoned_timelines import deletion_cutoff
-from cloudgrpc.meta.database.restore_mode import is_read_only
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files.models import Extent

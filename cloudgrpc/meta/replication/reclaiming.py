@@ -14,10 +14,10 @@ from peewee import SQL, Case, Expression, fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.pool import MIN_COUNTED_CHUNK_BYTES
 from cloudgrpc.errors import DriveRestored
+from cloudgrpc.meta.backups.models import Backup
+from cloudgrpc.meta.backups.recent_backups import refers_to_chunk, was_used_in_backup
+from cloudgrpc.meta.backups.restore_mode import is_read_only, is_restored
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.database.models import Backup
-from cloudgrpc.meta.database.recent_backups import refers_to_chunk, was_used_in_backup
-from cloudgrpc.meta.database.restore_mode import is_read_only, is_restored
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event

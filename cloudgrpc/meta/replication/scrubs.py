@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.database.node_backups import is_piece
+from cloudgrpc.core.backups.node_backups import is_piece
 from cloudgrpc.core.replication import scrub
 from cloudgrpc.core.replication.scrub import ExpectedChunk, NodeProofHistory, ProofResult
 from cloudgrpc.errors import NodeUnknown
-from cloudgrpc.meta.database.restore_mode import is_read_only
+from cloudgrpc.meta.backups.restore_mode import is_read_only
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree

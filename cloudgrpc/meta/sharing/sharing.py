@@ -13,7 +13,7 @@ from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.accounts.email_priority import WITHOUT_STORAGE, EmailPriority
 from cloudgrpc.core.accounts.notifications import ShareReceived
 from cloudgrpc.core.accounts.rate_limit import per_day
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED, WAITING
 from cloudgrpc.core.units import rfc3339
@@ -21,8 +21,8 @@ from cloudgrpc.errors import InvalidField, ShareUnknown, TooManyShares
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import email_budget, notifications, quota, rate_limits
 from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import change_tokens, tree

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.core.clock import MINUTE_US
-from cloudgrpc.meta.database import node_backups
+from cloudgrpc.meta.backups import node_backups
 from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.replication.models import Chunk, Copy

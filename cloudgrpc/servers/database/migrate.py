@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc import config as settings
-from cloudgrpc.core.database.database_url import parse
+from cloudgrpc.core.database_url import parse
 from cloudgrpc.errors import CopyLeft, DatabaseInUse, DatabaseUnavailable, FolderInUse, UsageWrong
 from cloudgrpc.meta import connection, db
-from cloudgrpc.meta.database import comparison, copy_target
-from cloudgrpc.meta.database.sqlite_source import SqliteSource
+from cloudgrpc.meta.backups import comparison, copy_target
+from cloudgrpc.meta.backups.sqlite_source import SqliteSource
 from cloudgrpc.servers.data_folder import check_database, lock_data_folder
 from cloudgrpc.terminal.terminal import ProgressLine, check_can_ask, confirm_change
 

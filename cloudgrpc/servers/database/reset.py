@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import DatabaseInUse, DatabasePrecious, FolderInUse
 from cloudgrpc.meta import db
-from cloudgrpc.meta.database import database_reset
+from cloudgrpc.meta.backups import database_reset
 from cloudgrpc.servers.data_folder import check_database, lock_data_folder
 from cloudgrpc.terminal.terminal import check_can_ask, confirm_by_name
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.database.database_reset import DatabaseContents
+    from cloudgrpc.meta.backups.database_reset import DatabaseContents
 
 DONE_MESSAGE = """The database is now empty. The next gateway to start with it will create a new cluster.
 Keep the node folders and secrets/. Backups don't include file contents, so a restore needs both.

@@ -9,7 +9,7 @@ from cloudgrpc import __version__
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import LocalFile
 from cloudgrpc.meta import db, schema_steps
-from cloudgrpc.meta.database import database_reset, snapshots, upgrade_backup
+from cloudgrpc.meta.backups import database_reset, snapshots, upgrade_backup
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.servers.data_folder import check_database
 from cloudgrpc.servers.database.reset import exclusive_access

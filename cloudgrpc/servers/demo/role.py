@@ -190,21 +190,23 @@ def _join_args(trust: DemoCertificates | None, name: str) -> list[str]:
 def run(config: Config, args: argparse.Namespace) -> int:
     """Run `cloudgrpc demo-cluster`.
 
-    `args` provides nodes, gateway_port, node_port, tls, data_dir, config, log_level and self_test (the test function,
-    or false).
+    `args` provides nodes, gateway_port, node_port, tls, data_dir, config, log_level and self_test.
     """
     for signum in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(signum, debounce_signal(_interrupt))
     with _use_data_folder(config, args) as folder:
         plan = build_plan(config, args, folder)
         trust = DemoCertificates(_with_folder(config, folder)) if plan.cluster_port else None
-        environment = build_environment(config, plan, bool(args.self_test))
+        environment = build_environment(config, plan, args.self_test)
         cluster = DemoCluster(plan, _common_args(args, folder), environment, _print, trust=trust)
         try:
             cluster.start()
             threading.Thread(target=cluster.supervisor.watch, name="watch", daemon=True).start()
             if args.self_test:
-                return int(args.self_test(cluster, cluster_secret(_with_folder(config, folder))))
+                # Imported here, because an ordinary demo doesn't need the client library.
+                from cloudgrpc.servers.demo import self_test
+
+                return self_test.run(cluster, cluster_secret(_with_folder(config, folder)))
             _print(_startup_message(plan, trust, cluster))
             while True:
                 # Keep each sleep short, because a signal won't interrupt it if the signal arrives just beforehand or is

@@ -17,8 +17,8 @@ from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import DatabaseUnavailable, MasterKeyElsewhere, SettingsWrong
 from cloudgrpc.meta import connection, db, schema
 from cloudgrpc.meta.accounts import site_time_zone
+from cloudgrpc.meta.backups import change_log
 from cloudgrpc.meta.clock import liveness
-from cloudgrpc.meta.database import change_log
 from cloudgrpc.meta.encryption import key_agreement, sealing
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.network import home_address, rpc

@@ -15,12 +15,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
+from cloudgrpc.core.backups.node_backups import retention_s
 from cloudgrpc.core.clock import SECOND_US
-from cloudgrpc.core.database.node_backups import retention_s
 from cloudgrpc.errors import LocalFile, UpgradeBackupFailed
 from cloudgrpc.meta import schema, schema_steps
+from cloudgrpc.meta.backups import database_reset, recent_backups, upgrade_backup
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.database import database_reset, recent_backups, upgrade_backup
 from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS, UPGRADE_TEST_MARKER
 from cloudgrpc.system import files
 from cloudgrpc.system.flushing import flush_folder

@@ -22,7 +22,7 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta.accounts import account_admin, accounts, exports, oidc_links, sessions
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.database import backup, journal, restoring, revocation_replay
+from cloudgrpc.meta.backups import backup, journal, restoring, revocation_replay
 from support.metadata.backups import another_database
 from support.metadata.meta_database import session, visitor
 

@@ -14,7 +14,7 @@ from cloudgrpc.core.payments.payment_ids import to_external_reference
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta.accounts import accounts
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.database import restore_mode
+from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.payments.models import Payment
 from support.metadata.backups import another_database, back_up, restore
 from support.metadata.payments import ADMIN, TIER, TIER_BYTES, PaymentHarness
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Campay
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.database.restore_mode import Reconciliation
+    from cloudgrpc.meta.backups.restore_mode import Reconciliation
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

@@ -9,7 +9,7 @@ import pytest
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
 from cloudgrpc.meta.accounts import site
-from cloudgrpc.meta.database import money_replay
+from cloudgrpc.meta.backups import money_replay
 from cloudgrpc.meta.monitoring import cluster_totals, overview
 from cloudgrpc.meta.payments import payment_lists, payment_rebuild, payments, shop_report, vouchers
 from cloudgrpc.meta.payments.models import Payment, Voucher

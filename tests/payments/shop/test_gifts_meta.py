@@ -14,7 +14,7 @@ from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
 from cloudgrpc.errors import NoGiftToSend, PaymentUnknown, SoldOut, TransactionClaimed, VoucherUnknown, VoucherUsed
 from cloudgrpc.meta.accounts import account_admin, overcommit
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.database import money_replay
+from cloudgrpc.meta.backups import money_replay
 from cloudgrpc.meta.payments import (
     claim_lists,
     claims,

@@ -26,8 +26,8 @@ from cloudgrpc.meta.accounts import (
     overcommit,
 )
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.meta.backups import money_replay
 from cloudgrpc.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
-from cloudgrpc.meta.database import money_replay
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import (
     deletion_countdowns,

@@ -29,7 +29,7 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta.accounts import closed_accounts, overcommit
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.database import money_replay, restore_mode
+from cloudgrpc.meta.backups import money_replay, restore_mode
 from cloudgrpc.meta.payments import claim_lists, claims, deletion_countdowns, payment_numbers, payments, plans
 from cloudgrpc.meta.payments.claims import ClaimConfirmation
 from support.metadata.backups import another_database, back_up, find_faults, journal_records, restore

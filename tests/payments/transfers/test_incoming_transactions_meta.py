@@ -12,7 +12,7 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import ClaimChanged, ForwarderKeyWrong, TransactionUsed
 from cloudgrpc.meta.accounts import closed_accounts
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.database import money_replay, restore_mode, revocation_replay
+from cloudgrpc.meta.backups import money_replay, restore_mode, revocation_replay
 from cloudgrpc.meta.payments import claims, payment_admin
 from cloudgrpc.meta.payments.claims import ClaimConfirmation
 from cloudgrpc.meta.payments.incoming import forwarder, transactions

@@ -12,7 +12,7 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.incoming.balances import MAX_MISFITS, PLACEHOLDER_PREFIX
 from cloudgrpc.core.payments.incoming.forwarder import hash_key
 from cloudgrpc.errors import TransactionUnknown, TransactionUsed
-from cloudgrpc.meta.database import money_replay, restore_mode, revocation_replay
+from cloudgrpc.meta.backups import money_replay, restore_mode, revocation_replay
 from cloudgrpc.meta.payments import claims, payments
 from cloudgrpc.meta.payments.incoming import learning, transactions
 from cloudgrpc.meta.payments.matching import auto_confirm

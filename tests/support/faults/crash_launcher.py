@@ -27,7 +27,7 @@ from cloudgrpc import cli
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.chunks.replicated import ReplicatedStore
 from cloudgrpc.integrations.campay.client import CampayClient
-from cloudgrpc.meta.database import node_backups, restoring
+from cloudgrpc.meta.backups import node_backups, restoring
 from cloudgrpc.meta.db import Database
 from cloudgrpc.meta.transfers import upload_commit
 

@@ -7,10 +7,10 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import config
-from cloudgrpc.core.database.backup_format import BackupDigestCheck
+from cloudgrpc.core.backups.backup_format import BackupDigestCheck
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.database import backup, journal, restoring
+from cloudgrpc.meta.backups import backup, journal, restoring
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import DATABASE, new_id
 from cloudgrpc.meta.payments.models import Payment, StorageGrant

@@ -9,8 +9,9 @@ import hashlib
 from typing import Any
 
 from cloudgrpc.meta import bulk
-from cloudgrpc.meta.db import WRITER_CACHE_KIB, disable_timeouts, is_postgres
+from cloudgrpc.meta.db import disable_timeouts, is_postgres
 from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.meta.sqlite_writer import WRITER_CACHE_KIB
 
 FILE_BYTES, CHUNKS, FOLDER_FILES = 9_999_999, 3, 100  # CHUNKS is per file
 

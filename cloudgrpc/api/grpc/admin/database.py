@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.units import format_minute, rfc3339
 from cloudgrpc.errors import BackupUnreadable, InvalidField
-from cloudgrpc.meta.database.restored_access import AccessSelection
+from cloudgrpc.meta.backups.restored_access import AccessSelection
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -17,16 +17,16 @@ if TYPE_CHECKING:
 
     import grpc
 
-    from cloudgrpc.actions.database.backups import Backups
-    from cloudgrpc.actions.database.node_backups import NodeBackups
-    from cloudgrpc.actions.database.recovery import ClusterRecovery
-    from cloudgrpc.actions.database.restore_mode import RestoreMode
-    from cloudgrpc.actions.database.server_move import ServerMove
-    from cloudgrpc.actions.database.timelines import Timelines
+    from cloudgrpc.actions.backups.backups import Backups
+    from cloudgrpc.actions.backups.node_backups import NodeBackups
+    from cloudgrpc.actions.backups.recovery import ClusterRecovery
+    from cloudgrpc.actions.backups.restore_mode import RestoreMode
+    from cloudgrpc.actions.backups.server_move import ServerMove
+    from cloudgrpc.actions.backups.timelines import Timelines
     from cloudgrpc.actions.replication.consistency import ConsistencyCheck, ConsistencyFinding
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.database.restore_mode import Reconciliation
-    from cloudgrpc.meta.database.restoring import BackupRestoreResult
+    from cloudgrpc.meta.backups.restore_mode import Reconciliation
+    from cloudgrpc.meta.backups.restoring import BackupRestoreResult
 
     Context = grpc.aio.ServicerContext[Any, Any]
 

@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 
     import grpc
 
+    from cloudgrpc.actions.backups.cluster_choice import ClusterChoice
+    from cloudgrpc.actions.backups.log_shipping import LogShipper
+    from cloudgrpc.actions.backups.restore_mode import RestoreMode
     from cloudgrpc.actions.clock_monitor import ClockMonitor
-    from cloudgrpc.actions.database.cluster_choice import ClusterChoice
-    from cloudgrpc.actions.database.log_shipping import LogShipper
-    from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.events.audit import RequestAudit
     from cloudgrpc.actions.nodes.gateway_list import GatewayList
     from cloudgrpc.actions.nodes.hostname_changes import HostnameChanges

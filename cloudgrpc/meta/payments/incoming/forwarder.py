@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.payments.incoming.forwarder import ForwardedSmsOutcome, ForwarderRules, ForwarderSettings
 from cloudgrpc.core.payments.incoming.transactions import OVERRIDING_HOLDS, TransactionHoldReason, TransactionSource
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import SiteSetting
-from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.payments.models import IncomingTransaction, LastDelivery, Wallet

@@ -17,7 +17,7 @@ from cloudgrpc.core.payments.incoming.transactions import CAP_HOLDS
 from cloudgrpc.core.payments.transfers import AmountDifferenceAction
 from cloudgrpc.errors import BuyerGone
 from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.database import restore_mode
+from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.payments import claim_lists, claims, payments
 from cloudgrpc.meta.payments.claims import ClaimConfirmation

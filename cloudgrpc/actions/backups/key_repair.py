@@ -1,0 +1,119 @@
+"""Replace damaged keys, in a backup or the live database, with good copies from earlier restore points.
+
+The change log ships a damaged key like any other change, but the full backups and earlier segments on the nodes still
+have the original.
+"""
+
+from __future__ import annotations
+
+import logging
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.backups import spool
+from cloudgrpc.actions.backups.backup_reader import in_thread
+from cloudgrpc.core.backups import backup_format
+from cloudgrpc.core.backups.key_check import KeyCheck, iter_keys, replace_keys
+from cloudgrpc.core.monitoring.admin_warnings import KeysDamaged
+from cloudgrpc.errors import BackupUnreadable
+from cloudgrpc.meta.backups.restoring import PIECE_BYTES, read_parts
+from cloudgrpc.meta.encryption import stored_keys
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Iterable
+
+    from cloudgrpc.actions.backups.backup_reader import BackupReader
+    from cloudgrpc.core.backups.key_check import StoredKey
+    from cloudgrpc.core.encryption.sealing import Keyring
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
+    from cloudgrpc.meta.db import Database
+
+log = logging.getLogger(__name__)
+
+
+class BackupKeyRepair:
+    """Repairs the keys in a backup before it's restored or exported."""
+
+    def __init__(self, reader: BackupReader, keyring: Keyring) -> None:
+        self._reader = reader
+        self._keyring = keyring
+        # How many keys were replaced in the last backup.
+        self.repaired_count = 0
+
+    async def repair(self, pieces: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
+        """Yield the backup with its keys repaired. Keys with no good copy are left unchanged.
+
+        Raises: BackupUnreadable, LocalFile.
+        """
+        with spool.opened(self._reader.folder) as file:
+            await spool.receive(file, pieces)
+            check = await in_thread(lambda: KeyCheck(self._keyring, iter_keys(read_parts(file))))
+            await _find_good_copies(self._reader, check)
+            self.repaired_count = len(check.replacements)
+            if check.replacements:
+                output = backup_format.write(replace_keys(read_parts(file, with_empty=True), check.replacements))
+            else:
+                file.seek(0)
+                output = iter(lambda: file.read(PIECE_BYTES), b"")
+            while (piece := await in_thread(lambda: next(output, None))) is not None:
+                yield piece
+
+
+class LiveKeyRepair:
+    """Repairs the keys in the gateway's own database, and warns about those that it can't repair."""
+
+    def __init__(self, database: Database, reader: BackupReader) -> None:
+        self._db = database
+        self._reader = reader
+        self._unrepaired: list[StoredKey] = []
+        # The nodes that have already been searched for the unrepaired keys, without success.
+        self._searched_ids: set[str] = set()
+        self._has_run = False
+
+    async def run(self, *, with_files: bool) -> int:
+        """Check all account keys, and return how many keys were replaced.
+
+        `with_files` also checks the file keys, which takes much longer.
+        """
+        # Always check file keys on the first run, so that any warning about them reappears after a restart.
+        with_files = with_files or not self._has_run
+        check = await self._db.read(stored_keys.check, with_files=with_files)
+        if (check.unrepaired or self._unrepaired) and not with_files:
+            # A replacement account key is verified against the account's file keys.
+            check = await self._db.read(stored_keys.check, with_files=True)
+        if check.unrepaired:
+            node_ids = {store.name for store, _ in await self._reader.bases.list_by_node()}
+            if check.unrepaired != self._unrepaired or not node_ids <= self._searched_ids:
+                await _find_good_copies(self._reader, check)
+                self._searched_ids = node_ids
+        if check.replacements:
+            await self._db.run(stored_keys.replace, check.replacements)
+            log.warning("replaced %d damaged encryption keys with good copies", len(check.replacements))
+        self._unrepaired = check.unrepaired
+        self._has_run = True
+        return len(check.replacements)
+
+    def has_unrecoverable_keys(self, holders: Iterable[set[str]]) -> bool:
+        """Return whether keys are still damaged after searching every backup.
+
+        `holders` contains, for each backup, the IDs of the nodes that store it.
+        """
+        return bool(self._unrepaired) and all(node_ids & self._searched_ids for node_ids in holders if node_ids)
+
+    async def concerns(self) -> list[AdminWarning]:
+        return [KeysDamaged(count=len(self._unrepaired))] if self._unrepaired else []
+
+
+async def _find_good_copies(reader: BackupReader, check: KeyCheck) -> None:
+    """Search the full backups and then the segments, newest first, until every damaged key has a replacement."""
+    for kind in (reader.bases, reader.segments):
+        if not check.unrepaired:
+            return
+        with spool.opened(reader.folder) as file:
+            for stored in (await kind.find()).files:
+                try:
+                    await spool.receive(file, kind.read(stored))
+                    await in_thread(lambda: check.find_replacements(iter_keys(read_parts(file))))
+                except BackupUnreadable:
+                    continue
+                if not check.unrepaired:
+                    return

@@ -1,0 +1,237 @@
+"""Restore a server, keeping any payments and revocations on the nodes that are newer than the restore point.
+
+An admin who deliberately rolls back wants the earlier files, but mustn't lose a payment or bring back revoked access.
+So payments and revocations are taken from the end of each timeline, and from journals left by earlier releases.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.backups import spool
+from cloudgrpc.actions.backups.key_repair import BackupKeyRepair
+from cloudgrpc.actions.backups.name_repair import rename_duplicates
+from cloudgrpc.core.backups.node_backups import next_name
+from cloudgrpc.core.clock import SECOND_US
+from cloudgrpc.errors import BackupUnreadable, MoveOutdated, NoNewerState
+from cloudgrpc.meta.backups import abandoned_timelines, money_replay, restore_mode, revocation_replay
+from cloudgrpc.meta.encryption import sealing, stored_keys
+from cloudgrpc.system import clock
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Collection
+
+    from cloudgrpc.actions.backups.backup_reader import RestorePoint, RestorePointListing
+    from cloudgrpc.actions.backups.backup_store import BackupStore
+    from cloudgrpc.actions.backups.backups import Backups
+    from cloudgrpc.actions.backups.sealed_files import SealedFile, SealedFileListing
+    from cloudgrpc.actions.backups.timelines import Timelines
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.core.backups.timelines import LogPoint
+    from cloudgrpc.meta.backups.journal import JournalRecords
+    from cloudgrpc.meta.backups.restoring import BackupRestoreResult
+    from cloudgrpc.meta.db import Database
+
+log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True)
+class _Replay:
+    """A completed replay: the restore it ran for, and the nodes that responded."""
+
+    restored_at: int
+    node_ids: set[str]
+
+
+class ClusterRecovery:
+    def __init__(
+        self, database: Database, backups: Backups, store: BackupStore, nodes: NodeRegistry, timelines: Timelines
+    ) -> None:
+        self._timelines = timelines
+        self._db = database
+        self._backups = backups
+        self._store = store
+        self._nodes = nodes
+        self._lock = asyncio.Lock()
+        self._last_replay: _Replay | None = None
+
+        # When the gateway stops waiting for more nodes, keyed by restore time.
+        self._deadlines_s: dict[int, float] = {}
+
+    async def restore_file(self, operator: AdminIdentity, pieces: AsyncIterator[bytes]) -> BackupRestoreResult:
+        """Restore a backup file supplied by an admin into this empty gateway. Raises as `Backups.restore`."""
+        later = []
+        if await self._db.read(restore_mode.is_awaiting_backup):
+            later = await self._read_before_restore(await self._store.find(), restored=None)
+        return await self._restore_with_good_keys(operator, pieces, later)
+
+    async def restore(
+        self, operator: AdminIdentity, name: str, *, is_move: bool = False, lost_ids: Collection[str] = ()
+    ) -> BackupRestoreResult:
+        """Restore this empty gateway from a restore point on the nodes.
+
+        Access keys are only restored if the restore point is definitely the latest, since an earlier one may contain
+        revoked keys. `is_move` means that the admin has named the final backup of a move, so unresponsive nodes can't
+        have a later one. `lost_ids` lists the nodes that the admin has declared lost, so nothing later can come from
+        them.
+
+        Raises: NoBackupFound, MoveOutdated, GatewayNotEmpty, BackupUnreadable, LocalFile.
+        """
+        found = await self._store.find()
+        backup = found.get_backup(name)
+        awaited_ids = set(found.missing) - set(lost_ids)
+        may_have_later = bool(found.unreadable or backup.gap or (awaited_ids and not is_move))
+        is_newest = backup is found.backups[0] and not may_have_later
+        if is_move and not (is_newest and backup.manifest.is_last):
+            raise MoveOutdated(name=name)
+        later = []
+        if not is_move and await self._db.read(restore_mode.is_awaiting_backup):
+            later = await self._read_before_restore(found, backup)
+        return await self._restore_with_fallbacks(operator, backup, later, with_keys=is_newest, is_move=is_move)
+
+    async def restore_newer_state(self, operator: AdminIdentity) -> BackupRestoreResult:
+        """Atomically replace a read-only server's database with the newer state on the nodes.
+
+        Raises: NoNewerState, BackupUnreadable, LocalFile.
+        """
+        found = await self._store.find()
+        await self._timelines.record(found)
+        # This ensures that access keys revoked on any timeline are also revoked in the restored state.
+        await self._timelines.replay(found)
+        row = await self._db.read(abandoned_timelines.find_alternative)
+        if row is None or row.restore_name not in found.by_name:
+            raise NoNewerState
+        backup = found.get_backup(row.restore_name)
+        with_keys = not (found.unreadable or found.missing or backup.gap)
+        return await self._restore_with_fallbacks(operator, backup, [], with_keys=with_keys, replaces_database=True)
+
+    async def _restore_with_fallbacks(
+        self, operator: AdminIdentity, backup: RestorePoint, later: list[JournalRecords], **options: bool
+    ) -> BackupRestoreResult:
+        """Try each full backup that leads to this restore point, first unchanged, then with duplicate names fixed."""
+        errors = []
+        for read in (self._store.read, self._read_with_unique_names):
+            for path in backup.restore_paths:
+                try:
+                    return await self._restore_with_good_keys(operator, read(path), later, path.point, **options)
+                except BackupUnreadable as error:
+                    # The full backup may be damaged on the nodes, or have been made from a damaged database.
+                    log.warning("couldn't restore backup %s with its change log: %s", path.base.name, error)
+                    errors.append(error)
+        raise errors[0]
+
+    async def _read_with_unique_names(self, backup: RestorePoint) -> AsyncIterator[bytes]:
+        with spool.opened(self._store.folder) as file:
+            await spool.receive(file, self._store.read(backup))
+            async for piece in rename_duplicates(file):
+                yield piece
+
+    async def _restore_with_good_keys(
+        self,
+        operator: AdminIdentity,
+        pieces: AsyncIterator[bytes],
+        later: list[JournalRecords],
+        point: LogPoint | None = None,
+        **options: bool,
+    ) -> BackupRestoreResult:
+        """Call `Backups.restore`, replacing any damaged encryption keys with copies from earlier restore points."""
+        key_repair = BackupKeyRepair(self._store, sealing.keyring())
+        restored = await self._backups.restore(operator, key_repair.repair(pieces), later, point=point, **options)
+        await self._db.run(stored_keys.record_repair, key_repair.repaired_count)
+        return restored
+
+    async def replay(self) -> bool:
+        """Replay payments and revocations from the online nodes after a restore.
+
+        Return False while it's still worth waiting for more nodes. The replay runs again whenever the set of online
+        nodes changes, because any node may have a later end of the log.
+
+        Raises: BackupUnreadable.
+        """
+        if not await self._db.read(restore_mode.is_restored):
+            return True
+        async with self._lock:
+            state = await self._db.read(restore_mode.get_state)
+            if state.restored_at is None or state.backup_made_at is None:
+                return True
+            self._nodes.invalidate_view()
+            nodes = await self._nodes.view()
+            online_ids = {node_id for node_id, node in nodes.items() if node.is_online}
+            if self._last_replay != _Replay(state.restored_at, online_ids):
+                responded_ids = await self._replay(state.backup_made_at)
+                self._last_replay = _Replay(state.restored_at, responded_ids)
+
+            timeout_s = 2 * self._nodes.settings.offline_after_s
+            deadline_s = self._deadlines_s.setdefault(state.restored_at, clock.monotonic() + timeout_s)
+            return online_ids == set(nodes) or clock.monotonic() >= deadline_s
+
+    async def _read_before_restore(
+        self, found: RestorePointListing, restored: RestorePoint | None
+    ) -> list[JournalRecords]:
+        """Read the records on the nodes, so that the revocations can be applied inside the restore transaction.
+
+        A restore marks all nodes as offline, so `replay` can't reach them until a few seconds later. Anything that
+        can't be read now is left for `replay` to report.
+        """
+        journals = _other_journals(await self._store.journals.find(), restored.moment if restored else None)
+        timelines = [
+            timeline for timeline in found.timelines if not (restored and restored.point.includes(timeline.point))
+        ]
+        sources = [(file.made_at, partial(self._store.read_records, [file])) for file in journals]
+        sources += [(timeline.made_at, partial(self._store.read_last_records, timeline)) for timeline in timelines]
+        records = []
+        # Newest first, since the newest source may have removed a customer.
+        for _, read in sorted(sources, key=lambda source: source[0], reverse=True):
+            with suppress(BackupUnreadable):
+                records.append(await read())
+        return records
+
+    async def _replay(self, backup_made_at: int) -> set[str]:
+        """Replay payments and revocations from all sources, and return the nodes that responded.
+
+        An unreadable source is only an error if no later source has the same records.
+
+        Raises: BackupUnreadable.
+        """
+        found = await self._store.find()
+        journals = await self._store.journals.find()
+        await self._timelines.record(found)
+        failures = await self._timelines.replay(found)
+        for file in _other_journals(journals, backup_made_at):
+            try:
+                records = await self._store.read_records([file])
+                # Replay revocations first, because customers are looked up by email address, which a revocation may
+                # change.
+                await self._db.run(revocation_replay.replay, records)
+                await self._db.run(money_replay.replay, records)
+            except BackupUnreadable:
+                if file is journals.files[0]:
+                    raise
+        for timeline in found.timelines:
+            # Ignore an unreadable timeline that has no log segments. Its unreadable backup may be the reason why the
+            # admin restored an older one, and the journal has its payments.
+            if timeline.point.position in failures and any(file.is_segment for file in timeline.replayable_files):
+                raise failures[timeline.point.position]
+
+        # This sorts before the name of any file created in or after that second.
+        restored_name = next_name("", backup_made_at // SECOND_US, "")
+        newest_known = max([restored_name, *(file.name for file in journals.files)])
+        if any(name > newest_known for name in (*found.unreadable, *journals.unreadable)):
+            reason = (
+                "a newer recovery kit is needed to read later payments and revocations; use --force to continue "
+                "without them"
+            )
+            raise BackupUnreadable(reason=reason)
+        return found.answered & journals.answered
+
+
+def _other_journals(journals: SealedFileListing, backup_made_at: int | None) -> list[SealedFile]:
+    """Return all journals except the one made at the restore point, newest first."""
+    others = [file for file in journals.files if file.made_at != backup_made_at]
+    return sorted(others, key=lambda file: file.made_at, reverse=True)

@@ -1,1 +1,0 @@
-"""The metadata backup file format, and the PostgreSQL URL parser."""

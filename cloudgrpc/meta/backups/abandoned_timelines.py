@@ -1,0 +1,157 @@
+"""Track the timelines on the nodes that this database doesn't follow, and when each one expires.
+
+A timeline is a branch of the change log, such as one left by a database rollback (see `core.backups.timelines`).
+Timelines don't expire while the server is read-only, because the admin may still choose to restore one.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+from peewee import fn
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.backups.timelines import LogPoint
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.backups import change_log, revocations
+from cloudgrpc.meta.backups.models import AbandonedTimeline, Backup
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.models import Cluster
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from cloudgrpc.core.backups.timelines import TimelineDivergence
+
+_POINT_DECODER = msgspec.json.Decoder(LogPoint)
+
+
+@prepared.rows(AbandonedTimeline)
+def list_newest_first() -> Any:
+    return AbandonedTimeline.select().order_by(AbandonedTimeline.generation.desc(), AbandonedTimeline.position.desc())
+
+
+def decode_point(row: AbandonedTimeline) -> LogPoint:
+    return _POINT_DECODER.decode(row.point)
+
+
+def find_containing(point: LogPoint, recorded: Iterable[AbandonedTimeline]) -> AbandonedTimeline | None:
+    """Return the recorded timeline that a point belongs to."""
+    return next((row for row in recorded if decode_point(row).includes(point)), None)
+
+
+def add(divergence: TimelineDivergence, *, is_reported: bool, expires_at: int | None = None, hold_id: str = "") -> None:
+    """Record a timeline, replacing any rows for earlier parts of it that were found on other nodes."""
+    earlier = [row for row in list_newest_first() if divergence.point.includes(decode_point(row))]
+    AbandonedTimeline.delete().where(AbandonedTimeline.position.in_([row.position for row in earlier])).execute()
+    AbandonedTimeline.create(
+        position=divergence.point.position,
+        point=msgspec.json.encode(divergence.point).decode(),
+        generation=divergence.generation,
+        restore_name=divergence.restore_name,
+        made_at=divergence.made_at,
+        replayed_until_at=max([divergence.forked_at, *(row.replayed_until_at for row in earlier)]),
+        is_reported=is_reported or any(row.is_reported for row in earlier),
+        expires_at=expires_at,
+        hold_id=hold_id,
+    )
+    if expires_at is not None:
+        events.record(kinds.TimelineAbandoned(made_at=divergence.made_at, expires_at=expires_at))
+
+
+def mark_replayed(position: str, restore_name: str) -> None:
+    """Mark a timeline as fully replayed. Its newest restore point can change if a late node fills a gap."""
+    change = AbandonedTimeline.update(
+        is_replayed=True, replayed_until_at=AbandonedTimeline.made_at, restore_name=restore_name
+    )
+    change.where(AbandonedTimeline.position == position).execute()
+
+
+def mark_partly_replayed(position: str, until_at: int) -> None:
+    change = AbandonedTimeline.update(replayed_until_at=until_at)
+    change.where(AbandonedTimeline.position == position, AbandonedTimeline.replayed_until_at < until_at).execute()
+
+
+def list_undecided() -> list[AbandonedTimeline]:
+    """Return the timelines that were found since the server became read-only, newest first."""
+    return [row for row in list_newest_first() if row.expires_at is None]
+
+
+def find_alternative() -> AbandonedTimeline | None:
+    """Return the timeline that the admin of a read-only server can restore instead of the current database."""
+    return next((row for row in list_undecided() if row.restore_name and (row.is_reported or _is_newer(row))), None)
+
+
+def _is_newer(row: AbandonedTimeline) -> bool:
+    """Return whether a timeline is newer than the database.
+
+    A recovery also finds timelines that were abandoned earlier.
+    """
+    generation = Cluster.get().generation
+    # Files from 0.6.0 have no writer or generation.
+    if decode_point(row).writer and row.generation != generation:
+        return bool(row.generation > generation)
+    return bool(row.position > max(change_log.get_history(change_log.get_state()).values()))
+
+
+def report_undecided() -> None:
+    AbandonedTimeline.update(is_reported=True).where(AbandonedTimeline.expires_at.is_null()).execute()
+
+
+def start_expiry(grace_us: int, hold_id: str) -> None:
+    """Start the expiry of the timelines found while the server was read-only, now that it accepts writes.
+
+    `hold_id` is the ID of the `Backup` row that protects their chunks.
+    """
+    expires_at = now() + grace_us
+    for row in list_undecided():
+        events.record(kinds.TimelineAbandoned(made_at=row.made_at, expires_at=expires_at))
+    change = AbandonedTimeline.update(expires_at=expires_at, hold_id=hold_id)
+    change.where(AbandonedTimeline.expires_at.is_null()).execute()
+
+
+def has_expired(row: AbandonedTimeline) -> bool:
+    return row.expires_at is not None and row.expires_at <= confirmed_now()
+
+
+def expired_positions() -> set[str]:
+    return {row.position for row in list_newest_first() if has_expired(row)}
+
+
+def clear_expired_warnings() -> bool:
+    """Stop warning about expired timelines, and return whether there were any.
+
+    Their rows are kept for as long as revocations are, so that a node that comes back online doesn't revive them.
+    """
+    AbandonedTimeline.delete().where(AbandonedTimeline.expires_at < revocations.oldest_kept_at()).execute()
+    is_expired = AbandonedTimeline.is_reported & (AbandonedTimeline.expires_at <= confirmed_now())
+    return bool(AbandonedTimeline.update(is_reported=False).where(is_expired).execute())
+
+
+def intact_names() -> list[str]:
+    """Return the restore points of abandoned timelines that still have all their chunks."""
+    intact_holds = Backup.select(Backup.backup_id).where(~Backup.is_broken)
+    is_held = AbandonedTimeline.hold_id.in_(intact_holds) & (AbandonedTimeline.expires_at > now())
+    is_awaiting_admin = AbandonedTimeline.is_reported & AbandonedTimeline.expires_at.is_null()
+    query = AbandonedTimeline.select(AbandonedTimeline.restore_name).where(is_held | is_awaiting_admin)
+    return [name for (name,) in rows(query)]
+
+
+def deletion_cutoff(grace_us: int) -> int:
+    """Return the cutoff time: only chunks that became unused before it may be deleted.
+
+    A chunk that became unused after an abandoned timeline ended may belong to that timeline, so it's kept until the
+    timeline expires.
+    """
+    now_us = confirmed_now()
+    held_since_at = _earliest_end(now_us)
+    return min(now_us - grace_us, held_since_at or now_us)
+
+
+@prepared.number
+def _earliest_end(moment: int) -> Any:
+    query = AbandonedTimeline.select(fn.COALESCE(fn.MIN(AbandonedTimeline.made_at), 0))
+    return query.where(AbandonedTimeline.expires_at > moment)

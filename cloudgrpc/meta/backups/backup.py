@@ -1,0 +1,240 @@
+"""Write a metadata backup to a file, in the format defined by `core.backups.backup_format`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from peewee import BooleanField
+
+from cloudgrpc.core.backups import backup_format
+from cloudgrpc.core.backups.backup_format import FORMAT, BackupHeader, BackupTableHeading, TableRows
+from cloudgrpc.meta import schema
+from cloudgrpc.meta.accounts.models import (
+    AccessKey,
+    DeletingKey,
+    ListedNotice,
+    MailedCode,
+    MissingFile,
+    Notice,
+    OidcLink,
+    OperatorLink,
+    OtpChallenge,
+    Pace,
+    Passkey,
+    Proof,
+    SentSms,
+    Session,
+    UsedChallenge,
+)
+from cloudgrpc.meta.backups.models import AbandonedTimeline, Backup, ChangeLog, ChangeMark, NodeBackup
+from cloudgrpc.meta.clock.models import Clock
+from cloudgrpc.meta.db import disable_timeouts, is_postgres, now
+from cloudgrpc.meta.files.models import DisplacedEntry, DriveTotal, Entry, EntryChange, Rewind, RewindHold
+from cloudgrpc.meta.files.tree import subtree_cte
+from cloudgrpc.meta.models import DATABASE, Cluster, Lease, NamedLock, Table, get_fields
+from cloudgrpc.meta.monitoring.models import AlertLog, OverloadWarning
+from cloudgrpc.meta.nodes.models import Invite
+from cloudgrpc.meta.payments.models import Countdown
+from cloudgrpc.meta.photos.models import Thumbnail
+from cloudgrpc.meta.replication.models import AuditNote, AuditRange, RangeTally, Stray, TotalTally
+from cloudgrpc.meta.tables import TABLES
+from cloudgrpc.meta.transfers.models import UploadPart, UploadTail
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from typing import BinaryIO
+
+# The number of rows to read at a time, to limit memory use.
+BATCH = 2_000
+
+# Tables that aren't backed up, and why.
+#
+# A restore must not bring back sessions, sign-in codes, join codes, leases or rate limits. Strays (unknown files on
+# nodes) are found again by each node's next inventory. Thumbnails would make up most of a backup, and browsers
+# regenerate them. Information about the clock and other backups would be out of date. Queued emails would be sent
+# twice. An access key may have been stolen and revoked since the backup. Deletion countdowns start again, because the
+# owner may have paid in the meantime.
+#
+# A restore aborts unfinished uploads and rewinds, so upload tails are useless. All totals are recalculated. Locks, the
+# overload warning and used challenges only matter for a few minutes.
+EXCLUDED_TABLES: frozenset[type[Table]] = frozenset(
+    {
+        Pace,
+        Lease,
+        NamedLock,
+        OverloadWarning,
+        UsedChallenge,
+        Invite,
+        OperatorLink,
+        OtpChallenge,
+        Proof,
+        Session,
+        AccessKey,
+        Passkey,
+        OidcLink,
+        DeletingKey,
+        MissingFile,
+        Stray,
+        AuditRange,
+        RangeTally,
+        TotalTally,
+        AuditNote,
+        Thumbnail,
+        UploadPart,
+        UploadTail,
+        MailedCode,
+        SentSms,
+        Clock,
+        Backup,
+        NodeBackup,
+        AlertLog,
+        Countdown,
+        ChangeMark,
+        ChangeLog,
+        AbandonedTimeline,
+        Notice,
+        ListedNotice,
+        EntryChange,
+        Rewind,
+        RewindHold,
+        DisplacedEntry,
+        DriveTotal,
+    }
+)
+INCLUDED_TABLES = [table for table in TABLES if table not in EXCLUDED_TABLES]
+# Backups on the nodes also include access keys, passkeys and links to an identity provider, because the change log
+# stored with them records which ones have been revoked.
+TABLES_WITH_KEYS: list[type[Table]] = [*INCLUDED_TABLES, AccessKey, Passkey, OidcLink]
+# Extra tables that are only included in the final backup before a move to another server. Their rows can't become out
+# of date in that backup.
+MOVE_ONLY_TABLES: list[type[Table]] = [
+    Session,
+    DeletingKey,
+    MissingFile,
+    Countdown,
+    Notice,
+    ListedNotice,
+    Rewind,
+    RewindHold,
+]
+
+# Migrations that only change tables in `EXCLUDED_TABLES`. They aren't listed in backup files, so that the previous
+# release can still read the backups and replay the change log after `upgrade --back`.
+EXCLUDED_MIGRATIONS = frozenset({"0022_timelines", "0023_oidc"})
+
+
+@dataclass(frozen=True)
+class BackupResult:
+    made_at: int
+    # The number of rows in each table.
+    rows: dict[str, int]
+    size_bytes: int
+
+
+@dataclass(frozen=True)
+class BackupSection:
+    """The rows stored under one table name in a file. `query` must select exactly `fields`, in order."""
+
+    name: str
+    fields: list[Any]
+    query: Any
+
+
+def write(file: BinaryIO, program: str, *, with_keys: bool = False, is_last: bool = False) -> BackupResult:
+    """Write a snapshot of all tables in `INCLUDED_TABLES` to the file, overwriting its contents.
+
+    Call this in a read transaction. `program` is the running CloudGrpc version. `with_keys` adds the access keys, and
+    `is_last` adds the tables in `MOVE_ONLY_TABLES`.
+
+    Raises: OSError.
+    """
+    tables = TABLES_WITH_KEYS if with_keys else INCLUDED_TABLES
+    if is_last:
+        tables = tables + MOVE_ONLY_TABLES
+    sections = [BackupSection(get_table_name(table), get_fields(table), select_all(table)) for table in tables]
+    return write_rows(file, program, sections, schema.list_applied_migrations())
+
+
+def write_rows(file: BinaryIO, program: str, sections: list[BackupSection], steps: list[str]) -> BackupResult:
+    """Write the given sections, like `write`. `steps` lists the migrations that a reader must know."""
+    disable_timeouts()
+    # If the connection is lost, this function is retried with the same file.
+    file.seek(0)
+    file.truncate()
+    counts = dict[str, int]()
+    header = BackupHeader(
+        cloudgrpc_backup=FORMAT,
+        program=program,
+        schema=[step for step in steps if step not in EXCLUDED_MIGRATIONS],
+        cluster_id=Cluster.select(Cluster.cluster_id).scalar(),
+        made_at=now(),
+        engine="postgres" if is_postgres() else "sqlite",
+    )
+
+    def parts() -> Iterator[BackupHeader | TableRows]:
+        yield header
+        for section in sections:
+            heading = BackupTableHeading(
+                table=section.name, columns=[str(field.column_name) for field in section.fields]
+            )
+            counts[section.name] = 0
+            yield TableRows(heading, [])
+            for batch in _read_section(section):
+                counts[section.name] += len(batch)
+                yield TableRows(heading, batch)
+
+    file.writelines(backup_format.write(parts()))
+    return BackupResult(header.made_at, counts, file.tell())
+
+
+def get_table_name(table: type[Table]) -> str:
+    return str(table._meta.table_name)  # noqa: SLF001 - peewee has no public attribute for it
+
+
+def get_column_names(table: type[Table]) -> list[str]:
+    return [str(field.column_name) for field in get_fields(table)]
+
+
+def _read_section(section: BackupSection) -> Iterator[list[Any]]:
+    """Yield the rows of a section in batches."""
+    booleans = [index for index, field in enumerate(section.fields) if isinstance(field, BooleanField)]
+    for batch in _fetch_batches(section.query):
+        yield [_convert_booleans(row, booleans) for row in batch] if booleans and not is_postgres() else batch
+
+
+def select_all(table: type[Table]) -> Any:
+    """Return a query for all rows of a table, in an order that a restore can insert them in."""
+    if table is not Entry:
+        return table.select()
+    # Folders must be inserted before their contents.
+    descendants = subtree_cte(Entry.parent.is_null())
+    return (
+        Entry.select()
+        .join(descendants, on=(descendants.c.entry_id == Entry.entry_id))
+        .order_by(descendants.c.step)
+        .with_cte(descendants)
+    )
+
+
+def _fetch_batches(query: Any) -> Iterator[list[Any]]:
+    """Yield a query's rows in batches. Without a server-side cursor, psycopg2 would load them all at once."""
+    sql, values = query.sql()
+    if not is_postgres():
+        cursor = DATABASE.execute_sql(sql, values)
+        while batch := cursor.fetchmany(BATCH):
+            yield batch
+        return
+    DATABASE.execute_sql(f"DECLARE backup NO SCROLL CURSOR FOR {sql}", values)
+    while batch := DATABASE.execute_sql(f"FETCH {BATCH} FROM backup").fetchall():
+        yield batch
+    DATABASE.execute_sql("CLOSE backup")
+
+
+def _convert_booleans(row: tuple[Any, ...], booleans: list[int]) -> list[Any]:
+    """Convert SQLite's 0 and 1 to False and True in the given columns of a row."""
+    values = list(row)
+    for index in booleans:
+        if values[index] is not None:
+            values[index] = bool(values[index])
+    return values

@@ -1,0 +1,139 @@
+"""Define the tables that track metadata backups.
+
+A backup is only useful while the chunks it references still exist, so each `Backup` row protects those chunks from
+early deletion. `NodeBackup` lists the restore points stored on the nodes.
+"""
+
+from __future__ import annotations
+
+from peewee import (
+    AutoField,
+    BigIntegerField,
+    BooleanField,
+    CompositeKey,
+    IntegerField,
+    TextField,
+)
+
+from cloudgrpc.meta.models import Table
+
+
+class Backup(Table):
+    """A metadata backup. Even full nodes keep the chunks it references for the grace period."""
+
+    backup_id = TextField(primary_key=True)
+    # The snapshot was taken between these two times. `made_at` is null until the backup has been written.
+    began_at = BigIntegerField()
+    made_at = BigIntegerField(null=True)
+    # Whether full nodes may delete this backup's chunks, because the nodes have a later backup or this one is only used
+    # by an export.
+    is_yielding = BooleanField(default=False)
+    # Whether a copy of one of the backup's chunks was deleted before the grace period ended.
+    is_broken = BooleanField(default=False)
+
+
+class NodeBackup(Table):
+    """A restore point on the nodes, or an attempt to create one."""
+
+    # See `core.backups.node_backups` for the name format.
+    name = TextField(primary_key=True)
+    began_at = BigIntegerField()
+    # See `core.backups.retention` for the numbering. Null for an unfinished attempt.
+    number = IntegerField(null=True)
+    # The ID of the `Backup` row that protects the chunks until the grace period ends.
+    hold_id = TextField(default="")
+    # The comma-separated IDs of the nodes that have a complete copy of the backup.
+    node_ids = TextField(default="")
+    # Whether at least one of those nodes is on a different machine from the gateway.
+    is_elsewhere = BooleanField(default=False)
+    # The reason the backup didn't finish or can't be restored.
+    failure = TextField(default="")
+    # Whether this restore point has its own full backup. If not, it's reached by applying the change log to an earlier
+    # one.
+    is_base = BooleanField(default=True)
+    # The log positions between which the full backup was made. Other restore points only have `log_end`.
+    log_start = TextField(default="")
+    log_end = TextField(default="")
+    # The fingerprint of the key that encrypted the backup.
+    key_id = TextField(default="")
+    # The first time that any data in the backup was permanently deleted.
+    erased_at = BigIntegerField(null=True)
+
+
+class ChangeMark(Table):
+    """Marks a row in another table as changed since the last change log segment. Written by triggers."""
+
+    mark_id = AutoField()
+    table_name = TextField()
+    # A non-urgent mark doesn't trigger a segment, but is included in the next one.
+    is_urgent = BooleanField()
+    # The row's primary key values, as text.
+    key_1 = TextField()
+    key_2 = TextField(null=True)
+    key_3 = TextField(null=True)
+    key_4 = TextField(null=True)
+
+
+class ChangeLog(Table):
+    """The current state of the change log on the nodes. This table has a single row."""
+
+    log_id = IntegerField(primary_key=True, default=1)
+    # The start time and first name of this database's backup series. Names that sort lower are from before a restore.
+    created_at = BigIntegerField()
+    first_name = TextField(default="")
+    # The highest name assigned to any backup or position.
+    last_name = TextField(default="")
+    # A digest of the triggers and the schema, or "" if changes aren't being tracked.
+    triggers_id = TextField(default="")
+    # The first and last positions of the unbroken chain. Both are "" if there is no chain.
+    chain_start = TextField(default="")
+    position = TextField(default="")
+    # The time of the last segment's snapshot.
+    position_at = BigIntegerField(default=0)
+    # A JSON object that maps each node ID to the position from which that node has every segment.
+    takers = TextField(default="{}")
+    # When a gateway found unsent changes. Null once the changes are on the nodes.
+    behind_since_at = BigIntegerField(null=True)
+    # The reason the changes couldn't be sent.
+    failure = TextField(default="")
+    # When the last restore test started.
+    tried_at = BigIntegerField(null=True)
+    # A `core.backups.timelines.History` as JSON, or "" if no name has been assigned since the upgrade from 0.6.0 or
+    # earlier.
+    history = TextField(default="")
+
+
+class AbandonedTimeline(Table):
+    """A timeline on the nodes that has changes missing from this database."""
+
+    position = TextField(primary_key=True)
+    # The timeline's last `core.backups.timelines.LogPoint`, as JSON.
+    point = TextField()
+    generation = BigIntegerField()
+    # The name of the timeline's newest restore point, or "" if none of its changes can be restored.
+    restore_name = TextField()
+    # The time of the timeline's last change.
+    made_at = BigIntegerField()
+    # The time up to which the database has the timeline's payments and revocations, or 0 if unknown.
+    replayed_until_at = BigIntegerField()
+    is_replayed = BooleanField(default=False)
+    # Whether admins are warned about the timeline. False if they abandoned it by restoring an earlier point.
+    is_reported = BooleanField()
+    # Null while the server is read-only.
+    expires_at = BigIntegerField(null=True)
+    # The ID of the `Backup` row that protects the timeline's chunks on full nodes.
+    hold_id = TextField(default="")
+
+
+class Revocation(Table):
+    """When access for a link, key, account or similar was last revoked or changed. Outlives its subject."""
+
+    # The subject's ID: the link ID for a takedown, the account ID for a block list, and the email address for an
+    # invitation. For linked and shared files, see `links.withdrawals`.
+    subject = TextField()
+    # One of `core.backups.revocations.RevocationKind`.
+    kind = TextField()
+    recorded_at = BigIntegerField(index=True)
+
+    class Meta:
+        primary_key = CompositeKey("subject", "kind")

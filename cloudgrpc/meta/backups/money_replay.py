@@ -1,0 +1,309 @@
+"""After a restore, merge in payments, vouchers, transactions and payment numbers from a journal or later backup.
+
+The replay is a monotonic merge: it only ever moves a payment or voucher forward in its life cycle. It can therefore be
+repeated, and the files can be applied in any order. In this module, `theirs` is a row from the file and `ours` is the
+corresponding row in the database.
+
+The file may come from a timeline that is discovered after this server has started accepting writes. In that case, the
+same voucher, transaction ID or receipt number may have been used on both timelines. The payment in the database keeps
+it.
+"""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.payments.offers import TRANSFER
+from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
+from cloudgrpc.core.payments.reasons import PaymentUsedTwice
+from cloudgrpc.errors import BackupUnreadable
+from cloudgrpc.meta.accounts import accounts, overcommit
+from cloudgrpc.meta.accounts.models import Account, SiteSetting
+from cloudgrpc.meta.backups import journal, restoring
+from cloudgrpc.meta.db import disable_timeouts, now, rows
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.payments import payment_numbers, plans, receipt_numbers
+from cloudgrpc.meta.payments.models import (
+    IncomingReversal,
+    IncomingTransaction,
+    Payment,
+    Plan,
+    StorageGrant,
+    TransactionAlias,
+    Voucher,
+)
+from cloudgrpc.meta.payments.payments import is_same_product
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.backups.journal import JournalRecords, Row
+    from cloudgrpc.meta.models import Columns, Table
+
+# The stages of a payment, in order. A payment that ended unpaid can still be completed if the money arrives late.
+STAGE_UNPAID = 2
+STAGES = {PaymentState.PENDING: 0, PaymentState.PROCESSING: 1, PaymentState.COMPLETED: 3, PaymentState.REFUNDED: 4}
+
+
+class _PaymentProgress(NamedTuple):
+    """How far a payment has progressed. Two payments are compared field by field, in this order."""
+
+    has_buyer: bool
+    # Whether an admin has confirmed that the transfer arrived. There can be no further claims after that.
+    is_received: bool
+    # A new claim reopens a rejected transfer, so the claim count takes priority over the stage.
+    claim_count: int
+    stage: int
+    has_reference: bool
+    is_gift_used: bool
+
+
+def replay(records: JournalRecords) -> None:
+    """Merge in the payments and vouchers that are further along than ours. Raises: BackupUnreadable."""
+    disable_timeouts()
+    overcommit.lock_quotas()
+    if not journal.is_same_cluster(records):
+        return
+    try:
+        duplicates = _find_duplicates(records)
+        payments = _merge_payments(records, duplicates)
+        vouchers = _merge_vouchers(records, duplicates)
+        _merge_transactions(records)
+    except restoring.BAD_DATA_ERRORS as error:
+        raise BackupUnreadable(reason="its payments conflict with those in the restored backup") from error
+
+    if setting := records.rows[SiteSetting].get(payment_numbers.SETTING):
+        payment_numbers.replay(setting["value"])
+
+    if payments or vouchers:
+        events.record(kinds.PaymentsReplayed(payments=len(payments), vouchers=len(vouchers)))
+
+
+def _find_duplicates(records: JournalRecords) -> dict[str, str]:
+    """Find the file's payments whose voucher or transaction is used by a different payment in the database.
+
+    Return a mapping from the file's payment ID to the database's payment ID.
+    """
+    duplicates = {}
+    for digest, our_id in rows(Voucher.select(Voucher.digest, Voucher.payment_id).where(Voucher.payment_id != "")):
+        theirs = records.rows[Voucher].get(digest)
+        if theirs and theirs["payment_id"] not in {"", our_id}:
+            duplicates[theirs["payment_id"]] = our_id
+
+    received = Payment.select(Payment.transaction_key, Payment.payment_id).where(Payment.received_amount.is_null(False))
+    used_keys = dict(rows(TransactionAlias.select()) + rows(received))
+    their_keys = {key: alias["payment_id"] for key, alias in records.rows[TransactionAlias].items()}
+    for payment_id, theirs in records.rows[Payment].items():
+        if theirs.get("received_amount") is not None:
+            their_keys[theirs["transaction_key"]] = payment_id
+    for key, their_id in their_keys.items():
+        if used_keys.get(key, their_id) != their_id:
+            duplicates[their_id] = used_keys[key]
+    return duplicates
+
+
+def _as_duplicate(theirs: Row, other_id: str, our_payments: dict[str, Row]) -> Row:
+    """Return a cancelled copy of a payment, flagged for an admin if a different customer got the storage."""
+    cancelled = {"state": PaymentState.CANCELLED, "completed_at": None, "refunded_at": None, "received_amount": None}
+    row = theirs | cancelled | {"receipt_number": None, "from_at": None, "until_at": None, "look_at": None}
+    if theirs["email"] != our_payments.get(other_id, {}).get("email"):
+        attention = PaymentUsedTwice(other_id=other_id)
+        row |= {"attention": str(attention), "attention_coded": json.dumps(attention.coded())}
+    return row
+
+
+def _merge_payments(records: JournalRecords, duplicates: dict[str, str]) -> list[Row]:
+    """Save and return the file's payments that are new or further along than ours, and apply their storage."""
+    our_payments = _load_rows(Payment, "payment_id")
+    receipt_owners = {row["receipt_number"]: key for key, row in our_payments.items() if row["receipt_number"]}
+    newer = []
+    for payment_id, row in records.rows[Payment].items():
+        ours = our_payments.get(payment_id)
+        theirs = row
+        if payment_id in duplicates:
+            if ours and ours["state"] not in OPEN:
+                continue
+            theirs = _as_duplicate(row, duplicates[payment_id], our_payments)
+        elif (
+            ours and ours["receipt_number"] and receipt_owners.get(row.get("receipt_number"), payment_id) != payment_id
+        ):
+            # An earlier replay gave this payment a new receipt number.
+            theirs = row | {"receipt_number": ours["receipt_number"]}
+        if _should_replace(theirs, ours):
+            newer.append(theirs)
+
+    # More receipts may have been issued after the file was written, so leave a gap above its highest number.
+    if highest_receipt := max((payment.get("receipt_number") or 0 for payment in newer), default=0):
+        receipt_numbers.skip_after(highest_receipt)
+
+    # Process open payments last, because each one cancels any other open payment for the same customer and tier.
+    for theirs in sorted(newer, key=lambda row: (row["state"] not in OPEN, _progress(row)), reverse=True):
+        payment_id = theirs["payment_id"]
+        account_id = _account_to_credit(theirs["account_id"], records)
+        _store_payment(theirs, our_payments.get(payment_id), account_id)
+        grant = records.rows[StorageGrant].get(payment_id)
+        if grant and payment_id not in duplicates:
+            _store_grant(grant, account_id)
+        elif theirs.get("claimed_at") and theirs["days"]:
+            # An open claim extends an expired plan, and a rejected claim no longer does.
+            plans.settle(account_id)
+    return newer
+
+
+def _load_rows(table: type[Table], key: str) -> dict[str, Row]:
+    query: Any = table.select().dicts()
+    return {row[key]: row for row in query}
+
+
+def _progress(payment: Row) -> _PaymentProgress:
+    return _PaymentProgress(
+        has_buyer=bool(payment["account_id"]),
+        is_received=bool(payment.get("received_amount")),
+        claim_count=payment.get("claim_count", 0),
+        stage=STAGES.get(payment["state"], STAGE_UNPAID),
+        has_reference=bool(payment["reference"]),
+        is_gift_used=bool(payment.get("redemption_id")),
+    )
+
+
+def _should_replace(theirs: Row, ours: Row | None) -> bool:
+    """Return whether the payment row from the file should replace ours."""
+    if ours is None:
+        return True
+    if _progress(theirs) != _progress(ours):
+        return _progress(theirs) > _progress(ours)
+
+    # The payment may have been completed again after the restore, with a higher receipt number. The customer has the
+    # first receipt, so the lower number wins.
+    their_receipt = theirs.get("receipt_number")
+    our_receipt = ours["receipt_number"]
+    return bool(their_receipt and our_receipt and their_receipt < our_receipt)
+
+
+def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
+    """Insert or replace a payment from the file. `account_id` is the customer's ID in this database."""
+    row = {**theirs, "account_id": account_id}
+    if ours and not row["reference"]:
+        row["reference"] = ours["reference"]
+
+    others = Payment.select().where(Payment.payment_id != row["payment_id"])
+    if row.get("receipt_number") and others.where(Payment.receipt_number == row["receipt_number"]).exists():
+        row["receipt_number"] = receipt_numbers.get_highest() + 1
+    if (
+        row["request_id"]
+        and others.where(Payment.account_id == account_id, Payment.request_id == row["request_id"]).exists()
+    ):
+        row["request_id"] = None
+
+    if row["state"] in OPEN and row["mode"] != TRANSFER:
+        # The payment may have been sent to Campay after the file was written, so the gateway must check its status
+        # there.
+        row |= {"state": PaymentState.PROCESSING, "is_unclear": not row["reference"], "looks": 0, "look_at": now()}
+
+    is_claimed_gift = row.get("is_gift") and row.get("transaction_key")
+    if row["state"] in OPEN and not is_claimed_gift:
+        # A customer can only have one open payment per tier. A cancelled payment is still credited if the money
+        # arrives.
+        Payment.update(state=PaymentState.CANCELLED).where(
+            Payment.account_id == account_id,
+            is_same_product(row["tier_id"], is_gift=bool(row.get("is_gift"))),
+            Payment.mode == row["mode"],
+            Payment.state.in_(OPEN),
+        ).execute()
+
+    # The file contains complete rows, so take the column names from it.
+    columns: Columns = {getattr(Payment, name): value for name, value in row.items()}
+    if ours:
+        Payment.update(columns).where(Payment.payment_id == row["payment_id"]).execute()
+    else:
+        Payment.insert(columns).execute()
+
+
+def _store_grant(theirs: Row, account_id: str) -> None:
+    """Replace a payment's storage grant, and adjust the account's quota by the difference."""
+    is_same_payment = StorageGrant.payment == theirs["payment_id"]
+    ours = StorageGrant.get_or_none(is_same_payment)
+    StorageGrant.delete().where(is_same_payment).execute()
+    StorageGrant.create(**{**theirs, "account_id": account_id})
+    # Time-limited storage is counted through the account's plan, which `settle` recalculates from all grants.
+    if theirs.get("is_timed"):
+        plans.settle(account_id)
+        return
+    is_in_quota = ours is not None and ours.taken_back_at is None
+    counted_bytes = theirs["storage_bytes"] if is_in_quota else 0
+    plans.add_quota(account_id, _permanent_bytes(theirs) - counted_bytes)
+
+
+def _account_to_credit(customer_id: str, records: JournalRecords) -> str:
+    """Return the customer's account ID in this database, recreating the account if it's newer than the backup."""
+    theirs = records.rows[Account].get(customer_id)
+    # A customer who is missing or has no root folder was removed, and must not be recreated.
+    if theirs is None or not theirs["root_id"]:
+        return customer_id
+    if Account.get_or_none(Account.account_id == customer_id):
+        return customer_id
+    same_email_account = Account.get_or_none(Account.email == theirs["email"])
+    if same_email_account:
+        return str(same_email_account.account_id)
+
+    # Start with only the free storage, because replaying the account's payments adds the rest.
+    free_bytes = max(0, theirs["quota_bytes"] - _purchased_bytes(customer_id, records))
+    accounts.create(theirs["email"], theirs["full_name"], free_bytes, customer_id)
+    Account.update(
+        created_at=theirs["created_at"],
+        closes_at=theirs["closes_at"],
+        disabled_at=theirs["disabled_at"],
+        disabled_reason=theirs["disabled_reason"],
+        are_links_suspended=theirs.get("are_links_suspended", False),
+    ).where(Account.account_id == customer_id).execute()
+    return customer_id
+
+
+def _purchased_bytes(account_id: str, records: JournalRecords) -> int:
+    plan = records.rows[Plan].get(account_id)
+    timed_bytes: int = plan["storage_bytes"] if plan else 0
+    grants = [grant for grant in records.rows[StorageGrant].values() if grant["account_id"] == account_id]
+    return timed_bytes + sum(map(_permanent_bytes, grants))
+
+
+def _permanent_bytes(grant: Row) -> int:
+    """Return the number of bytes that a grant permanently adds to the quota."""
+    if grant.get("is_timed") or grant["taken_back_at"] is not None:
+        return 0
+    return int(grant["storage_bytes"])
+
+
+def _merge_vouchers(records: JournalRecords, duplicates: dict[str, str]) -> list[Row]:
+    """Save and return the file's vouchers that are new, or that are only redeemed or revoked in the file."""
+    our_vouchers = _load_rows(Voucher, "digest")
+    newer = []
+    for digest, theirs in records.rows[Voucher].items():
+        ours = our_vouchers.get(digest)
+        if theirs.get("purchase_id") in duplicates:
+            continue
+        if ours is None or (_is_spent(theirs) and not _is_spent(ours)):
+            Voucher.delete().where(Voucher.digest == digest).execute()
+            Voucher.create(**theirs)
+            newer.append(theirs)
+    return newer
+
+
+def _merge_transactions(records: JournalRecords) -> None:
+    """Save the file's used transaction IDs and reversals, and any new or more recent incoming transactions."""
+    for table in (TransactionAlias, IncomingReversal):
+        for theirs in records.rows[table].values():
+            table.insert(**theirs).on_conflict_ignore().execute()
+    our_transactions = _load_rows(IncomingTransaction, "transaction_key")
+    for key, theirs in records.rows[IncomingTransaction].items():
+        ours = our_transactions.get(key)
+        if ours is None or _transaction_progress(theirs) > _transaction_progress(ours):
+            IncomingTransaction.delete().where(IncomingTransaction.transaction_key == key).execute()
+            IncomingTransaction.create(**theirs)
+
+
+def _transaction_progress(transaction: Row) -> tuple[bool, int]:
+    return bool(transaction["payment_id"]), transaction["changed_at"]
+
+
+def _is_spent(voucher: Row) -> bool:
+    return bool(voucher["payment_id"] or voucher.get("is_revoked"))

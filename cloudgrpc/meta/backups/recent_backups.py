@@ -1,0 +1,60 @@
+"""Track when backups were made, so that full nodes keep the chunks that recent backups reference."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from peewee import Case, fn
+
+from cloudgrpc.core.clock import MINUTE_US
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.backups.models import Backup
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now, earliest_now
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.replication.models import Chunk
+
+# The maximum time between the start of a backup and its snapshot.
+MAX_SNAPSHOT_DELAY_US = 10 * MINUTE_US
+
+_MADE_AT = fn.COALESCE(Backup.made_at, Backup.began_at + MAX_SNAPSHOT_DELAY_US)
+
+
+def begin() -> str:
+    """Record a backup before its snapshot is taken, and return its ID."""
+    return str(Backup.create(backup_id=new_id(), began_at=now()).backup_id)
+
+
+def finish(backup_id: str, made_at: int) -> None:
+    Backup.update(made_at=made_at).where(Backup.backup_id == backup_id).execute()
+
+
+def delete(backup_id: str) -> None:
+    Backup.delete().where(Backup.backup_id == backup_id).execute()
+
+
+def release_chunks(backup_ids: list[str]) -> None:
+    Backup.update(is_yielding=True).where(Backup.backup_id.in_(backup_ids)).execute()
+
+
+def delete_expired(grace_us: int) -> None:
+    _delete_before(confirmed_now() - grace_us)
+
+
+def refers_to_chunk(grace_us: int) -> Any:
+    """Return the condition for a backup that is within the grace period and was made while a chunk was in use."""
+    return (earliest_now() - grace_us <= _MADE_AT) & was_used_in_backup()
+
+
+def was_used_in_backup() -> Any:
+    # If a chunk appears to have been created after its last use, the clock was ahead when it was created.
+    existed = (Chunk.created_at <= _MADE_AT) | (Chunk.created_at > Chunk.unreferenced_at)
+    # Allow an extra minute for unencrypted chunks. Encrypting a live file replaces its chunks, and the snapshot may
+    # have missed a replacement that started just before it.
+    was_used = Chunk.unreferenced_at + Case(None, [(Chunk.is_sealed, 0)], MINUTE_US) >= Backup.began_at
+    return existed & was_used
+
+
+@prepared.change
+def _delete_before(before: int) -> Any:
+    return Backup.delete().where(before > _MADE_AT)

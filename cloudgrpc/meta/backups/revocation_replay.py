@@ -1,0 +1,344 @@
+"""After a restore, reapply the revocations recorded in a journal or a later backup.
+
+The last writer wins for each subject: a revocation is only applied if it's newer than the one in the database. This
+makes replays idempotent and independent of file order, and preserves an admin's decisions made after the restore. Links
+and shares can only become stricter (see `core.backups.revocations`). Decisions about accounts and takedowns that were
+later reversed are reversed here too.
+
+Each kind of revocation has a handler, which returns whether it changed anything.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from contextlib import suppress
+from dataclasses import asdict
+from functools import partial
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts.notifications import FilesSharedAgain, LinkNeedsCheck
+from cloudgrpc.core.backups.revocations import RevocationKind, earlier_expiry, stricter_permission, stricter_terms
+from cloudgrpc.core.files.link_policy import LinkOptions
+from cloudgrpc.core.sharing.consent import BLOCKED, WAITING
+from cloudgrpc.errors import BackupUnreadable
+from cloudgrpc.meta.accounts import email_change, invitations, notifications, overcommit, users
+from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, OidcLink, Passkey, Session, SiteSetting
+from cloudgrpc.meta.backups import journal, restored_access, restoring, revocations
+from cloudgrpc.meta.backups.models import Revocation
+from cloudgrpc.meta.db import disable_timeouts, now, rows
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.events.models import Event
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.links import albums, links, takedowns, withdrawals
+from cloudgrpc.meta.links.models import AlbumMember, Link, Report, TakenDown
+from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.meta.nodes.models import Certificate
+from cloudgrpc.meta.payments.incoming import forwarder
+from cloudgrpc.meta.sharing import contacts
+from cloudgrpc.meta.sharing.models import Contact, Share
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from cloudgrpc.meta.backups.journal import JournalRecords, Row
+
+REMOVED_REASON = "it was removed after the restored backup was created"
+EMAIL_CHANGED_REASON = "its email address was changed after the restored backup was created"
+
+
+def replay(records: JournalRecords, *, unseen_after_at: int = 0) -> None:
+    """Apply the revocations that are newer than those in this database.
+
+    `unseen_after_at` is when the history in `records` diverged from this database, or 0. Revocations recorded there
+    after that time were unknown here. So even if this database has a later change to the same subject, their
+    restrictions still apply (see `RESTRICT_HANDLERS`).
+
+    Raises: BackupUnreadable.
+    """
+    disable_timeouts()
+    overcommit.lock_quotas()
+    if not journal.is_same_cluster(records):
+        return
+
+    # Older revocations have been purged from the database, so we can't tell whether they were superseded.
+    oldest_at = revocations.oldest_kept_at()
+    changed = Counter[str]()
+    try:
+        for row in sorted(records.rows[Revocation].values(), key=_sort_key):
+            kind = RevocationKind(row["kind"])
+            subject = row["subject"]
+            local_at = revocations.recorded_at(kind, subject)
+            if row["recorded_at"] > max(oldest_at, local_at):
+                has_changed = HANDLERS[kind](subject, records)
+                revocations.store(kind, subject, row["recorded_at"])
+            else:
+                is_unseen = 0 < unseen_after_at < row["recorded_at"] < local_at
+                has_changed = is_unseen and kind in RESTRICT_HANDLERS and RESTRICT_HANDLERS[kind](subject, records)
+            if has_changed:
+                changed[kind.value] += 1
+        _revoke_admin_keys(records)
+    except restoring.BAD_DATA_ERRORS as error:
+        raise BackupUnreadable(reason="its revocations conflict with the restored backup") from error
+    if changed:
+        events.record(kinds.RevocationsReplayed(count=changed.total(), by_kind=dict(changed)))
+
+
+def replay_within_restore(files: Sequence[JournalRecords]) -> None:
+    """Apply revocations inside the restore transaction, so that revoked access never works, even briefly.
+
+    A conflicting file mustn't block the restore. The next replay reports it and keeps the server read-only.
+    """
+    for records in files:
+        with suppress(BackupUnreadable), DATABASE.atomic():
+            replay(records)
+
+
+def count_replayed(backup_made_at: int) -> dict[str, int]:
+    """Count the changes made by replays, by kind, since restoring the backup from `backup_made_at`."""
+    total = Counter[str]()
+    for event in Event.select().where(Event.kind == kinds.RevocationsReplayed.code, Event.at > backup_made_at):
+        total.update(json.loads(event.details)["by_kind"])
+    return dict(total)
+
+
+def _sort_key(revocation: Row) -> tuple[bool, int]:
+    """Sort withdrawn files last, so that owners aren't asked to check links or shares that get revoked anyway."""
+    return revocation["kind"] in {RevocationKind.LINKED_FILE, RevocationKind.SHARED_FILE}, revocation["recorded_at"]
+
+
+def _apply_to_takedown(link_id: str, records: JournalRecords) -> bool:
+    """Set a link's abuse report, takedown and blocked contents to their state in the file.
+
+    An admin takes down a link after an abuse report. If the takedown was later lifted, this lifts it too.
+    """
+    later = records.rows[Report].get(link_id)
+    if later is None or not Account.get_or_none(Account.account_id == later["account_id"]):
+        return False
+    restored = Report.get_or_none(Report.link_id == link_id)
+    was_taken_down = restored is not None and restored.is_taken_down
+
+    Report.delete().where(Report.link_id == link_id).execute()
+    Report.insert(**later).execute()
+    Link.update(is_taken_down=later["is_taken_down"]).where(Link.link_id == link_id).execute()
+    blocked = [row for row in records.rows[TakenDown].values() if row["link_id"] == link_id]
+    contents = [takedowns.TakedownContent(row["size_bytes"], row["digest"]) for row in blocked]
+    takedowns.set_blocked(later["account_id"], link_id, contents)
+    return bool(was_taken_down or later["is_taken_down"])
+
+
+def _restrict_by_takedown(link_id: str, records: JournalRecords) -> bool:
+    later = records.rows[Report].get(link_id)
+    return bool(later and later["is_taken_down"]) and _apply_to_takedown(link_id, records)
+
+
+def _apply_to_account(account_id: str, records: JournalRecords) -> bool:
+    """Close, disable or change the email address of an account to match the file, or reverse those changes.
+
+    `later` is the account's row in the file. An account that an admin suspended after the restore isn't re-enabled.
+    """
+    account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
+    if account is None:
+        return False
+    later = records.rows[Account].get(account_id)
+    if later is None or not later["root_id"]:
+        # Removing an account is irreversible, and the restore may be meant to bring this one back. Let the admin
+        # decide.
+        _disable(account, REMOVED_REASON)
+        return True
+
+    before = _access_columns(account_id)
+    change = Account.update(closes_at=later["closes_at"], are_links_suspended=later["are_links_suspended"])
+    change.where(Account.account_id == account_id).execute()
+    if later["disabled_at"] is not None:
+        _disable(account, later["disabled_reason"])
+    elif account.disabled_reason != restored_access.SUSPENDED_REASON:
+        Account.update(disabled_at=None, disabled_reason="").where(Account.account_id == account_id).execute()
+    if later["email"] != account.email:
+        _change_email(account, later["email"])
+    return _access_columns(account_id) != before
+
+
+def _restrict_account(account_id: str, records: JournalRecords) -> bool:
+    """Disable, close or suspend an account to match the file. Never lift a restriction or change its email."""
+    account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
+    if account is None:
+        return False
+    before = _access_columns(account_id)
+    later = records.rows[Account].get(account_id)
+    if later is None or not later["root_id"]:
+        _disable(account, REMOVED_REASON)
+        return True
+    Account.update(
+        closes_at=account.closes_at or later["closes_at"],
+        are_links_suspended=account.are_links_suspended or later["are_links_suspended"],
+    ).where(Account.account_id == account_id).execute()
+    if later["disabled_at"] is not None:
+        _disable(account, later["disabled_reason"])
+    return _access_columns(account_id) != before
+
+
+def _access_columns(account_id: str) -> list[tuple[object, ...]]:
+    """Return the account columns that control access to it."""
+    query = Account.select(Account.email, Account.closes_at, Account.disabled_at, Account.are_links_suspended)
+    return rows(query.where(Account.account_id == account_id))
+
+
+def _disable(account: Account, reason: str) -> None:
+    change = Account.update(disabled_at=account.disabled_at or now(), disabled_reason=reason)
+    change.where(Account.account_id == account.account_id).execute()
+    _sign_out_sessions(account)
+
+
+def _change_email(account: Account, email: str) -> None:
+    """Switch an account to its newer email address, because someone else may have access to the old one."""
+    if Account.get_or_none(Account.email == email):
+        _disable(account, EMAIL_CHANGED_REASON)
+    else:
+        _sign_out_sessions(account)
+        email_change.move(account, email, by="")
+
+
+def _sign_out_sessions(account: Account) -> None:
+    """Sign out any sessions that started between the restore and a delayed replay."""
+    Session.delete().where(Session.account == account.account_id).execute()
+
+
+def _apply_to_link(link_id: str, records: JournalRecords) -> bool:
+    """Apply the stricter of a link's restored and later terms.
+
+    Delete the link if it's missing from the file, or if the two sets of terms have no permission in common. Any
+    selection left without a link is deleted too.
+    """
+    link = Link.get_or_none(Link.link_id == link_id)
+    if link is None:
+        return False
+    later = records.rows[Link].get(link_id)
+    terms = stricter_terms(links.get_terms(link), LinkOptions.from_row(later)) if later else None
+    if later is None or terms is None:
+        link.delete_instance()
+        albums.delete_unlinked_selections(link.account_id)
+        return True
+
+    # Without the later download count, a link that had reached its limit would allow downloads again.
+    downloads = max(link.downloads, later["downloads"]) if terms.max_downloads else link.downloads
+    Link.update(**asdict(terms), downloads=downloads).where(Link.link_id == link_id).execute()
+    return bool(terms != links.get_terms(link) or downloads != link.downloads)
+
+
+def _suspend_link(subject: str, _records: JournalRecords) -> bool:
+    link = withdrawals.find_link_to_suspend(subject)
+    if link is None:
+        return False
+    Link.update(is_suspended=True).where(Link.link_id == link.link_id).execute()
+    notifications.add(link.account.email, LinkNeedsCheck(name=links.describe_target(link)))
+    return True
+
+
+def _apply_to_share(share_id: str, records: JournalRecords) -> bool:
+    """Delete a share that's missing from the file, or else apply the stricter permission and earlier expiry."""
+    share = Share.get_or_none(Share.share_id == share_id)
+    if share is None:
+        return False
+    later = records.rows[Share].get(share_id)
+    if later is None:
+        share.delete_instance()
+        return True
+    permission = stricter_permission(share.permission, later["permission"])
+    until_at = earlier_expiry(share.until_at, later["until_at"])
+    Share.update(permission=permission, until_at=until_at).where(Share.share_id == share_id).execute()
+    return bool(permission != share.permission or until_at != share.until_at)
+
+
+def _report_shared_file(subject: str, _records: JournalRecords) -> bool:
+    """Notify the owner that a file is back in a share. See `withdrawals` for why the share stays active."""
+    entry = withdrawals.find_reshared_entry(subject)
+    if entry is None:
+        return False
+    notifications.add(entry.account.email, FilesSharedAgain(path=tree.get_owner_path(entry.entry_id)))
+    return True
+
+
+def _apply_to_block_list(account_id: str, records: JournalRecords, *, may_unblock: bool = True) -> bool:
+    """Make the account's block list match the file. Anyone who is unblocked has to be accepted again."""
+    account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
+    later = records.rows[Account].get(account_id)
+    if account is None or later is None or not later["root_id"]:
+        return False
+    contact_rows = [row for row in records.rows[Contact].values() if row["email"] == later["email"]]
+    later_emails = {row["other_email"] for row in contact_rows if row["consent"] == BLOCKED}
+    restored_emails = set(contacts.list_blocked(account.email))
+    if not may_unblock:
+        later_emails |= restored_emails
+    for email in later_emails - restored_emails:
+        contacts.set_consent(account.email, email, BLOCKED)
+    for email in restored_emails - later_emails:
+        contacts.set_consent(account.email, email, WAITING)
+    return later_emails != restored_emails
+
+
+def _remove_album_member(member_id: str, _records: JournalRecords) -> bool:
+    return bool(AlbumMember.delete().where(AlbumMember.member_id == member_id).execute())
+
+
+def _revoke_access_key(key_id: str, records: JournalRecords) -> bool:
+    if key_id == forwarder.SETTING:
+        later = records.rows[SiteSetting].get(forwarder.SETTING)
+        return forwarder.replay(later["value"] if later else "{}")
+    return bool(AccessKey.delete().where(AccessKey.key_id == key_id).execute())
+
+
+def _remove_passkey_or_oidc_link(subject: str, _records: JournalRecords) -> bool:
+    Session.delete().where((Session.passkey_id == subject) | (Session.oidc_link_id == subject)).execute()
+    passkey_count = Passkey.delete().where(Passkey.passkey_id == subject).execute()
+    link_count = OidcLink.delete().where(OidcLink.link_id == subject).execute()
+    return bool(passkey_count or link_count)
+
+
+def _revoke_certificate(serial: str, records: JournalRecords) -> bool:
+    """Revoke a node's certificate by copying its whole row from `records`.
+
+    A certificate issued after the backup has no row here to update, and is accepted unless it's listed as revoked.
+    """
+    later = records.rows[Certificate].get(serial)
+    if later is None:
+        return False
+    Certificate.delete().where(Certificate.serial == serial).execute()
+    Certificate.insert(**later).execute()
+    return True
+
+
+def _revoke_admin_keys(records: JournalRecords) -> None:
+    digests = [row["digest"] for row in records.rows[AdminKey].values() if row["revoked_at"] is not None]
+    AdminKey.update(revoked_at=now()).where(AdminKey.digest.in_(digests), AdminKey.revoked_at.is_null()).execute()
+
+
+def _withdraw_invitation(email: str, _records: JournalRecords) -> bool:
+    return invitations.discard(email)
+
+
+HANDLERS: dict[RevocationKind, Callable[[str, JournalRecords], bool]] = {
+    RevocationKind.TAKEDOWN: _apply_to_takedown,
+    RevocationKind.ACCOUNT: _apply_to_account,
+    RevocationKind.LINK: _apply_to_link,
+    RevocationKind.LINKED_FILE: _suspend_link,
+    RevocationKind.SHARE: _apply_to_share,
+    RevocationKind.SHARED_FILE: _report_shared_file,
+    RevocationKind.BLOCK_LIST: _apply_to_block_list,
+    RevocationKind.ALBUM_MEMBER: _remove_album_member,
+    RevocationKind.ACCESS_KEY: _revoke_access_key,
+    RevocationKind.PASSKEY: _remove_passkey_or_oidc_link,
+    RevocationKind.CERTIFICATE: _revoke_certificate,
+    RevocationKind.INVITATION: _withdraw_invitation,
+}
+
+# Handlers for the part of a revocation that still applies when this database has a later change to the same subject.
+# For the other kinds, that later change has already revoked the same thing.
+RESTRICT_HANDLERS: dict[RevocationKind, Callable[[str, JournalRecords], bool]] = {
+    RevocationKind.TAKEDOWN: _restrict_by_takedown,
+    RevocationKind.ACCOUNT: _restrict_account,
+    RevocationKind.LINK: _apply_to_link,
+    RevocationKind.SHARE: _apply_to_share,
+    RevocationKind.BLOCK_LIST: partial(_apply_to_block_list, may_unblock=False),
+}

@@ -1,0 +1,63 @@
+"""Record that someone's access was revoked or changed, so that restoring an earlier backup can't undo it.
+
+A revocation is a timestamped tombstone that only identifies its subject, such as a link. The change log ships it along
+with the subject's current row. A missing row means that the subject was deleted. After a restore, `revocation_replay`
+applies both.
+
+Sessions don't need revocations, because every restore signs everyone out. A named admin key keeps its row when it's
+revoked.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.backups.models import Revocation
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.meta.db import now
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.backups.revocations import RevocationKind
+
+# How long revocations are kept. Backups include them, so the newest backup can be used to correct a restore from a much
+# older one.
+RETENTION_US = 90 * DAY_US
+
+
+def record(kind: RevocationKind, subject: str) -> None:
+    """Record a change to a subject's access, in the same transaction. This includes undoing a revocation."""
+    # The timestamp must increase with each change, even if the clock was set back.
+    timestamp = max(now(), recorded_at(kind, subject) + 1)
+    store(kind, subject, timestamp)
+
+
+def store(kind: RevocationKind, subject: str, moment: int) -> None:
+    """Record a revocation with the given timestamp."""
+    insertion = Revocation.insert(kind=kind.value, subject=subject, recorded_at=moment)
+    key = [Revocation.subject, Revocation.kind]
+    insertion.on_conflict(conflict_target=key, update={"recorded_at": moment}).execute()
+
+
+def recorded_at(kind: RevocationKind, subject: str) -> int:
+    """Return the time of a subject's last revocation, or 0."""
+    return _recorded_at(kind.value, subject) or 0
+
+
+def oldest_kept_at() -> int:
+    return confirmed_now() - RETENTION_US
+
+
+def sweep() -> None:
+    _sweep(oldest_kept_at())
+
+
+@prepared.row(int)
+def _recorded_at(kind: str, subject: str) -> Any:
+    return Revocation.select(Revocation.recorded_at).where(Revocation.subject == subject, Revocation.kind == kind)
+
+
+@prepared.change
+def _sweep(before: int) -> Any:
+    return Revocation.delete().where(Revocation.recorded_at < before)

@@ -1,0 +1,55 @@
+"""Convert the database drivers' errors to our own, and recognise the ones that report corruption."""
+
+from __future__ import annotations
+
+import logging
+import sqlite3
+
+import peewee
+import psycopg2
+from psycopg2 import errorcodes
+
+from cloudgrpc.errors import DatabaseDamaged, DatabaseUnavailable
+
+log = logging.getLogger(__name__)
+
+# An error that Python's sqlite3 module can raise after a bit flip in a text value. It has no error code.
+_NOT_UTF_8 = "Could not decode to UTF-8"
+
+
+def translate_error(error: Exception) -> Exception:
+    """Convert an error that means the database isn't working to DatabaseUnavailable. Return others as is."""
+    is_operational = isinstance(
+        error, peewee.OperationalError | peewee.InterfaceError | sqlite3.OperationalError | psycopg2.OperationalError
+    )
+    is_damage = _is_damage(error)
+    # The other DatabaseError subclasses indicate bugs in our own code.
+    if is_operational or is_damage or type(error) is peewee.DatabaseError:
+        reason = _root_cause_message(error)
+        log.warning("database: %s", reason)
+        unavailable = (DatabaseDamaged if is_damage else DatabaseUnavailable)(reason=reason)
+        unavailable.__cause__ = error
+        return unavailable
+    return error
+
+
+def _is_damage(error: BaseException) -> bool:
+    """Return whether this driver or peewee error, or any error that led to it, reports data corruption."""
+    if not isinstance(error, peewee.PeeweeException | sqlite3.Error | psycopg2.Error):
+        return False
+    if getattr(error, "pgcode", None) in {errorcodes.DATA_CORRUPTED, errorcodes.INDEX_CORRUPTED}:
+        return True
+    # Python raises this exact class, rather than a subclass, for SQLITE_CORRUPT and SQLITE_NOTADB.
+    if type(error) is sqlite3.DatabaseError or str(error).startswith(_NOT_UTF_8):
+        return True
+    return error.__context__ is not None and _is_damage(error.__context__)
+
+
+def _root_cause_message(error: BaseException) -> str:
+    """Return the first error message in a chain. Later errors, such as a failed rollback, hide the cause."""
+    while isinstance(error.__context__, peewee.PeeweeException | sqlite3.Error | psycopg2.Error):
+        error = error.__context__
+    if str(error).startswith(_NOT_UTF_8):
+        # The rest of the message quotes the value, which could be a file name or a key.
+        return str(error).partition(" with text ")[0]
+    return next(iter(str(error).strip().splitlines()), "no reason given")
