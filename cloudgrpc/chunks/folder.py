@@ -12,7 +12,6 @@ node_storage_<id>/
 
 from __future__ import annotations
 
-import fcntl
 import os
 import re
 import secrets
@@ -23,6 +22,7 @@ from msgspec import Struct
 
 from cloudgrpc.chunks.durable_io import NewFile, write_durably
 from cloudgrpc.errors import FolderForeign, FolderInUse, LocalFile, NodeForeign
+from cloudgrpc.system import locks
 from cloudgrpc.text.reasons import system_reason
 
 if TYPE_CHECKING:
@@ -174,9 +174,7 @@ def _lock(path: Path, disk: DiskOperations) -> int:
             descriptor = os.open(lock, os.O_RDONLY | os.O_CLOEXEC)
         except OSError:
             raise error from None
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except BlockingIOError as error:
+    if not locks.try_acquire(descriptor):
         os.close(descriptor)
-        raise FolderInUse(folder=path) from error
+        raise FolderInUse(folder=path)
     return descriptor

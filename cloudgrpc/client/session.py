@@ -25,7 +25,7 @@ from cloudgrpc.errors import CallTooSlow, GatewayUnreachable, LocalFile, Missing
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
-from cloudgrpc.system import files
+from cloudgrpc.system import locks
 from cloudgrpc.system.files import config_folder as config_folder  # noqa: PLC0414 - also imported from here
 from cloudgrpc.system.files import write_private
 
@@ -397,7 +397,7 @@ class SessionStore:
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
             self.folder.chmod(0o700)
-            with files.locked(self.folder / "sessions.lock"):
+            with locks.lock_file(self.folder / "sessions.lock"):
                 entries = self._read()
                 yield entries
                 write_private(self._file, [msgspec.json.format(msgspec.json.encode(entries))])

@@ -17,7 +17,7 @@ from cloudgrpc.client.session import Gateway, config_folder
 from cloudgrpc.errors import LocalFile, SettingsWrong
 from cloudgrpc.network import rpc
 from cloudgrpc.network.rpc import Tls
-from cloudgrpc.system import files
+from cloudgrpc.system import locks
 from cloudgrpc.system.files import write_private
 from cloudgrpc.text import text_files
 
@@ -68,7 +68,7 @@ class KnownGateways:
             return
         try:
             self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-            with files.locked(self._folder / "gateways.lock"):
+            with locks.lock_file(self._folder / "gateways.lock"):
                 known = self._read() | {_key(address): roots}
                 if roots is None:
                     del known[_key(address)]

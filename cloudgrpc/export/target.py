@@ -12,7 +12,6 @@ and unplugging the disk causes errors instead of exposing the folder under its m
 
 from __future__ import annotations
 
-import fcntl
 import os
 import shutil
 import stat
@@ -26,7 +25,7 @@ from cloudgrpc.core.files.paths import MAX_NAME_BYTES, find_free_name
 from cloudgrpc.errors import FolderInUse
 from cloudgrpc.export import mounts
 from cloudgrpc.export.names import NameRules
-from cloudgrpc.system import clock, files, flushing
+from cloudgrpc.system import clock, files, flushing, locks
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -169,10 +168,8 @@ class ExportTarget:
             self._new_owner = (state.st_uid, state.st_gid)
         # Some network file systems can't lock a folder. Partial files have their own locks.
         with suppress(OSError):
-            try:
-                fcntl.flock(self._descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError as error:
-                raise FolderInUse(folder=self.root) from error
+            if not locks.try_acquire(self._descriptor):
+                raise FolderInUse(folder=self.root)
 
     def _choose_dated_name(self) -> str:
         """Return a name for the dated folder that no earlier run has used."""

@@ -16,7 +16,8 @@ from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.core.accounts import smoke_test_account
 from cloudgrpc.errors import CloudError, SetupFailed
-from cloudgrpc.serve.state import RUNNING_LOCK, is_locked, read_state
+from cloudgrpc.serve.state import RUNNING_LOCK, read_state
+from cloudgrpc.system import locks
 from cloudgrpc.terminal.language import tr, translate
 
 if TYPE_CHECKING:
@@ -39,7 +40,7 @@ def open_admin_client(config: Config) -> Iterator[AdminClient]:
 
 def find_saved_problem(data_folder: Path) -> str:
     """Return the last problem that the running server found, or "" if its test passed."""
-    if not is_locked(data_folder / RUNNING_LOCK):
+    if not locks.is_locked(data_folder / RUNNING_LOCK):
         return tr("The server isn't running.")
     return read_state(data_folder).problem
 

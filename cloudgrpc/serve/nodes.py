@@ -11,9 +11,9 @@ from cloudgrpc.core.accounts.shared_quotas import MEASURED_VARIABLE
 from cloudgrpc.errors import Exit
 from cloudgrpc.serve import disks
 from cloudgrpc.serve.options import report
-from cloudgrpc.serve.state import is_locked
 from cloudgrpc.servers.child_process import ChildProcess
 from cloudgrpc.setup import local_nodes
+from cloudgrpc.system import locks
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
@@ -72,7 +72,7 @@ class LocalNodes:
             self._missing_ids.add(disk.node_id)
             report(disks.describe_missing(disk))
         # If `serve` was killed, its previous node may still be shutting down.
-        if is_usable and disk.node_id not in self._started and not is_locked(disk.store / "lock"):
+        if is_usable and disk.node_id not in self._started and not locks.is_locked(disk.store / "lock"):
             self._start(disk)
             self._missing_ids.discard(disk.node_id)
 

@@ -15,12 +15,12 @@ from cloudgrpc.serve import disks, lost_data, settings
 from cloudgrpc.serve.health import open_admin_client
 from cloudgrpc.serve.options import format_command, report
 from cloudgrpc.serve.server import Server
-from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, KnownDisk, edit_state, is_locked, read_state
+from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, KnownDisk, edit_state, read_state
 from cloudgrpc.setup import machine, recovery
 from cloudgrpc.setup.disk_choice import choose_own_folders
 from cloudgrpc.setup.flags import OWN_DISKS
 from cloudgrpc.setup.recovery_kit_secrets import read_secrets
-from cloudgrpc.system import files
+from cloudgrpc.system import locks
 from cloudgrpc.terminal import recovery_kit, terminal
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import private_files, secrets_backup
@@ -38,15 +38,15 @@ def recover(options: ServeOptions, args: argparse.Namespace) -> None:
     """Recover the server, or continue a recovery that was interrupted. Raises: ServeFailed, SetupFailed."""
     folder = options.data_folder
     _begin(options, args.recover)
-    is_running = is_locked(folder / RUNNING_LOCK)
+    is_running = locks.is_locked(folder / RUNNING_LOCK)
     server = Server(options, {"CLOUDGRPC_LOGGING_LEVEL": "error"})
-    with files.locked(folder / RECOVERY_LOCK), nullcontext() if is_running else server.running():
+    with locks.lock_file(folder / RECOVERY_LOCK), nullcontext() if is_running else server.running():
         state = read_state(folder)
         local_ids = {disk.node_id for disk in state.disks if disks.is_present(disk, state)}
 
         def have_nodes_joined() -> bool:
             server.check()
-            if not is_locked(folder / RUNNING_LOCK):
+            if not locks.is_locked(folder / RUNNING_LOCK):
                 raise ServeFailed(reason=tr("the server has stopped; check its log"))
             return local_ids <= _list_node_ids(folder)
 

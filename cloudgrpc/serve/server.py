@@ -5,7 +5,6 @@ This happens in a background thread, so that the main thread can stop the childr
 
 from __future__ import annotations
 
-import fcntl
 import os
 import threading
 import time
@@ -17,7 +16,7 @@ from cloudgrpc.network import home_address, rpc
 from cloudgrpc.serve import disks, health, lost_data, nightly_export, settings, welcome
 from cloudgrpc.serve.nodes import LocalNodes, needs_admin
 from cloudgrpc.serve.options import format_command, report
-from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, edit_state, is_locked, read_state
+from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, edit_state, read_state
 from cloudgrpc.servers.child_process import ChildProcess
 from cloudgrpc.servers.data_folder import LOCK_FILE
 from cloudgrpc.servers.supervisor import (
@@ -28,6 +27,7 @@ from cloudgrpc.servers.supervisor import (
     Supervisor,
 )
 from cloudgrpc.setup import local_nodes, machine
+from cloudgrpc.system import locks
 from cloudgrpc.terminal import language
 from cloudgrpc.terminal.language import tr, translate
 
@@ -128,7 +128,7 @@ class Server:
         """Start the gateway and wait until it's ready. Raises: ServeFailed, FolderInUse, PortInUse."""
         # If `serve` was killed, its previous gateway may still be shutting down.
         waiting = tr("Waiting for the previous gateway to stop…")
-        if not machine.wait_for(waiting, lambda: not is_locked(self._folder / LOCK_FILE), GATEWAY_STOP_TIMEOUT_S):
+        if not machine.wait_for(waiting, lambda: not locks.is_locked(self._folder / LOCK_FILE), GATEWAY_STOP_TIMEOUT_S):
             raise FolderInUse(folder=self._folder)
         # The gateway would run without the web app if its default port were taken.
         rpc.check_port(config.web_host, config.web.port, "--url, or --set web.port=PORT")
@@ -155,7 +155,7 @@ class Server:
                     self._report_once(translate(error))
                     wait_s = RETRY_S
                 if state.is_recovering:
-                    if is_locked(self._folder / RECOVERY_LOCK):
+                    if locks.is_locked(self._folder / RECOVERY_LOCK):
                         # `--recover` reports its own progress.
                         self._problem_since = time.monotonic()
                     self._set_problem(_describe_unfinished_recovery())
@@ -227,12 +227,8 @@ def _describe_unfinished_recovery() -> str:
 def _lock(data_folder: Path) -> Iterator[None]:
     deadline = time.monotonic() + LOCK_TIMEOUT_S
     with os.fdopen(os.open(data_folder / RUNNING_LOCK, os.O_RDWR | os.O_CREAT, 0o600), "wb") as lock:
-        while True:
-            try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                break
-            except BlockingIOError as error:
-                if time.monotonic() > deadline:
-                    raise FolderInUse(folder=data_folder) from error
-                time.sleep(POLL_INTERVAL_S)
+        while not locks.try_acquire(lock.fileno()):
+            if time.monotonic() > deadline:
+                raise FolderInUse(folder=data_folder)
+            time.sleep(POLL_INTERVAL_S)
         yield

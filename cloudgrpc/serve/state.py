@@ -5,7 +5,6 @@ The running server also watches this file, which is how `--recover` and `--repla
 
 from __future__ import annotations
 
-import fcntl
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -14,7 +13,7 @@ import msgspec
 
 from cloudgrpc.deployment import STATE_FILE
 from cloudgrpc.errors import LocalFile
-from cloudgrpc.system import files
+from cloudgrpc.system import locks
 from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
@@ -69,19 +68,9 @@ def read_state(data_folder: Path) -> ServerState:
 @contextmanager
 def edit_state(data_folder: Path) -> Iterator[ServerState]:
     """Yield the state under a lock, and save it if the block changes it. Raises: LocalFile, OSError."""
-    with files.locked(data_folder / f"{STATE_FILE}.lock"):
+    with locks.lock_file(data_folder / f"{STATE_FILE}.lock"):
         state = read_state(data_folder)
         before = msgspec.json.encode(state)
         yield state
         if (after := msgspec.json.encode(state)) != before:
             private_files.write(data_folder / STATE_FILE, msgspec.json.format(after) + b"\n")
-
-
-def is_locked(path: Path) -> bool:
-    """Return whether a running process has locked this file."""
-    try:
-        with path.open("rb") as lock:
-            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except OSError as error:
-        return isinstance(error, BlockingIOError)
-    return False

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import stat
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import FolderInUse, LocalFile
+from cloudgrpc.system import locks
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -40,10 +40,8 @@ def lock_data_folder(folder: Path, *, is_shared: bool = False) -> Iterator[None]
     except OSError as error:
         raise LocalFile(path=folder, reason=error.strerror or error) from error
     with lock:
-        try:
-            fcntl.flock(lock, (fcntl.LOCK_SH if is_shared else fcntl.LOCK_EX) | fcntl.LOCK_NB)
-        except BlockingIOError as error:
-            raise FolderInUse(folder=folder) from error
+        if not locks.try_acquire(lock.fileno(), is_shared=is_shared):
+            raise FolderInUse(folder=folder)
         yield
 
 

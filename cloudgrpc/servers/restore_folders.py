@@ -8,14 +8,14 @@ after a run with sudo.
 
 from __future__ import annotations
 
-import fcntl
 import logging
-import os
 import shutil
 import tempfile
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+from cloudgrpc.system import locks
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -30,7 +30,7 @@ def scratch_folder(data_folder: Path) -> Iterator[Path]:
     """Remove leftovers, then yield a temporary folder for one test restore. Raises: OSError."""
     remove_leftovers(data_folder)
     with (
-        _lock_folder(data_folder, fcntl.LOCK_SH),
+        locks.lock_folder(data_folder, is_shared=True, wait=True),
         tempfile.TemporaryDirectory(prefix=PREFIX, dir=data_folder) as folder,
     ):
         yield Path(folder)
@@ -40,20 +40,10 @@ def remove_leftovers(data_folder: Path) -> None:
     """Remove folders left by killed test restores, unless one is running. Failures are only logged."""
     for folder in data_folder.glob(f"{PREFIX}*"):
         try:
-            with _lock_folder(data_folder, fcntl.LOCK_EX | fcntl.LOCK_NB):
+            with locks.lock_folder(data_folder):
                 shutil.rmtree(folder)
         except (BlockingIOError, FileNotFoundError):
             # A test restore is running, or another process has already removed the folder.
             continue
         except OSError as error:
             log.warning("an interrupted test restore left %s behind; delete it manually: %s", folder, error)
-
-
-@contextmanager
-def _lock_folder(folder: Path, operation: int) -> Iterator[None]:
-    descriptor = os.open(folder, os.O_RDONLY)
-    try:
-        fcntl.flock(descriptor, operation)
-        yield
-    finally:
-        os.close(descriptor)

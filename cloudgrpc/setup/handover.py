@@ -5,7 +5,6 @@ Releases call each other with `upgrade --yes --dry-run` and `version --json`, so
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import subprocess
@@ -19,6 +18,7 @@ from cloudgrpc.setup.machine import RELEASES
 from cloudgrpc.setup.release_switch import GUARD_UNIT
 from cloudgrpc.setup.releases import NAME
 from cloudgrpc.setup.service_user import PROGRAM, process_options
+from cloudgrpc.system import locks
 from cloudgrpc.terminal import language
 from cloudgrpc.terminal.language import tr
 
@@ -97,9 +97,5 @@ def read_schema_report(program: Path) -> dict[str, Any]:
 def upgrade_lock() -> Iterator[None]:
     """Hold an exclusive lock on the releases, waiting if needed. The kernel frees it if the holder is killed."""
     RELEASES.root.mkdir(exist_ok=True)
-    lock = os.open(RELEASES.root, os.O_RDONLY)
-    try:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with locks.lock_folder(RELEASES.root, wait=True):
         yield
-    finally:
-        os.close(lock)

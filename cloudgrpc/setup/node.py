@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import os
 import re
 import shutil
@@ -28,6 +27,7 @@ from cloudgrpc.servers.node import joining, mount_check
 from cloudgrpc.setup import disks, machine, settings_file
 from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, UPGRADES_VARIABLE, USER, as_user, process_options
 from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.system import locks
 from cloudgrpc.system.flushing import flush_folder
 from cloudgrpc.terminal import render, terminal, yes_no
 from cloudgrpc.terminal.language import tr
@@ -297,7 +297,7 @@ def _is_unlocked(disk: Path) -> bool:
     """
     try:
         with as_user(), (disk / "lock").open("rb") as lock:
-            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
+            locks.acquire(lock.fileno(), is_shared=True)
     except FileNotFoundError:
         return True
     except OSError:

@@ -25,6 +25,8 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.system import locks
+
 if TYPE_CHECKING:
     import subprocess
     from collections.abc import Callable, Mapping, Sequence
@@ -178,22 +180,11 @@ def _remove_leftover(folder: Path, own_loader: int | None) -> bool:
             if abs(time.time() - status.st_mtime) < UNPACK_GRACE_S:
                 return False
         else:
-            if not _try_lock(lock.fileno()):
-                return False
+            locks.acquire(lock.fileno())
         # Hold the lock until the folder is removed, so that no other process removes it at the same time.
         shutil.rmtree(folder, ignore_errors=True)
         return True
     return False
-
-
-def _try_lock(lock: int) -> bool:
-    import fcntl
-
-    try:
-        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except OSError:
-        return False
-    return True
 
 
 def _has_loader_exited(loader: int, unpacked_at: float) -> bool:
@@ -239,9 +230,7 @@ def _lock_shared_folder(folder: Path) -> None:
 
 
 def _lock(path: Path) -> None:
-    import fcntl
-
-    fcntl.flock(os.open(path, os.O_RDONLY | os.O_CLOEXEC), fcntl.LOCK_SH | fcntl.LOCK_NB)
+    locks.acquire(os.open(path, os.O_RDONLY | os.O_CLOEXEC), is_shared=True)
 
 
 def _exit_with_loader(loader: int) -> None:

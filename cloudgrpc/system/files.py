@@ -6,21 +6,20 @@ import errno
 import os
 import stat
 import sys
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.system import locks
 from cloudgrpc.system.flushing import flush
 
 if sys.platform == "win32":
     from cloudgrpc.system import windows
 else:
-    import fcntl
-
     LOCKED_FLAGS = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable
 
 # Windows has no Unix permission bits.
 HAS_MODES = sys.platform != "win32"
@@ -127,7 +126,7 @@ def open_locked(path: str, mode: int) -> int | None:
         file_stat = os.fstat(descriptor)
         if stat.S_ISREG(file_stat.st_mode) and not is_link(file_stat):
             if sys.platform != "win32":
-                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                locks.acquire(descriptor)
                 # Another process may have just finished with the file and removed it.
                 was_removed = not is_same_file(path, descriptor)
             if not was_removed:
@@ -142,23 +141,6 @@ def is_same_file(path: str, descriptor: int) -> bool:
         return os.path.samestat(os.lstat(path), os.fstat(descriptor))
     except FileNotFoundError:
         return False
-
-
-@contextmanager
-def locked(path: Path) -> Iterator[None]:
-    """Wait for an exclusive lock on a dedicated lock file, and hold it for the duration of the block."""
-    descriptor = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
-    try:
-        if sys.platform == "win32":
-            # This library is slow to import, so it's only used on Windows. Elsewhere, locking takes a single call.
-            from filelock import lock_descriptor
-
-            lock_descriptor(descriptor)
-        else:
-            fcntl.flock(descriptor, fcntl.LOCK_EX)
-        yield
-    finally:
-        os.close(descriptor)
 
 
 def read_at(descriptor: int, buffer: memoryview, offset: int) -> int:

@@ -9,7 +9,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import LocalFile, SettingsWrong
-from cloudgrpc.system import files
+from cloudgrpc.system import files, locks
 from cloudgrpc.system.flushing import flush, flush_folder
 from cloudgrpc.text.reasons import system_reason
 
@@ -150,7 +150,7 @@ def lock_folder(folder: Path) -> Iterator[None]:
     make_folder(folder)
     with contextlib.ExitStack() as stack:
         try:
-            stack.enter_context(files.locked(folder / LOCK_FILE))
+            stack.enter_context(locks.lock_file(folder / LOCK_FILE))
         except OSError as error:
             raise LocalFile(path=folder, reason=system_reason(error)) from error
         yield
