@@ -16,7 +16,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.backoff import Backoff
+from cloudgrpc.core.clock import DAY_US, SECOND_US
 
 MINUTE_US = 60_000_000
 HOUR_US = 60 * MINUTE_US
@@ -57,8 +58,8 @@ class JobKind:
 
     def delay_us(self, failed_attempts: int) -> int:
         """Return the delay before the next attempt, given the number of failed attempts so far."""
-        delay_us: int = self.first_delay_us * self.growth ** (failed_attempts - 1)
-        return min(delay_us, MAX_DELAY_US)
+        backoff = Backoff(self.first_delay_us / SECOND_US, MAX_DELAY_US / SECOND_US, self.growth)
+        return round(backoff.delay_s(failed_attempts) * SECOND_US)
 
     def is_exhausted(self, faults: int) -> bool:
         """Return whether a job with this many faults should be given up."""

@@ -22,7 +22,7 @@ from cloudgrpc.config import DEFAULT_COUNTRY
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.otp import VALID_US
 from cloudgrpc.errors import MailBusy, MailFailed, SettingsWrong
-from cloudgrpc.integrations.smtp_connections import INITIAL_BACKOFF_S, TIMED_OUT, SmtpConnectionPool, SmtpSignInPaused
+from cloudgrpc.integrations.smtp_connections import SIGN_IN_BACKOFF, TIMED_OUT, SmtpConnectionPool, SmtpSignInPaused
 from cloudgrpc.languages import TranslatableText, to_tag
 from cloudgrpc.system import clock
 from cloudgrpc.text.invisible_characters import sanitise_for_log
@@ -120,7 +120,7 @@ class EmailSender:
                 self._faults = [*self._faults, message.partition(": ")[2]][-FAILURE_THRESHOLD:]
             # Not `from error`: the server's message may quote the code, and a traceback would show it.
             if isinstance(error, SmtpSignInPaused):
-                raise MailBusy(seconds=self._connections.wait_s or INITIAL_BACKOFF_S) from None
+                raise MailBusy(seconds=self._connections.wait_s or int(SIGN_IN_BACKOFF.first_s)) from None
             raise MailFailed(email=email) from None
         self._faults = []
 

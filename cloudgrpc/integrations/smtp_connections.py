@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, Any, cast
 from aiohappyeyeballs import start_connection
 from aiosmtplib import SMTP, SMTPException, SMTPNotSupported, SMTPRecipientsRefused, SMTPResponse
 
+from cloudgrpc.core.backoff import Backoff
+
 if TYPE_CHECKING:
     import ssl
     from collections.abc import AsyncIterator, Callable
@@ -24,8 +26,7 @@ HAPPY_EYEBALLS_DELAY_S = 0.25
 # How long an idle connection is kept open. Servers wait five minutes (RFC 5321).
 IDLE_TIMEOUT_S = 60.0
 
-INITIAL_BACKOFF_S = 60
-MAX_BACKOFF_S = 900
+SIGN_IN_BACKOFF = Backoff(first_s=60, max_s=900)
 # `doctor` chooses its advice by looking for these phrases in a failure.
 BACKOFF_MESSAGE = "the mail server asked the gateway to wait"
 CONNECTING = "connecting to"
@@ -48,7 +49,7 @@ class SmtpConnectionPool:
         self._tls = tls
         self._domain = domain
         self._idle: dict[_SmtpClient, asyncio.TimerHandle] = {}
-        self._pause_s = 0
+        self._pauses = 0
         self._paused_until = 0.0
 
     @property
@@ -159,10 +160,10 @@ class SmtpConnectionPool:
             await client.login(self._settings.user.encode("ascii"), self._settings.smtp_password.encode("ascii"))
         except SmtpSignInPaused:
             if not self.wait_s:
-                self._pause_s = min(MAX_BACKOFF_S, 2 * self._pause_s or INITIAL_BACKOFF_S)
-                self._paused_until = asyncio.get_running_loop().time() + self._pause_s
+                self._pauses += 1
+                self._paused_until = asyncio.get_running_loop().time() + SIGN_IN_BACKOFF.delay_s(self._pauses)
             raise
-        self._pause_s = 0
+        self._pauses = 0
 
 
 class _SmtpClient(SMTP):

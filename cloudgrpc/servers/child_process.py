@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import cloudgrpc
+from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.system import executable
 
 if TYPE_CHECKING:
@@ -28,9 +29,8 @@ if TYPE_CHECKING:
 # The number of log lines to show when a child fails.
 LOG_TAIL_LINES = 5
 
-# The bounds of the restart backoff, which grows while a child keeps failing.
-MIN_BACKOFF_S = 1.0
-MAX_BACKOFF_S = 30.0
+# The minimum time between two starts, which grows while a child keeps failing.
+RESTART_BACKOFF = Backoff(first_s=1.0, max_s=30.0)
 
 # The backoff is reset if a child ran for this long before failing.
 BACKOFF_RESET_S = 60.0
@@ -75,7 +75,7 @@ class ChildProcess:
         self._folder = folder
         self._process: subprocess.Popen[str] | None = None
         self._started_at = 0.0
-        self._pause_s = MIN_BACKOFF_S
+        self._quick_restarts = 0
         # False before the first start and after a deliberate stop.
         self.is_wanted = False
 
@@ -115,12 +115,12 @@ class ChildProcess:
     @property
     def can_restart(self) -> bool:
         """Return whether the restart backoff has elapsed."""
-        return time.monotonic() - self._started_at >= self._pause_s
+        return time.monotonic() - self._started_at >= RESTART_BACKOFF.delay_s(self._quick_restarts + 1)
 
     def restart(self) -> None:
         """Restart the child now and update the backoff, which doubles while the child keeps failing."""
         ran_s = time.monotonic() - self._started_at
-        self._pause_s = MIN_BACKOFF_S if ran_s > BACKOFF_RESET_S else min(self._pause_s * 2, MAX_BACKOFF_S)
+        self._quick_restarts = 0 if ran_s > BACKOFF_RESET_S else self._quick_restarts + 1
         self.start()
 
     def read_log_tail(self) -> list[str]:

@@ -7,6 +7,7 @@ import logging
 import time
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.errors import AuthorityMissing, CloudError
 from cloudgrpc.network.gateway_channels import GatewayChannels
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -27,7 +28,7 @@ log = logging.getLogger(__name__)
 # Check frequently, because a change of CA makes renewal due immediately.
 CHECK_INTERVAL_S = 2.0
 
-MAX_BACKOFF_S = 60.0
+RETRY_BACKOFF = Backoff(first_s=CHECK_INTERVAL_S, max_s=60.0)
 CALL_TIMEOUT_S = 20.0
 
 
@@ -49,7 +50,7 @@ async def renew_if_due(
 
     Errors are retried with exponential backoff, except for those in `final`, which are raised.
     """
-    wait_s = CHECK_INTERVAL_S
+    failures = 0
     last_logged = ""
     while credentials.is_renewal_due(clock()) or not credentials.is_valid(clock()):
         try:
@@ -68,8 +69,8 @@ async def renew_if_due(
                     exc_info=None if isinstance(error, CloudError) else error,
                 )
             last_logged = str(error)
-            await asyncio.sleep(_cap_delay_s(wait_s, credentials.expires_at - clock()))
-            wait_s = min(wait_s * 2, MAX_BACKOFF_S)
+            failures += 1
+            await asyncio.sleep(_cap_delay_s(RETRY_BACKOFF.delay_s(failures), credentials.expires_at - clock()))
         else:
             log.info("renewed the certificate for %s: %s", credentials.identity.name, credentials.serial)
             return

@@ -125,10 +125,10 @@ def test_over_a_batch_of_uncopyable_chunks_does_not_block_repair_of_others(datab
 
 
 def test_repair_backoff_grows_with_failures_up_to_limit() -> None:
-    waits = [repair.backoff_s(failures) for failures in range(1, 100)]
-    assert waits[0] == repair.INITIAL_BACKOFF_S
+    waits = [repair.COPY_BACKOFF.delay_s(failures) for failures in range(1, 2000)]
+    assert waits[:3] == [30, 60, 120]
     assert waits == sorted(waits)
-    assert waits[-1] == repair.MAX_BACKOFF_S
+    assert waits[-1] == 3600
 
 
 def test_repair_leaves_slow_connection_idle_for_as_long_as_it_was_used(database: Meta) -> None:

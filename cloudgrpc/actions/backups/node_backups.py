@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.core.backups import retention
 from cloudgrpc.core.clock import MINUTE_US, SECOND_US
 from cloudgrpc.core.monitoring.admin_warnings import (
@@ -39,9 +40,8 @@ if TYPE_CHECKING:
     # damaged keys.
     RestoreTest = Callable[[AsyncIterator[bytes]], Awaitable[str]]
 
-# The initial and maximum delay for exponential backoff after a failed backup. The delay doubles each time.
-FIRST_RETRY_S = 2.0
-MAX_RETRY_S = 300.0
+# The delay after a failed backup.
+RETRY_BACKOFF = Backoff(first_s=2.0, max_s=300.0)
 
 # To limit the load on the nodes' connections, the delay after a failed backup is at least this multiple of its
 # duration.
@@ -95,7 +95,7 @@ class NodeBackups:
         self._first_trial_s = self._started_s + min(settings.backup_s, FIRST_TEST_DELAY_S)
         self._key_check_s = self._first_trial_s
         self._rest_until_s = self._started_s
-        self._retry_s = FIRST_RETRY_S
+        self._failures = 0
 
     async def run_once(self) -> None:
         """Check account keys, and create a full backup or run a test restore, if any of these is due."""
@@ -221,12 +221,12 @@ class NodeBackups:
             # The server became read-only during this run, so the backup is no longer due.
             return
         except CloudError:
-            self._rest_until_s = clock.monotonic() + max(
-                self._retry_s, RETRY_DURATION_FACTOR * (clock.monotonic() - started_s)
-            )
-            self._retry_s = min(2 * self._retry_s, MAX_RETRY_S)
+            self._failures += 1
+            duration_s = clock.monotonic() - started_s
+            delay_s = max(RETRY_BACKOFF.delay_s(self._failures), RETRY_DURATION_FACTOR * duration_s)
+            self._rest_until_s = clock.monotonic() + delay_s
             raise
-        self._retry_s = FIRST_RETRY_S
+        self._failures = 0
 
     async def _make(self, *, is_stopped: bool = False, is_last: bool = False) -> str:
         # Creating the triggers at startup may have failed because the disk was full.

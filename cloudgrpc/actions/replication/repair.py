@@ -50,10 +50,10 @@ class RepairBackoff:
         now = clock.monotonic()
         for chunk_id in {order.chunk_id for order in result.failed}:
             self._failures[chunk_id] = self._failures.get(chunk_id, 0) + 1
-            self._until[chunk_id] = now + repair.backoff_s(self._failures[chunk_id])
+            self._until[chunk_id] = now + repair.COPY_BACKOFF.delay_s(self._failures[chunk_id])
         # Entries also expire, because there's no notification when another gateway makes the copy or it's no longer
         # needed.
-        expired = {chunk_id for chunk_id, until in self._until.items() if until + repair.MAX_BACKOFF_S < now}
+        expired = {chunk_id for chunk_id, until in self._until.items() if until + repair.COPY_BACKOFF.max_s < now}
         for chunk_id in expired | {order.chunk_id for order in result.made}:
             self._failures.pop(chunk_id, None)
             self._until.pop(chunk_id, None)

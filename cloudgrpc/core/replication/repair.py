@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.core.replication.placement import PlacementCandidate, order, zone_key
 
 if TYPE_CHECKING:
@@ -15,8 +16,8 @@ MIN_RATE_FRACTION = 0.25
 # After counting a range, the audit pauses for 20 times as long as the count took, so that it doesn't keep a slow disk
 # busy.
 AUDIT_PAUSE_FACTOR = 20
-INITIAL_BACKOFF_S = 30.0
-MAX_BACKOFF_S = 3600.0
+# The delay before a chunk is copied again after a failure.
+COPY_BACKOFF = Backoff(first_s=30.0, max_s=3600.0)
 
 
 @dataclass(frozen=True)
@@ -101,11 +102,6 @@ def adapt_rate(mib_s: float, busy: float) -> float:
 def audit_pause_s(elapsed_s: float) -> float:
     """Return how long the audit pauses after spending `elapsed_s` counting a range."""
     return elapsed_s * AUDIT_PAUSE_FACTOR
-
-
-def backoff_s(failures: int) -> float:
-    """Return how long to wait before copying a chunk again after this many consecutive failures."""
-    return float(min(INITIAL_BACKOFF_S * 2 ** min(failures - 1, 20), MAX_BACKOFF_S))
 
 
 def _choose_targets(

@@ -11,6 +11,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import __version__, deployment
+from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.core.encryption.rotation import fingerprint
 from cloudgrpc.core.monitoring.admin_warnings import SAVE_SECRETS_COMMAND
 from cloudgrpc.core.units import format_size
@@ -74,9 +75,8 @@ SHUTDOWN_GRACE_S = 2.0
 # Releases up to this migration require Campay's external reference to equal the payment ID, which has no hyphens.
 LAST_PLAIN_ID_MIGRATION = "0022_timelines"
 
-# The bounds of the backoff between attempts to connect to the database at startup.
-MIN_BACKOFF_S = 0.25
-MAX_BACKOFF_S = 5.0
+# The delay between attempts to connect to the database at startup.
+CONNECT_BACKOFF = Backoff(first_s=0.25, max_s=5.0)
 PAYMENT_MODE_LABELS = {
     "": "transfers and vouchers only (no Campay account)",
     "sandbox": "sandbox (no money is charged)",
@@ -238,7 +238,7 @@ async def _prepare_database(
     restore_folders.remove_leftovers(config.data_folder)
     full_disk.begin()
     settings = config.database
-    wait_s = MIN_BACKOFF_S
+    failures = 0
     logged = ""
     while not stop.is_set():
         try:
@@ -260,8 +260,8 @@ async def _prepare_database(
             logged = str(error)
         else:
             return cluster_id
-        await run_until_stopped(stop, asyncio.sleep(wait_s))
-        wait_s = min(2 * wait_s, MAX_BACKOFF_S)
+        failures += 1
+        await run_until_stopped(stop, asyncio.sleep(CONNECT_BACKOFF.delay_s(failures)))
     return None
 
 

@@ -9,6 +9,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.core.nodes.node_registration import TUNNEL
 from cloudgrpc.core.nodes.upgrades import UpgradeInstruction, Upgrader, UpgradeReport
 from cloudgrpc.errors import (
@@ -49,8 +50,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-INITIAL_BACKOFF_S = 0.2
-MAX_BACKOFF_S = 5.0
+REGISTER_BACKOFF = Backoff(first_s=0.2, max_s=5.0)
 CALL_TIMEOUT_S = 5.0
 
 # Includes the time the gateway spends trying to connect back to the node.
@@ -212,7 +212,7 @@ class ClusterMembership:
 
     async def _register(self, channel: GatewayChannels) -> float:
         """Register with the gateway, retrying until it succeeds. Return the heartbeat interval in seconds."""
-        wait_s = INITIAL_BACKOFF_S
+        failures = 0
         while True:
             try:
                 response = await self._call(
@@ -241,8 +241,8 @@ class ClusterMembership:
                 self._on_joined(response.pool_capacity_bytes)
                 self._update_routes(response)
                 return max(float(response.heartbeat_s), MIN_HEARTBEAT_S)
-            await asyncio.sleep(wait_s)
-            wait_s = min(wait_s * 2, MAX_BACKOFF_S)
+            failures += 1
+            await asyncio.sleep(REGISTER_BACKOFF.delay_s(failures))
 
     async def _heartbeat_while_registered(self, channel: GatewayChannels, heartbeat_s: float) -> None:
         """Send heartbeats until the node needs to register again.

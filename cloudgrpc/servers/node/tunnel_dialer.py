@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
+from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.errors import CloudError, GatewayUnreachable, NotOffered
 from cloudgrpc.network import rpc, tunnels
 from cloudgrpc.network.cluster_channel import ClusterChannel
@@ -29,8 +30,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-INITIAL_BACKOFF_S = 0.2
-MAX_BACKOFF_S = 2.0
+DIAL_BACKOFF = Backoff(first_s=0.2, max_s=2.0)
 
 # How long to wait before retrying a gateway that doesn't support tunnels. Registering cuts the wait short.
 UNSUPPORTED_RETRY_S = 60.0
@@ -115,17 +115,16 @@ class TunnelDialer:
 
     async def _maintain_tunnels(self, address: str) -> None:
         """Keep opening tunnels to one gateway until cancelled, backing off exponentially if they close quickly."""
-        wait_s = INITIAL_BACKOFF_S
+        quick_failures = 0
         while True:
             started_at = clock.monotonic()
             try:
                 await self._open_tunnels(address)
             except Exception:
                 log.exception("couldn't open a tunnel to %s; will retry", address)
-            wait_s = (
-                INITIAL_BACKOFF_S if clock.monotonic() - started_at > MAX_BACKOFF_S else min(2 * wait_s, MAX_BACKOFF_S)
-            )
-            await asyncio.sleep(wait_s)
+            has_lasted = clock.monotonic() - started_at > DIAL_BACKOFF.max_s
+            quick_failures = 0 if has_lasted else quick_failures + 1
+            await asyncio.sleep(DIAL_BACKOFF.delay_s(quick_failures + 1))
 
     async def _open_tunnels(self, address: str) -> None:
         """Open tunnels one after another until the gateway becomes unreachable, then close them all."""
@@ -149,7 +148,7 @@ class TunnelDialer:
                 except CloudError as error:
                     log.debug("the gateway at %s didn't accept the tunnel: %s", address, error)
                     await self._wait_after_rejection(error)
-                await asyncio.sleep(INITIAL_BACKOFF_S)
+                await asyncio.sleep(DIAL_BACKOFF.first_s)
         finally:
             for task in active_tunnels:
                 task.cancel()
@@ -158,7 +157,7 @@ class TunnelDialer:
     async def _wait_after_rejection(self, error: CloudError) -> None:
         self._retry.clear()
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(UNSUPPORTED_RETRY_S if isinstance(error, NotOffered) else MAX_BACKOFF_S):
+            async with asyncio.timeout(UNSUPPORTED_RETRY_S if isinstance(error, NotOffered) else DIAL_BACKOFF.max_s):
                 await self._retry.wait()
 
     async def _open_tunnel(
