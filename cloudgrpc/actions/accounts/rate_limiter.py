@@ -1,10 +1,11 @@
-"""Limit each client's requests per second. Each process keeps its own counts."""
+"""Limit each client's request rate (a token bucket). Each process keeps its own counts."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds, try_acquire
+from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import TooManyCalls
 from cloudgrpc.system import clock
 
@@ -17,8 +18,10 @@ MAX_TRACKED_CLIENTS = 100_000
 
 
 class RateLimiter:
-    def __init__(self, per_second: int) -> None:
-        self._rule = RateLimit("", max(1, 1_000_000 // per_second), per_second * BURST_S)
+    """Allows each client `count` requests per `period_s`, and bursts of as many as it's allowed in `burst_s`."""
+
+    def __init__(self, count: int, *, period_s: int = 1, burst_s: int = BURST_S) -> None:
+        self._rule = RateLimit("", max(1, period_s * SECOND_US // count), count * burst_s // period_s)
         self._due: dict[str, int] = {}
 
     def take(self, name: str) -> None:

@@ -19,12 +19,11 @@ from starlette.requests import ClientDisconnect
 from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route
 
-from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds, try_acquire
+from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
 from cloudgrpc.core.nodes.peers import NO_PROXIES, TrustedProxies, identify_visitor
 from cloudgrpc.core.payments import payment_ids
-from cloudgrpc.errors import CloudError
+from cloudgrpc.errors import CloudError, TooManyCalls
 from cloudgrpc.integrations.campay.webhook import is_signed
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,8 +45,6 @@ PATIENCE_S = 10.0
 
 MAX_ID_CHARS = 64
 FIELD_NAME = re.compile(r"[A-Za-z_]{1,32}")
-MAX_PEERS = 10_000
-MINUTE_US = 60_000_000
 
 
 class WebhookHandler(Protocol):
@@ -87,13 +84,14 @@ class CampayWebhook:
     def __init__(self, payments: WebhookHandler, key: str, per_minute: int, proxies: TrustedProxies) -> None:
         self._payments = payments
         self._key = key
-        self._limiter = PerMinuteLimiter(per_minute)
+        self._limiter = RateLimiter(per_minute, period_s=60, burst_s=60)
         self._proxies = proxies
 
     async def answer(self, request: Request) -> Response:
-        wait_s = self._limiter.take(self._get_client_ip(request))
-        if wait_s:
-            return _response(429, "too many requests", {"Retry-After": str(wait_s)})
+        try:
+            self._limiter.take(self._get_client_ip(request))
+        except TooManyCalls as error:
+            return _response(429, "too many requests", {"Retry-After": str(error.seconds)})
         try:
             body = await _read_body(request)
         except (TimeoutError, ClientDisconnect):
@@ -144,22 +142,6 @@ class CampayWebhook:
         host = request.client.host if request.client else ""
         forwarded = ",".join(request.headers.getlist("x-forwarded-for"))
         return identify_visitor(f"ipv4:{host}:0", forwarded, "", self._proxies).host
-
-
-class PerMinuteLimiter:
-    """An in-process rate limiter that allows each caller a fixed number of requests per minute."""
-
-    def __init__(self, count: int) -> None:
-        self._rule = RateLimit("", max(1, MINUTE_US // count), count)
-        self._due: dict[str, int] = {}
-
-    def take(self, name: str) -> int:
-        """Return 0 if the request is allowed, or else the number of seconds to wait."""
-        now_us = clock.monotonic_us()
-        self._due[name], wait_us = try_acquire(self._rule, self._due.get(name, 0), now_us)
-        if len(self._due) > MAX_PEERS:
-            self._due = {name: due for name, due in self._due.items() if due > now_us}
-        return ceil_seconds(wait_us)
 
 
 async def _read_body(request: Request) -> bytes | None:
