@@ -20,6 +20,7 @@ DV_BLOCK_BYTES = 80
 _DV_FRAME = re.compile(rb"\x1f\x07\x00.{77}\x3f\x07\x00.{77}\x3f\x07\x01.{77}(.{240})", re.DOTALL)
 _DV_DATE_PACK = 0x62
 _DV_TIME_PACK = 0x63
+_AVCHD_LIST_START = re.compile(rb"MDPM(.)", re.DOTALL)
 _AVCHD_DATE_PACK = 0x18
 _AVCHD_TIME_PACK = 0x19
 
@@ -39,8 +40,11 @@ def read_transport_stream(head: bytes) -> Iterator[str]:
     for stream in _join_packets(head):
         # H.264 inserts an escape byte (3) after two zero bytes.
         unescaped = stream.replace(b"\0\0\3", b"\0\0")
-        for match in re.finditer(rb"MDPM(.)", unescaped, re.DOTALL):
-            packs = _parse_packs(unescaped[match.end() : match.end() + 5 * match[1][0]])
+        list_end = 0
+        # Each search starts after the previous list, so that no byte is parsed twice.
+        while match := _AVCHD_LIST_START.search(unescaped, list_end):
+            list_end = match.end() + 5 * match[1][0]
+            packs = _parse_packs(unescaped[match.end() : list_end])
             if _AVCHD_DATE_PACK in packs and _AVCHD_TIME_PACK in packs:
                 # The digits are binary-coded decimal, and follow one byte for the time zone.
                 digits = (packs[_AVCHD_DATE_PACK][1:] + packs[_AVCHD_TIME_PACK]).hex(" ").split()
@@ -59,7 +63,14 @@ def read_avi(head: bytes) -> Iterator[str]:
         yield from _parse_text_dates(idit[1])
     yield from _read_dv_frames(head)
     # Editors write the time of their export into XMP, which `tags` has already searched for a capture date.
-    yield from _parse_text_dates(re.sub(rb"<rdf:RDF.*</rdf:RDF", b"", header, flags=re.DOTALL))
+    yield from _parse_text_dates(_remove_xmp(header))
+
+
+def _remove_xmp(header: bytes) -> bytes:
+    """Remove everything from the first XMP packet to the last. A regular expression would take quadratic time."""
+    before, _, rest = header.partition(b"<rdf:RDF")
+    _, end_tag, after = rest.rpartition(b"</rdf:RDF")
+    return before + after if end_tag else header
 
 
 def _join_packets(head: bytes) -> list[bytes]:

@@ -8,6 +8,7 @@ works even for files that get no preview.
 from __future__ import annotations
 
 import contextlib
+import io
 import re
 import struct
 from datetime import UTC, datetime, timedelta
@@ -28,6 +29,8 @@ MAX_MOOV_BYTES = 16 << 20
 MAX_BOXES = 1000
 MAX_MATCHES = 20
 MAX_DATES = 8
+# A tag takes one or two reads, and a camera writes a few hundred tags.
+MAX_READS_PER_EXIF_BLOCK = 4000
 MAX_DURATION_MS = 1 << 40
 
 # A Live Photo's video lasts about 3 s. Anything longer than this limit is treated as a standalone video.
@@ -58,6 +61,19 @@ class _MovieHeader(NamedTuple):
     created_s: int = 0
     ticks_per_second: int = 0
     length: int = 0
+
+
+class _ExifBlock(io.BytesIO):
+    """An EXIF block that appears to end once it has been read too often.
+
+    Blocks and their directories can overlap, so a 1 MB file could otherwise list millions of tags.
+    """
+
+    _reads_left = MAX_READS_PER_EXIF_BLOCK
+
+    def read(self, size: int | None = -1) -> bytes:
+        self._reads_left -= 1
+        return super().read(size) if self._reads_left >= 0 else b""
 
 
 def read_dates(file: BinaryIO, parts: list[tuple[int, int]], decoded: list[str]) -> list[str]:
@@ -189,7 +205,7 @@ def _carve_exif(data: bytes) -> list[ExifDates]:
         # The signature is short, so it can also match by chance.
         with contextlib.suppress(Exception):
             exif = Image.Exif()
-            exif.load(tiff)
+            exif.load_from_fp(_ExifBlock(tiff))
             exif_dates.append(read_exif_dates(exif))
     return exif_dates
 

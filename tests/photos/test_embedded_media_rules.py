@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import io
 import struct
+import sys
+from typing import Any
 
 import pytest
 
-from cloudgrpc.decoder import motion_photos, tags
+from cloudgrpc.decoder import camcorder_dates, motion_photos, tags
 from support.media_files import empty_video, heic, jpeg, motion_photo, mp4_box
 
 pytestmark = pytest.mark.quick
@@ -23,6 +25,25 @@ FILM = empty_video(1_700_000_000)
 
 def read_dates(data: bytes) -> list[str]:
     return tags.read_dates(io.BytesIO(data), [(0, len(data))], [])
+
+
+def count_steps(data: bytes) -> int:
+    """Return the number of lines of Python that run while reading the file's dates."""
+    read_dates(data)  # so that imports aren't counted
+    steps = 0
+
+    def trace(*_: object) -> Any:
+        nonlocal steps
+        steps += 1
+        return trace
+
+    previous = sys.gettrace()
+    sys.settrace(trace)
+    try:
+        read_dates(data)
+    finally:
+        sys.settrace(previous)
+    return steps
 
 
 def transport_stream(video: bytes, prefix: bytes) -> bytes:
@@ -74,6 +95,32 @@ def test_avi_from_dv_tape_is_dated_by_its_first_frame_with_a_date() -> None:
 
 def test_text_in_avi_frames_is_not_a_date() -> None:
     assert read_dates(avi(frames=b"2009/10/27 12:14:34")) == []
+
+
+def test_avi_date_outside_xmp_is_preferred_to_export_time_inside() -> None:
+    xmp = b"<rdf:RDF>2020-01-01T10:00:00</rdf:RDF>"
+    assert read_dates(avi((b"_PMX", xmp + xmp), (b"JUNK", b"2009/10/27 12:14:34"))) == ["2009-10-27T12:14:34"]
+
+
+def test_avi_header_that_repeats_xmp_start_is_scanned_once() -> None:
+    # Steps inside a regular expression can't be counted. Scanning from each tag would take 10**12, and never finish.
+    header = avi((b"JUNK", b"<rdf:RDF" * 500_000 + b"2009/10/27 12:14:34"))
+    assert list(camcorder_dates.read_avi(header)) == ["2009-10-27T12:14:34"]
+
+
+def test_avchd_stream_that_repeats_list_start_takes_less_than_a_step_per_byte() -> None:
+    video = b"MDPM\xff" * 4000 + b"\xff" * 1280 + b"MDPM\2" + AVCHD_DATE
+    data = transport_stream(video, b"")
+    assert count_steps(data) < len(video)
+    assert read_dates(data) == ["2019-02-14T10:30:00"]
+
+
+@pytest.mark.filterwarnings("ignore::UserWarning")
+def test_exif_work_stops_growing_with_the_number_of_tags() -> None:
+    def tiff(count: int) -> bytes:
+        return b"II*\0" + struct.pack("<IH", 8, count) + struct.pack("<HHII", 0x9999, 7, 1, 0) * count
+
+    assert count_steps(tiff(20_000)) < 1.5 * count_steps(tiff(5000))
 
 
 @pytest.mark.parametrize("maker", ["pixel", "samsung"])
