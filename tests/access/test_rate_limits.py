@@ -107,6 +107,35 @@ def test_forwarded_address_is_used_only_from_listed_proxies(
     assert identify_visitor(peer, forwarded, "", proxies).host == host
 
 
+@pytest.mark.parametrize(
+    ("forwarded", "host"),
+    [
+        ("203.0.113.10:50001", "203.0.113.10"),
+        ("[::ffff:203.0.113.10]:50001", "203.0.113.10"),
+        ("::ffff:203.0.113.10:50001", "203.0.113.10"),
+        ("[2001:db8:1:2::7]:50001", "2001:db8:1:2::/64"),
+        ("[2001:db8:1:2::7]", "2001:db8:1:2::/64"),
+        ("2001:db8:1:2::7", "2001:db8:1:2::/64"),
+        ("2001:db8:1:2::%zone1", "2001:db8:1:2::/64"),
+        ("::1%zone1", "::1"),
+        *((text, "unknown") for text in ("_hidden7", "pc.example.org:1", "203.0.113.10:x", "203.0.113.010", "[", ",")),
+        ("203.0.113.10, ", "unknown"),
+        ("203.0.113.10, junk", "unknown"),
+    ],
+)
+@pytest.mark.parametrize("networks", [[], ["172.18.0.0/16"]])
+def test_forwarded_port_is_ignored_and_unparsable_addresses_share_one_limit(
+    forwarded: str, host: str, networks: list[str]
+) -> None:
+    proxies = TrustedProxies.from_settings(networks, behind_proxy=True)
+    assert identify_visitor("ipv4:172.18.0.2:1", forwarded, "", proxies) == PeerInfo("", host, "")
+
+
+def test_listed_proxy_is_recognised_with_its_port() -> None:
+    proxies = TrustedProxies.from_settings(["172.18.0.0/16"], behind_proxy=False)
+    assert identify_visitor("ipv4:172.18.0.2:1", "203.0.113.9:7, 172.18.0.3:8", "", proxies).host == "203.0.113.9"
+
+
 def test_client_name_is_truncated_and_stripped_of_control_characters() -> None:
     assert identify_visitor("", "", "a\nb\x1b" + "c" * 200).client == "ab" + "c" * 96
 

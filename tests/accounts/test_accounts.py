@@ -120,6 +120,9 @@ def test_clients_behind_proxy_are_limited_by_forwarded_address(make_gateway: Cal
     by("203.0.113.1", 1)
     by("203.0.113.2", 2)
     expect_rate_limit(lambda: by("203.0.113.1", 3))
+    expect_rate_limit(lambda: by("203.0.113.1:50001", 4))
+    by("junk", 5)
+    expect_rate_limit(lambda: by("other-junk", 6))
 
 
 def test_requesting_new_codes_does_not_reset_guess_limit(make_gateway: Callable[..., LocalCluster]) -> None:

@@ -31,7 +31,7 @@ from support.settings import IDLE
 
 MB, DAY_S = 1 << 20, 86400
 BAD, LARGE = b"Enter your PIN here", content(2 * MB)
-ADDRESSES = (f"192.0.2.{number}" for number in itertools.count(1))
+ADDRESSES = (f"198.18.{number // 256}.{number % 256}" for number in itertools.count(1))
 
 
 @pytest.fixture(scope="module", params=["sqlite", "postgres"])

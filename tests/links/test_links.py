@@ -458,6 +458,7 @@ def test_admin_link_settings_and_notification_emails(make_cluster, tmp_path, req
             conn.putheader("X-Forwarded-For", address)
         conn.endheaders()
         assert conn.getresponse().status == 429
+    assert guess(locked, "right", "192.0.2.1:50001").status_code == 429
     assert guess(locked, "right", "192.0.2.2").ok
     assert guess(other, "right", "192.0.2.1").ok
 

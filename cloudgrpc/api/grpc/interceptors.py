@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-VISITOR_METADATA_KEYS = frozenset({rpc.CLIENT_KEY, "user-agent", "x-forwarded-for"})
+VISITOR_METADATA_KEYS = frozenset({rpc.CLIENT_KEY, "user-agent"})
 
 Context = grpc.aio.ServicerContext[Any, Any]
 
@@ -182,11 +182,13 @@ class AdmissionInterceptor(grpc.aio.ServerInterceptor):
         if handler is None:
             return None
         metadata = {key: str(value) for key, value in details.invocation_metadata or () if key in VISITOR_METADATA_KEYS}
+        # A proxy may add its own header line instead of extending the existing one.
+        forwarded = ",".join(str(value) for key, value in details.invocation_metadata or () if key == "x-forwarded-for")
         method = str(details.method)
 
         async def admit(_request: object, context: Context) -> None:
             client = metadata.get(rpc.CLIENT_KEY) or metadata.get("user-agent") or ""
-            visitor = identify_visitor(context.peer(), metadata.get("x-forwarded-for", ""), client, self._proxies)
+            visitor = identify_visitor(context.peer(), forwarded, client, self._proxies)
             await self._admission.admit(method, visitor)
 
         return wrap_with_check(admit, handler)

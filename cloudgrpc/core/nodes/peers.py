@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import ipaddress
+import re
 from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import lru_cache
@@ -16,6 +17,11 @@ if TYPE_CHECKING:
 MAX_CLIENT_CHARS = 100
 # The maximum number of X-Forwarded-For addresses to examine.
 MAX_HOPS = 10
+# The one address shared by all clients whose forwarded address can't be parsed. It isn't "", which has fewer limits.
+UNPARSABLE_ADDRESS = "unknown"
+
+# Some proxies, such as IIS and Azure's, add the client's port: 203.0.113.10:50001 or [2001:db8::1]:50001.
+_HOP_WITH_PORT = re.compile(r"\[(?P<bracketed>.+)\](?::[0-9]+)?|(?P<plain>.+):[0-9]+")
 
 
 @dataclass(frozen=True)
@@ -77,7 +83,9 @@ class TrustedProxies:
         Each proxy appends the address of its own sender. So the client is the last address that isn't a listed proxy,
         and anything before that may be forged.
         """
-        hops = [hop.strip()[:MAX_CLIENT_CHARS] for hop in forwarded.split(",")[-MAX_HOPS:]]
+        if not forwarded:
+            return ""
+        hops = [_parse_hop(hop.strip()[:MAX_CLIENT_CHARS]) for hop in forwarded.split(",")[-MAX_HOPS:]]
         return next((hop for hop in reversed(hops) if not self.is_listed(hop)), hops[0])
 
 
@@ -101,11 +109,20 @@ def identify_visitor(
     return PeerInfo("" if forwarded else peer, _rate_limit_address(host), program)
 
 
+def _parse_hop(hop: str) -> str:
+    """Return the IP address in an X-Forwarded-For entry without its port, or UNPARSABLE_ADDRESS."""
+    address = _parse_address(hop)
+    if address is None and (parts := _HOP_WITH_PORT.fullmatch(hop)):
+        address = _parse_address(parts["bracketed"] or parts["plain"])
+    return UNPARSABLE_ADDRESS if address is None else str(address)
+
+
 @lru_cache(1024)
 def _parse_address(host: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
     """Parse an IP address, or return None if it's invalid. IPv4-mapped IPv6 addresses are treated as IPv4."""
     try:
-        address = ipaddress.ip_address(host)
+        # An IPv6 zone, as in fe80::1%eth0, can be any text, so it mustn't distinguish clients.
+        address = ipaddress.ip_address(host.partition("%")[0])
     except ValueError:
         return None
     return (address.ipv4_mapped or address) if isinstance(address, ipaddress.IPv6Address) else address
@@ -115,8 +132,8 @@ def _parse_address(host: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address |
 def _rate_limit_address(host: str) -> str:
     """Return the address to use for rate limiting.
 
-    For IPv6 this is the /64 network, which usually belongs to one customer. Anything that isn't an IP address is just
-    truncated.
+    For IPv6 this is the /64 network, which usually belongs to one customer. Anything else, such as the path of a Unix
+    socket, is just truncated.
     """
     address = _parse_address(host)
     if address is None:

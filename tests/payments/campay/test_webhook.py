@@ -167,6 +167,7 @@ def test_rate_limit_behind_proxy_uses_address_seen_by_proxy(receiver: FakeWebhoo
             return requests.get(url, params=params, headers={"X-Forwarded-For": forwarded_for}, timeout=10).status_code
 
         assert [call("9.9.9.9, 10.0.0.1"), call("8.8.8.8, 10.0.0.1"), call("10.0.0.2")] == [200, 429, 200]
+        assert [call("10.0.0.2:50001"), call("junk"), call("other-junk")] == [429, 200, 429]
 
 
 def test_webhook_returns_503_without_webhook_key(receiver: FakeWebhookHandler) -> None:
