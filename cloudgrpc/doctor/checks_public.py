@@ -2,20 +2,18 @@
 
 from __future__ import annotations
 
-import http.client
 import ssl
 import time
-from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
-from urllib.parse import urlsplit
 
 from cloudgrpc import deployment
 from cloudgrpc.api.http import webhook
 from cloudgrpc.doctor.checks_ports import WILDCARD_TO_LOOPBACK
 from cloudgrpc.doctor.checks_trust import EXPIRY_WARNING_DAYS
 from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
+from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport
 from cloudgrpc.network import home_address, rpc
 from cloudgrpc.servers.gateway.proxy_readiness import idle_gateways
 from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
@@ -23,7 +21,7 @@ from cloudgrpc.trust.certificate_authority import DAY_S
 from cloudgrpc.trust.credentials import CERTS_FOLDER
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
     from cloudgrpc.config import Config
 
@@ -264,34 +262,42 @@ def fetch(config: Config, url: str, body: bytes | None = None) -> HttpCheckRespo
     server's certificate expires.
     """
     try:
-        with closing(_create_connection(config, url)) as connection:
-            connection.request("GET" if body is None else "POST", urlsplit(url).path or "/", body)
-            certificate = connection.sock.getpeercert() if isinstance(connection.sock, ssl.SSLSocket) else None
-            remaining_s = ssl.cert_time_to_seconds(str(certificate["notAfter"])) - time.time() if certificate else 0
-            with connection.getresponse() as reply:
-                summary = tr("{url} returned {status}", url=url, status=reply.status)
-                return HttpCheckResponse(
-                    summary, reply.status, reply.read(MAX_BYTES), remaining_s / DAY_S, _issuer(certificate)
-                )
-    except ssl.SSLCertVerificationError as error:
+        trusted_cas: str | ssl.SSLContext = _create_tls_context(config) if url.startswith("https:") else ""
+    except OSError as error:
+        return _report_failure(url, error, str(error))
+    # The checks are about what a client sees, so they bypass this machine's outgoing proxy.
+    transport = HttpTransport(
+        timeout_s=TIMEOUT_S, max_response_bytes=MAX_BYTES, trusted_cas=trusted_cas, use_proxy=False
+    )
+    try:
+        response = transport.send("GET" if body is None else "POST", url, data=body)
+    except HttpFailure as failure:
+        if failure.partial_response is None:
+            return _report_failure(url, failure.cause, str(failure))
+        response = failure.partial_response
+    certificate = response.certificate
+    remaining_s = ssl.cert_time_to_seconds(certificate["notAfter"]) - time.time() if certificate else 0
+    summary = tr("{url} returned {status}", url=url, status=response.status)
+    return HttpCheckResponse(summary, response.status, response.body, remaining_s / DAY_S, _issuer(certificate))
+
+
+def _report_failure(url: str, cause: BaseException | None, reason: str) -> HttpCheckResponse:
+    if isinstance(cause, ssl.SSLCertVerificationError):
         return HttpCheckResponse(
-            tr("{url} has an untrusted certificate: {reason}", url=url, reason=error.verify_message)
+            tr("{url} has an untrusted certificate: {reason}", url=url, reason=cause.verify_message)
         )
-    except (OSError, ValueError, http.client.HTTPException) as error:
-        return HttpCheckResponse(tr("can't reach {url}: {reason}", url=url, reason=error))
+    return HttpCheckResponse(tr("can't reach {url}: {reason}", url=url, reason=reason))
 
 
-def _issuer(certificate: dict[str, Any] | None) -> str:
+def _issuer(certificate: Mapping[str, Any] | None) -> str:
     """Return the organisation that issued a certificate, or ""."""
     names = dict(pair for part in (certificate or {}).get("issuer", ()) for pair in part)
     return str(names.get("organizationName", ""))
 
 
-def _create_connection(config: Config, url: str) -> http.client.HTTPConnection:
-    parts = urlsplit(url)
-    if parts.scheme == "http":
-        return http.client.HTTPConnection(parts.netloc, timeout=TIMEOUT_S)
+def _create_tls_context(config: Config) -> ssl.SSLContext:
+    """Trust the system's CAs and `[tls] ca_file`. Raises: OSError."""
     context = ssl.create_default_context()
     if config.tls.ca_file:
         context.load_verify_locations(Path(config.tls.ca_file).expanduser())
-    return http.client.HTTPSConnection(parts.netloc, timeout=TIMEOUT_S, context=context)
+    return context

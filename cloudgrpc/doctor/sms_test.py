@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.config import Config
-    from cloudgrpc.integrations.alert_hooks import HookResponse
+    from cloudgrpc.integrations.http_transport import HttpResponse
 
 CHECK = "sms"
 
@@ -27,7 +27,7 @@ INTERNATIONAL_NUMBER = re.compile(r"\+([1-9][0-9]{6,14})")
 
 
 def send(
-    config: Config, typed_number: str, on_response: Callable[[HookResponse], object] = lambda _: None
+    config: Config, typed_number: str, on_response: Callable[[HttpResponse], object] = lambda _: None
 ) -> DoctorFinding:
     """Send one SMS, which doesn't count towards [sms] per_day. Raises: UsageWrong."""
     number = INTERNATIONAL_NUMBER.fullmatch(re.sub(r"[\s.-]", "", typed_number))

@@ -1,1 +1,1 @@
-"""Clients for external services: the mail server and the payment provider Campay."""
+"""Clients for external services: email, SMS, alert webhooks, sign-in providers and the payment provider Campay."""

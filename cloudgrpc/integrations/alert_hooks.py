@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import html
-from contextlib import suppress
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qsl, urlsplit
 
-import requests
-
 from cloudgrpc.errors import AlertNotSent
+from cloudgrpc.integrations.http_transport import HttpFailure, HttpResponse, HttpTransport
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Alerts
@@ -22,18 +19,6 @@ MAX_MESSAGE_BYTES = 3500
 
 # Anything beyond this isn't read. The longest useful response contains a token of a few KiB.
 MAX_RESPONSE_BYTES = 16 << 10
-
-
-@dataclass(frozen=True)
-class HookResponse:
-    """The status of an HTTP response and the start of its body."""
-
-    status: int
-    text: str
-
-    @property
-    def is_success(self) -> bool:
-        return self.status < 300
 
 
 def post(settings: Alerts, subject: str, text: str) -> None:
@@ -58,20 +43,16 @@ def _send_or_raise(method: str, url: str, setting: str, **body: Any) -> None:
         raise AlertNotSent(setting=setting, reason=f"HTTP {response.status}")
 
 
-def send_request(method: str, url: str, setting: str, **options: Any) -> HookResponse:
-    """Send a request and return the response, whatever its status. This blocks.
+def send_request(method: str, url: str, setting: str, **options: Any) -> HttpResponse:
+    """Send a request and return the response, whatever its status. The body may be incomplete. This blocks.
 
-    `options` are passed to `requests.request`. Raises: AlertNotSent, naming `setting`, if there's no response.
+    `options` are passed to `HttpTransport.send`. Raises: AlertNotSent, naming `setting`, if there's no response.
     """
+    transport = HttpTransport(timeout_s=TIMEOUT_S, max_response_bytes=MAX_RESPONSE_BYTES)
     try:
-        with requests.request(method, url, timeout=TIMEOUT_S, allow_redirects=False, stream=True, **options) as reply:
-            body = b""
-            # We already have the status, so a broken body mustn't make the caller resend an SMS and pay for it twice.
-            with suppress(requests.RequestException):
-                for piece in reply.iter_content(MAX_RESPONSE_BYTES):
-                    body += piece
-                    if len(body) >= MAX_RESPONSE_BYTES:
-                        break
-            return HookResponse(reply.status_code, body.decode(errors="replace"))
-    except (requests.RequestException, ValueError) as error:
-        raise AlertNotSent(setting=setting, reason=type(error).__name__) from None
+        return transport.send(method, url, **options)
+    except HttpFailure as failure:
+        # If we have the status, a broken body mustn't make the caller resend an SMS and pay for it twice.
+        if failure.partial_response is not None:
+            return failure.partial_response
+        raise AlertNotSent(setting=setting, reason=str(failure)) from None

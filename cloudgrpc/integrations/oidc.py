@@ -16,10 +16,10 @@ from urllib.parse import quote, urlencode
 
 import jwt
 import msgspec
-import requests
 
 from cloudgrpc.config.settings import GOOGLE_ISSUER, is_local_http_url
 from cloudgrpc.core.accounts.oidc import build_identity
+from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport, ResponseTooLarge
 from cloudgrpc.text.invisible_characters import sanitise_for_log
 
 if TYPE_CHECKING:
@@ -87,6 +87,9 @@ class OidcClient:
     def __init__(self, settings: Oidc, redirect_uri: str) -> None:
         self._settings = settings
         self._redirect_uri = redirect_uri
+        self._http = HttpTransport(
+            timeout_s=TIMEOUT_S, max_response_bytes=MAX_RESPONSE_BYTES, trusted_cas=settings.ca_file
+        )
 
     def discover(self) -> ProviderMetadata:
         """Fetch and validate the provider's discovery document."""
@@ -228,19 +231,12 @@ class OidcClient:
 
     def _send(self, method: str, url: str, **options: Any) -> tuple[int, bytes]:
         """Return a response's status and body. Redirects aren't followed, because requests contain secrets."""
-        verify = self._settings.ca_file or True
         try:
-            with requests.request(
-                method, url, timeout=TIMEOUT_S, verify=verify, allow_redirects=False, stream=True, **options
-            ) as response:
-                body = b""
-                for piece in response.iter_content(MAX_RESPONSE_BYTES):
-                    body += piece
-                    if len(body) > MAX_RESPONSE_BYTES:
-                        raise self._fault(FaultKind.BAD_RESPONSE, f"{url}: the response is too large")
-                return response.status_code, body
-        except (OSError, ValueError) as error:
-            raise self._fault(FaultKind.UNREACHABLE, f"{url}: {type(error).__name__}") from error
+            response = self._http.send(method, url, **options)
+        except HttpFailure as failure:
+            kind = FaultKind.BAD_RESPONSE if isinstance(failure.cause, ResponseTooLarge) else FaultKind.UNREACHABLE
+            raise self._fault(kind, f"{url}: {failure}") from failure
+        return response.status, response.body
 
     def _fault(self, kind: FaultKind, detail: str) -> ProviderFault:
         return ProviderFault(kind, sanitise_for_log(detail, [self._settings.client_secret]))

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.config.settings import Sms
-    from cloudgrpc.integrations.alert_hooks import HookResponse
+    from cloudgrpc.integrations.http_transport import HttpResponse
 
 # How long before expiry a token is renewed, so that it doesn't expire while a request is in flight.
 TOKEN_MARGIN_S = 60
@@ -50,7 +50,7 @@ class SmsSender:
     `on_answer` is called with the service's final response for each SMS.
     """
 
-    def __init__(self, settings: Sms, on_answer: Callable[[HookResponse], object] = lambda _: None) -> None:
+    def __init__(self, settings: Sms, on_answer: Callable[[HttpResponse], object] = lambda _: None) -> None:
         self._on_answer = on_answer
         self._settings = settings
         self._token = ""
@@ -80,7 +80,7 @@ class SmsSender:
             secrets = [*self._secrets(), phone[-HIDDEN_PHONE_DIGITS:]]
             raise AlertNotSent(setting="[sms] url", reason=_describe_error(response, secrets))
 
-    def _request_sms(self, phone: str, text: str) -> HookResponse:
+    def _request_sms(self, phone: str, text: str) -> HttpResponse:
         """Fill in the request template and send the request.
 
         The template's body determines the request type. An empty body means GET, a body that starts with a brace or
@@ -131,7 +131,7 @@ class SmsSender:
         return [value for value in values if len(value) >= MIN_SECRET_LENGTH]
 
 
-def _request(setting: str, url: str, body: str, headers: dict[str, str]) -> HookResponse:
+def _request(setting: str, url: str, body: str, headers: dict[str, str]) -> HttpResponse:
     """Send a POST, or a GET if there's no body. Errors mention `setting` instead of the URL, which is secret."""
     # Imported lazily: it pulls in requests, which takes 0.1 s and which most gateways never need.
     from cloudgrpc.integrations import alert_hooks
@@ -174,6 +174,6 @@ def _fill(template: str, escaped_values: dict[str, str]) -> str:
     return re.sub(r"\{(\w+)\}", lambda placeholder: escaped_values.get(placeholder[1], placeholder[0]), template)
 
 
-def _describe_error(answer: HookResponse, secrets: list[str]) -> str:
+def _describe_error(answer: HttpResponse, secrets: list[str]) -> str:
     """Return the status and body of an error response, redacting any secrets that the service echoed back."""
     return sanitise_for_log(f"HTTP {answer.status} {answer.text}", secrets)

@@ -13,11 +13,10 @@ from functools import partial
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any
 
-import requests
-
 from cloudgrpc.actions.nodes.reachability import RUNS_PER_IDLE_PROBE
 from cloudgrpc.core.accounts import smoke_test_account
 from cloudgrpc.errors import SetupFailed
+from cloudgrpc.integrations.http_transport import HttpFailure, HttpResponse, HttpTransport
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
 from cloudgrpc.setup import gateways, machine, recovery
 from cloudgrpc.setup.service_user import PROGRAM, as_user, process_options
@@ -35,6 +34,7 @@ DROP_INS = [machine.UNITS / f"{unit}.d/trial.conf" for unit in (gateways.FIRST_U
 NODES_TIMEOUT_S = 120
 REQUEST_TIMEOUT_S = 30.0
 FILE_BYTES = 10_000
+MAX_RESPONSE_BYTES = 1 << 20
 
 # The output of `admin --nodes --json`, and the two keys in it that show a node is alive.
 NodeListing = list[dict[str, Any]]
@@ -158,31 +158,30 @@ def _check_gateway(config: Config, url: str, credentials: tuple[str, str]) -> bo
     def upload() -> int | None:
         """Upload the file and return the HTTP status, or None while the nodes are unavailable."""
         response = _request("PUT", url, timeout_s=REQUEST_TIMEOUT_S + freeing_s, auth=credentials, data=content)
-        if response is None or response.status_code == HTTPStatus.SERVICE_UNAVAILABLE:
+        if response is None or response.status == HTTPStatus.SERVICE_UNAVAILABLE:
             return None
-        return response.status_code
+        return response.status
 
     status = machine.wait_for(tr("Waiting for the nodes…"), upload, NODES_TIMEOUT_S + config.cluster.offline_after_s)
     if status == HTTPStatus.INSUFFICIENT_STORAGE:
         print(tr("Skipping the file test because the nodes are full."))
         return False
     download = _request("GET", url, auth=credentials)
-    if download is None or download.content != content:
+    if download is None or download.body != content:
         raise SetupFailed(reason=tr("the server couldn't store and read back a test file"))
     return True
 
 
 def _is_web_app_up(host: str) -> bool:
     response = _request("GET", f"http://{host}:{WEB_PORT}/")
-    return response is not None and response.ok
+    return response is not None and response.status < HTTPStatus.BAD_REQUEST
 
 
-def _request(method: str, url: str, timeout_s: float = REQUEST_TIMEOUT_S, **options: Any) -> requests.Response | None:
+def _request(method: str, url: str, timeout_s: float = REQUEST_TIMEOUT_S, **options: Any) -> HttpResponse | None:
     """Send a request to a gateway on this machine. Return None if it doesn't respond."""
-    with requests.Session() as session:
-        # A proxy configured in the environment wouldn't be able to reach the loopback address.
-        session.trust_env = False
-        try:
-            return session.request(method, url, timeout=timeout_s, **options)
-        except requests.RequestException:
-            return None
+    # A proxy configured in the environment wouldn't be able to reach the loopback address.
+    transport = HttpTransport(timeout_s=timeout_s, max_response_bytes=MAX_RESPONSE_BYTES, use_proxy=False)
+    try:
+        return transport.send(method, url, **options)
+    except HttpFailure:
+        return None

@@ -22,7 +22,7 @@ from cloudgrpc.terminal.language import current_locale, tr
 
 if TYPE_CHECKING:
     from cloudgrpc.doctor.live_test.dialogue import LiveTestDialogue
-    from cloudgrpc.integrations.alert_hooks import HookResponse
+    from cloudgrpc.integrations.http_transport import HttpResponse
 
 # Extracts the SMTP status code from an error message returned by `email_sender.diagnose`.
 SMTP_STATUS = re.compile(r"SMTP\w+: ([45][0-9]{2}) ")
@@ -93,7 +93,7 @@ def try_sms(dialogue: LiveTestDialogue) -> None:
     subject = tr("Your phone number for the test SMS")
     number = dialogue.ask_valid(subject, partial(phone.normalise, country=country))
     dialogue.ask_consent(tr("Send one SMS to +{number}? Your SMS provider will charge you for it.", number=number))
-    responses: list[HookResponse] = []
+    responses: list[HttpResponse] = []
     started_s = time.monotonic()
     finding = sms_test.send(config, f"+{number}", responses.append)
     is_accepted = finding.status is CheckStatus.OK

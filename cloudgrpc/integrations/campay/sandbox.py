@@ -13,7 +13,6 @@ from collections import Counter
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
-import requests
 from starlette.applications import Starlette
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
@@ -25,6 +24,7 @@ from cloudgrpc.integrations.campay.responses import parse_whole_xaf
 from cloudgrpc.integrations.campay.sandbox_ledger import SandboxLedger, SandboxTransaction
 from cloudgrpc.integrations.campay.sandbox_scenarios import SUCCESSFUL, SandboxReply, SandboxScenario, get_scenario
 from cloudgrpc.integrations.campay.webhook import sign_claims
+from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -41,6 +41,7 @@ LATE_RESPONSE_S = 60.0
 
 TOKEN_LIFETIME_S = 3600
 WEBHOOK_TIMEOUT_S = 5.0
+MAX_WEBHOOK_RESPONSE_BYTES = 1 << 20
 SIGNATURE_LIFETIME_S = 300
 NETWORK_NAMES = {"mtn_momo": "MTN", "orange_money": "ORANGE"}
 
@@ -114,21 +115,17 @@ class CampaySandbox:
         `changes`: parameters to override.
         """
         fields = {**_webhook_parameters(self.transactions[reference]), "signature": self._create_signature(), **changes}
-        fields_argument = "params" if self.webhook_method == "GET" else "data"
+        query, form = (fields, None) if self.webhook_method == "GET" else (None, fields)
+        transport = HttpTransport(
+            timeout_s=WEBHOOK_TIMEOUT_S, max_response_bytes=MAX_WEBHOOK_RESPONSE_BYTES, use_proxy=False
+        )
         try:
-            with requests.Session() as session:
-                session.trust_env = False
-                response = session.request(
-                    self.webhook_method,
-                    self.webhook_url,
-                    timeout=WEBHOOK_TIMEOUT_S,
-                    **{fields_argument: fields},  # type: ignore[arg-type]
-                )
-        except requests.RequestException as error:
-            self._tell(f"webhook for {reference}: {type(error).__name__}")
+            response = transport.send(self.webhook_method, self.webhook_url, query=query, data=form)
+        except HttpFailure as failure:
+            self._tell(f"webhook for {reference}: {failure}")
             return 0
-        self._tell(f"webhook for {reference}: {response.status_code}")
-        return response.status_code
+        self._tell(f"webhook for {reference}: {response.status}")
+        return response.status
 
     def _create_signature(self) -> str:
         now = int(time.time())

@@ -89,6 +89,7 @@ def idle_gateways(config: Config) -> list[int]:
 
 
 def _passes_check(host: str, port: int) -> bool:
+    # This loopback request avoids `http_transport`, which every gateway would have to import just to shut down.
     try:
         with closing(http.client.HTTPConnection(host, port, timeout=CHECK_TIMEOUT_S)) as connection:
             connection.request("GET", IN_SERVICE_PATH)

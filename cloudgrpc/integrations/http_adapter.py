@@ -1,0 +1,108 @@
+"""Make requests and urllib3 use a socket that we can abort, and report when it's connected. For `http_transport`."""
+
+from __future__ import annotations
+
+import ssl
+from functools import partial
+from typing import TYPE_CHECKING, Any, cast
+
+from requests.adapters import HTTPAdapter
+from urllib3.connection import HTTPConnection, HTTPSConnection
+from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
+
+from cloudgrpc.integrations.cancellable_socket import CancellableSocket
+
+if TYPE_CHECKING:
+    import socket
+    from collections.abc import Mapping
+
+    from urllib3 import PoolManager
+
+
+class RequestConnection(CancellableSocket):
+    """The connection for a single request."""
+
+    # Whether the connection is fully established, including TLS and any proxy. No request is sent until then.
+    is_connected = False
+    certificate: Mapping[str, Any] | None = None
+
+
+class SingleConnectionAdapter(HTTPAdapter):
+    """An HTTP adapter that uses the given connection and never retries. Pass its `verify` to `send`."""
+
+    def __init__(self, connection: RequestConnection, trusted_cas: str | ssl.SSLContext) -> None:
+        # Must be set first, because the base class's constructor creates the pools.
+        self._connection = connection
+        self._tls_context = trusted_cas if isinstance(trusted_cas, ssl.SSLContext) else None
+        self.verify = trusted_cas if isinstance(trusted_cas, str) else True
+        super().__init__(pool_connections=1, pool_maxsize=1, max_retries=0)
+
+    def cert_verify(self, conn: Any, *args: Any, **kwargs: Any) -> None:
+        if self._tls_context is None:
+            super().cert_verify(conn, *args, **kwargs)  # type: ignore[no-untyped-call]
+        elif isinstance(conn, HTTPSConnectionPool):
+            # The base class would add its own CAs to the context.
+            conn.conn_kw["ssl_context"] = self._tls_context
+
+    def init_poolmanager(self, *args: Any, **kwargs: Any) -> None:
+        super().init_poolmanager(*args, **kwargs)
+        self._use_connection(self.poolmanager)
+
+    def proxy_manager_for(self, proxy: str, **kwargs: Any) -> PoolManager:
+        manager: PoolManager = super().proxy_manager_for(proxy, **kwargs)
+        if proxy.lower().startswith("socks"):
+            # PySocks, if it's installed, opens its own socket. We can't abort that, or tell when it's connected.
+            self._connection.is_connected = True
+        else:
+            self._use_connection(manager)
+        return manager
+
+    def _use_connection(self, manager: PoolManager) -> None:
+        pools: Any = {
+            "http": partial(_create_http_pool, self._connection),
+            "https": partial(_create_https_pool, self._connection),
+        }
+        manager.pool_classes_by_scheme = pools
+
+
+class _ReportingConnection:
+    """A mixin for urllib3 connections that opens the socket through `connection` and sets its `is_connected`."""
+
+    connection: RequestConnection
+    _dns_host: str
+    port: int
+
+    def _new_conn(self) -> socket.socket:
+        return self.connection.open(self._dns_host, self.port)
+
+    def connect(self) -> None:
+        super().connect()  # type: ignore[misc]
+        self.connection.is_connected = True
+
+
+class _PlainConnection(_ReportingConnection, HTTPConnection):
+    def __init__(self, connection: RequestConnection, *args: Any, **kwargs: Any) -> None:
+        self.connection = connection
+        super().__init__(*args, **kwargs)
+
+
+class _TlsConnection(_ReportingConnection, HTTPSConnection):
+    def __init__(self, connection: RequestConnection, *args: Any, **kwargs: Any) -> None:
+        self.connection = connection
+        super().__init__(*args, **kwargs)
+
+    def connect(self) -> None:
+        super().connect()
+        self.connection.certificate = cast("ssl.SSLSocket", self.sock).getpeercert()
+
+
+def _create_http_pool(connection: RequestConnection, *args: Any, **kwargs: Any) -> HTTPConnectionPool:
+    pool = HTTPConnectionPool(*args, **kwargs)
+    pool.ConnectionCls = partial(_PlainConnection, connection)  # type: ignore[assignment]
+    return pool
+
+
+def _create_https_pool(connection: RequestConnection, *args: Any, **kwargs: Any) -> HTTPSConnectionPool:
+    pool = HTTPSConnectionPool(*args, **kwargs)
+    pool.ConnectionCls = partial(_TlsConnection, connection)  # type: ignore[assignment]
+    return pool
