@@ -33,6 +33,7 @@ from cloudgrpc.terminal.flags import add_trust_flags, flags_among
 from cloudgrpc.terminal.home_paths import expand_flag_value, setting_path
 from cloudgrpc.terminal.language import translate, translate_advice
 from cloudgrpc.text import numbers
+from cloudgrpc.text.invisible_characters import trim
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -369,6 +370,7 @@ object store, and joins the cluster as soon as the gateway is reachable.""",
     node.add_argument(
         "--store",
         metavar="URL",
+        type=trim,
         help=(
             "store chunks in an object store: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX; set its "
             "endpoint and credentials in [store]"
@@ -464,7 +466,10 @@ def _sandbox_parser() -> argparse.ArgumentParser:
     )
     sandbox.add_argument("--port", type=int, default=50053, metavar="P", help="port to listen on (default: 50053)")
     sandbox.add_argument(
-        "--webhook", metavar="URL", help="URL to call when a payment finishes (default: the gateway's [http] port)"
+        "--webhook",
+        metavar="URL",
+        type=trim,
+        help="URL to call when a payment finishes (default: the gateway's [http] port)",
     )
     return sandbox
 

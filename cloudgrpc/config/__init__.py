@@ -1,6 +1,6 @@
 """Settings: definitions, validation rules and loading."""
 
-from cloudgrpc.config.loading import PREFIX, SECRET_KEYS, VARIABLE_ALIASES, Key, Raw, load, sections
+from cloudgrpc.config.loading import PREFIX, REDACTED_KEYS, SECRET_KEYS, VARIABLE_ALIASES, Key, Raw, load, sections
 from cloudgrpc.config.rules import SITE_RULES, validate_site, validate_tiers
 from cloudgrpc.config.settings import (
     DEFAULT_COUNTRY,
@@ -46,6 +46,7 @@ __all__ = [
     "GIB",
     "MIB",
     "PREFIX",
+    "REDACTED_KEYS",
     "SECRET_KEYS",
     "SITE_RULES",
     "VARIABLE_ALIASES",

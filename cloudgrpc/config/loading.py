@@ -15,10 +15,13 @@ from typing import TYPE_CHECKING, Any, get_args, get_type_hints
 import msgspec
 from msgspec import Struct
 
+from cloudgrpc.config.pasted_values import clean_value
+from cloudgrpc.config.rejected_values import add_rejected_value
 from cloudgrpc.config.rules import validate_config
-from cloudgrpc.config.settings import Config, Prefixes, Texts, Tier
+from cloudgrpc.config.settings import Config, Prefixes, PublicUrl, Texts, Tier
+from cloudgrpc.config.urls import parse_server_url
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.text import invisible_characters, numbers, text_files
+from cloudgrpc.text import numbers, text_files
 from cloudgrpc.text.reasons import format_setting_error, join_reasons
 
 if TYPE_CHECKING:
@@ -49,6 +52,14 @@ SECRET_KEYS = frozenset(
         ("admin", "key"),
     }
 )
+
+# Settings whose values are never shown.
+REDACTED_KEYS = SECRET_KEYS | {
+    ("cluster", "old_secrets"),
+    ("encryption", "old_master_keys"),
+    ("alerts", "webhook_url"),
+    ("alerts", "ping_url"),
+}
 
 # Environment variables with established names, mapped to their settings.
 VARIABLE_ALIASES = {
@@ -287,20 +298,24 @@ def _build_config(raw: Raw, errors: list[str]) -> Config:
         for key, hint in _section_fields(section).items():
             if (section, key) in raw:
                 source, value = raw[section, key]
-                # Site text is often pasted from a word processor.
-                if section == "site" and isinstance(value, str):
-                    value = invisible_characters.clean_text(value)
                 try:
-                    values[key] = _convert(value, hint)
-                except msgspec.DecodeError as error:
-                    # Wrong type, invalid value, or a list that isn't valid JSON.
-                    from cloudgrpc.config import validation_messages
-
-                    errors.append(format_setting_error(source, validation_messages.explain(error, hint)))
-                except ValueError as error:
-                    errors.append(f"{source}: {error}")
+                    values[key] = _convert(clean_value(section, key, value), hint)
+                except (msgspec.DecodeError, ValueError) as error:
+                    reason = _describe_rejection(error, hint)
+                    if (section, key) not in REDACTED_KEYS:
+                        reason = add_rejected_value(reason, value)
+                    errors.append(format_setting_error(source, reason))
         built[section] = section_type(**values)
     return Config(**built)
+
+
+def _describe_rejection(error: Exception, hint: Any) -> str:
+    if not isinstance(error, msgspec.DecodeError):
+        return str(error)
+    # Wrong type, invalid value, or a list that isn't valid JSON.
+    from cloudgrpc.config import validation_messages
+
+    return validation_messages.explain(error, hint)
 
 
 def _convert(value: object, hint: Any) -> Any:
@@ -317,6 +332,8 @@ def _convert(value: object, hint: Any) -> Any:
         return msgspec.convert(value, hint)
     if hint in (Prefixes, Texts):
         return msgspec.json.decode(value, type=hint)
+    if hint == PublicUrl and value and not ((url := parse_server_url(value)) and url.scheme):
+        raise msgspec.ValidationError("invalid URL")
     ambiguity = numbers.ambiguity_reason(value)
     if ambiguity and (get_args(hint) or (hint,))[0] in (int, float):
         raise ValueError(ambiguity)

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import ipaddress
 import re
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.config.rejected_values import add_rejected_value
 from cloudgrpc.config.settings import is_home_url, is_local_http_url, is_this_machine
+from cloudgrpc.config.urls import parse_server_url
 from cloudgrpc.languages import TranslatableText
 from cloudgrpc.text.invisible_characters import is_one_line
 from cloudgrpc.text.reasons import format_setting_error
@@ -34,7 +36,8 @@ def validate_config(config: Config) -> list[str]:
     campay = config.campay
     oidc = config.oidc
     hosts = {config.gateway.host, config.web_host, config.http.host}
-    rules = [
+    # Each rule has its result, its error message and, if the message should show it, the value.
+    rules: list[tuple[Any, ...]] = [
         (
             cluster.write_quorum <= cluster.replication_factor,
             "[cluster] write_quorum: can't be greater than replication_factor",
@@ -58,10 +61,12 @@ def validate_config(config: Config) -> list[str]:
         (
             all(re.fullmatch(EMAIL_PATTERN, email) for email in config.alerts.emails),
             format_setting_error("[alerts] emails", TranslatableText("must be valid email addresses")),
+            config.alerts.emails,
         ),
         (
             is_one_line(mail.sender_name),
             format_setting_error("[mail] sender_name", TranslatableText("must contain only printable characters")),
+            mail.sender_name,
         ),
         (
             bool(mail.password) or not mail.user,
@@ -71,36 +76,49 @@ def validate_config(config: Config) -> list[str]:
             bool(campay.password) or not campay.username,
             format_setting_error("[campay] password", TranslatableText("is required when [campay] username is set")),
         ),
-        (campay.is_local or not campay.base_url.startswith("http://"), "[campay] base_url: must start with https://"),
-        (bool(campay.host), "[campay] base_url: must be a URL"),
+        (
+            campay.is_local or not campay.base_url.startswith("http://"),
+            "[campay] base_url: must start with https://",
+            campay.base_url,
+        ),
+        (bool(campay.host), "[campay] base_url: must be a URL", campay.base_url),
         (
             not oidc.issuer.startswith("http://") or is_local_http_url(oidc.issuer),
             "[oidc] issuer: must start with https://",
+            oidc.issuer,
         ),
         (
             bool(oidc.issuer) == bool(oidc.client_id) == bool(oidc.client_secret),
             "[oidc] issuer, client_id, client_secret: must be set together",
         ),
-        (is_one_line(oidc.name), "[oidc] name: must contain only printable characters"),
+        (is_one_line(oidc.name), "[oidc] name: must contain only printable characters", oidc.name),
         (config.web.public_url or not oidc.issuer, "[web] public_url: is required when [oidc] issuer is set"),
         (
             not config.database.host or all(_is_server(*server) for server in config.database.servers),
             "[database] host: must be HOST or HOST:PORT, or a comma-separated list of these",
+            config.database.host,
         ),
         (
             not config.node.gateways
             or all(address.strip() and _is_address(address.strip()) for address in config.node.gateways.split(",")),
             "[node] gateways, --gateway: must be HOST:PORT, or a comma-separated list of these",
+            config.node.gateways,
         ),
         (
             _is_address(config.node.address) and re.fullmatch(r"[A-Za-z0-9.:\[\]-]{0,255}", config.node.address),
             "[node] address: must be HOST:PORT",
+            config.node.address,
         ),
         # These two values are written into a systemd unit as root during an upgrade.
-        (_is_address(cluster.listen) and is_one_line(cluster.listen), "[cluster] listen: must be HOST:PORT"),
+        (
+            _is_address(cluster.listen) and is_one_line(cluster.listen),
+            "[cluster] listen: must be HOST:PORT",
+            cluster.listen,
+        ),
         (
             is_one_line(config.gateway.host),
             format_setting_error("[gateway] host", TranslatableText("must contain only printable characters")),
+            config.gateway.host,
         ),
         (
             config.gateway.processes == 1 or not cluster.gateway_host,
@@ -109,6 +127,7 @@ def validate_config(config: Config) -> list[str]:
         (
             all(map(_is_network, config.gateway.trusted_proxies)),
             "[gateway] trusted_proxies: each entry must be an IP address or a network, such as 172.18.0.0/16",
+            config.gateway.trusted_proxies,
         ),
         (config.gateway.number <= config.gateway.processes, "[gateway] number: can't be greater than processes"),
         (
@@ -129,17 +148,23 @@ def validate_config(config: Config) -> list[str]:
                 "[web] other_urls: each entry must be a URL such as https://drive.example.org, or http://192.168.1.20 "
                 "on a home network"
             ),
+            config.web.other_urls,
         ),
         (
             _are_hosts_distinct(config.web.public_url, *config.web.other_urls),
             "[web] other_urls: each URL must have a unique hostname, different from the one in public_url",
+            config.web.other_urls,
         ),
         (
             _is_contact(config.web.security_contact),
             "[web] security_contact: must be an email address or a URL starting with https://",
+            config.web.security_contact,
         ),
         *((False, f"[payments] {key}: {reason}") for key, reason in validate_tiers(config.payments.tiers)),
-        *((False, format_setting_error(f"[site] {key}", reason)) for key, reason in validate_site(config.site)),
+        *(
+            (False, format_setting_error(f"[site] {key}", reason), getattr(config.site, key))
+            for key, reason in validate_site(config.site)
+        ),
         (_is_strong(config.admin.key), "[admin] key: must be at least 16 characters"),
         (_is_strong(config.cluster.secret), "[cluster] secret: must be at least 16 characters"),
         (
@@ -148,7 +173,7 @@ def validate_config(config: Config) -> list[str]:
         ),
         (_is_strong(config.gateway.digest_key), "[gateway] digest_key: must be at least 16 characters"),
     ]
-    return [error for is_valid, error in rules if not is_valid]
+    return [add_rejected_value(error, *value) if value else error for is_valid, error, *value in rules if not is_valid]
 
 
 def validate_tiers(tiers: tuple[Tier, ...]) -> list[tuple[str, str]]:
@@ -235,14 +260,16 @@ def _is_network(text: str) -> bool:
 
 
 def _is_valid_other_url(url: str) -> bool:
-    has_only_host = re.fullmatch(r"(?a)https?://([\w.-]+|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?/?", url)
-    return bool(has_only_host) and (url.startswith("https:") or is_home_url(url))
+    parts = parse_server_url(url)
+    if parts is None or not re.fullmatch(r"(?a)[\w.:-]+", parts.host):
+        return False
+    return parts.scheme == "https" or is_home_url(url)
 
 
 def _are_hosts_distinct(*urls: str) -> bool:
     """Return whether the URLs have distinct hostnames, since cookies and HSTS ignore scheme and port."""
-    hosts = {re.sub(r"^https?://|(:[0-9]+)?/?$", "", url.lower()) for url in urls}
-    return len(hosts) == len(urls)
+    hosts = [parts.host for parts in map(parse_server_url, urls) if parts]
+    return len(set(hosts)) == len(hosts)
 
 
 def _is_contact(text: str) -> bool:

@@ -11,6 +11,8 @@ from urllib.parse import urlsplit
 
 from msgspec import Meta, Struct
 
+from cloudgrpc.config.urls import parse_server_url
+
 GMAIL_APP_PASSWORD_LENGTH = 16
 GOOGLE_ISSUER = "https://accounts.google.com"
 
@@ -24,6 +26,8 @@ Texts = tuple[str, ...]
 
 # A pattern's description completes the error message "must be ...". Patterns that just list choices don't need one.
 Url = Annotated[str, Meta(pattern=r"^(https?://\S+)?$", description="a URL starting with https:// or http://")]
+# Checked with `parse_server_url` instead of a pattern.
+PublicUrl = Annotated[str, Meta(description='a URL without a path, such as "https://drive.example.org"')]
 Header = Annotated[str, Meta(pattern=r"^([\w-]+:[ -~]+)?$", description='a header such as "Authorization: Bearer abc"')]
 Host = Annotated[
     str,
@@ -54,10 +58,10 @@ DEFAULT_CURRENCY = "XAF"
 
 def is_home_url(url: str) -> bool:
     """Return whether `url` is plain HTTP to another machine, at an address or name the internet can't reach."""
-    match = re.fullmatch(r"http://\[?([^/\[\]]+?)\]?(:[0-9]+)?/?", url.lower())
-    if match is None or is_this_machine(match[1]):
+    parts = parse_server_url(url)
+    if parts is None or parts.scheme != "http" or is_this_machine(parts.host):
         return False
-    host = match[1]
+    host = parts.host
     try:
         return not ipaddress.ip_address(host).is_global
     except ValueError:
@@ -409,13 +413,7 @@ class Web(Struct, frozen=True, forbid_unknown_fields=True):
 
     host: str = ""
     port: Annotated[int, Meta(ge=0, le=65535)] = 8080
-    public_url: Annotated[
-        str,
-        Meta(
-            pattern="^(https?://[^/?#@]+/?)?$",
-            description='a URL without a path, such as "https://drive.example.org"',
-        ),
-    ] = ""
+    public_url: PublicUrl = ""
     other_urls: Texts = ()
     former_hosts: Texts = ()
     admin: bool = True

@@ -7,6 +7,7 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.languages import TranslatableText
+from cloudgrpc.text.invisible_characters import trim
 from cloudgrpc.text.reasons import format_setting_error
 
 SCHEMES = {"postgresql", "postgres"}
@@ -32,7 +33,7 @@ def parse(url: str, flag: str = "--to") -> DatabaseAddress:
     Raises: UsageWrong, which never includes the URL because it may contain a password.
     """
     try:
-        parts = urlsplit(url)
+        parts = urlsplit(trim(url))
         port = parts.port
     except ValueError as error:
         raise _usage_error(flag, str(error)) from error

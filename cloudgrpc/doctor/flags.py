@@ -7,6 +7,7 @@ from pathlib import Path
 
 from cloudgrpc.terminal import language
 from cloudgrpc.terminal.language import tr
+from cloudgrpc.text.invisible_characters import trim
 
 
 def add_doctor(roles: argparse._SubParsersAction[argparse.ArgumentParser], common: argparse.ArgumentParser) -> None:
@@ -39,6 +40,7 @@ no secrets or personal data, so it's safe to share.
     doctor.add_argument(
         "--webhook",
         metavar="URL",
+        type=trim,
         help=tr("with --production: the Campay webhook URL, if it isn't on the web app's host"),
     )
     doctor.add_argument(

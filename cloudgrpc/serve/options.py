@@ -10,13 +10,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import deployment
+from cloudgrpc.config.rejected_values import add_rejected_value
 from cloudgrpc.config.rules import EMAIL_PATTERN
 from cloudgrpc.config.settings import is_this_machine
+from cloudgrpc.config.urls import parse_server_url
 from cloudgrpc.errors import ServeFailed, UsageWrong
 from cloudgrpc.servers.child_process import launch_command
 from cloudgrpc.setup import address, disks
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.language import tr
+from cloudgrpc.text.invisible_characters import trim
 
 if TYPE_CHECKING:
     import argparse
@@ -36,7 +39,7 @@ class ServeOptions:
 
 def read_options(args: argparse.Namespace, data_folder: Path) -> ServeOptions:
     """Read and validate the options. Raises: UsageWrong."""
-    url = (args.url or os.environ.get("CLOUDGRPC_URL", "")).strip()
+    url = trim(args.url or os.environ.get("CLOUDGRPC_URL", ""))
     owner = (args.owner or os.environ.get("CLOUDGRPC_OWNER", "")).strip().lower()
     if owner and not re.fullmatch(EMAIL_PATTERN, owner):
         raise UsageWrong(reason=tr("the owner must be an email address, such as anna@example.org"))
@@ -54,18 +57,18 @@ def read_options(args: argparse.Namespace, data_folder: Path) -> ServeOptions:
 
 def parse_url(typed: str) -> str:
     """Validate and normalise the server's URL. Raises: UsageWrong."""
-    parts = address.ADDRESS.fullmatch(typed.lower())
-    if not (parts and parts[1] and 0 < int(parts[3] or 80) <= 65535):
-        raise UsageWrong(reason=tr("the URL must look like https://drive.example.org or http://192.168.1.20:8080"))
-    scheme, host, port = parts.groups()
-    if scheme == "http" and not (address.is_home_host(host) or is_this_machine(host)):
+    url = parse_server_url(typed)
+    if not (url and url.scheme and url.ascii_host):
+        reason = tr("the URL must look like https://drive.example.org or http://192.168.1.20:8080")
+        raise UsageWrong(reason=add_rejected_value(reason, typed))
+    host = url.ascii_host
+    if url.scheme == "http" and not (address.is_home_host(host) or is_this_machine(host)):
         raise UsageWrong(
             reason=tr(
                 "{host} isn't on a home network, and plain HTTP would expose your files to the internet", host=host
             )
         )
-    is_default_port = not port or int(port) == {"http": 80, "https": 443}[scheme]
-    return f"{scheme}://{host}" if is_default_port else f"{scheme}://{host}:{int(port)}"
+    return f"{url.scheme}://{url.format_host_port(url.scheme)}"
 
 
 def is_outside_container(folder: Path) -> bool:

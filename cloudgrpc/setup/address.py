@@ -15,6 +15,7 @@ from urllib.parse import urlsplit
 from msgspec.structs import replace
 
 from cloudgrpc.config.settings import is_home_url
+from cloudgrpc.config.urls import parse_server_url
 from cloudgrpc.doctor.checks_ports import listening_program
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.network import home_address
@@ -32,7 +33,6 @@ if TYPE_CHECKING:
     from cloudgrpc.setup.settings_file import SettingsFile
 
 HOST_NAME = re.compile(r"(?a)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z][a-z0-9-]{1,62}")
-ADDRESS = re.compile(r"(?a)(?:(https?)://)?([a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?)\.?(?::([0-9]{1,5}))?/*")
 # The answer that means "use this machine's current address".
 HOME = "home"
 # The port that a tunnel forwards to. Also used on the home network if another program is using port 80.
@@ -93,13 +93,13 @@ def update_machine_address(settings: SettingsFile) -> None:
 
 def home_url(typed: str) -> str:
     """Return the web app's URL if `typed` is a private network address, or else "". Raises: SetupFailed."""
-    parts = ADDRESS.fullmatch(typed)
-    if not parts or parts[1] == "https" or not 0 < int(parts[3] or 80) <= 65535:
+    url = parse_server_url(typed)
+    if not (url and url.ascii_host) or url.scheme == "https":
         return ""
-    scheme, host, port = parts.groups()
+    scheme, host = url.scheme, url.ascii_host
     # A single word is more likely to be a typo than a hostname.
     if is_home_host(host) and (scheme or "." in host):
-        return f"http://{host}" if int(port or 80) == 80 else f"http://{host}:{int(port)}"
+        return f"http://{url.format_host_port('http')}"
     if scheme:
         raise SetupFailed(
             reason=tr(
@@ -226,8 +226,8 @@ class AddressQuestions:
         follows_page = get_reach(self._before) is ServerAccessMode.HOME and earlier == get_host(self._before)
         is_chosen = earlier and not follows_page and not (self._may_follow and is_stale_ip(earlier))
         host = self._flag("address_for_boxes", earlier if is_chosen else default).lower() or default
-        parts = ADDRESS.fullmatch(host)
-        if not parts or parts[2] != host:
+        url = parse_server_url(host)
+        if not url or url.ascii_host != host:
             raise SetupFailed(reason=tr("--address-for-boxes must be a hostname or an IPv4 address, without a port"))
         return host
 
@@ -276,10 +276,10 @@ class AddressQuestions:
 
 def _parse_host_port(typed: str) -> str:
     """Return the hostname in an answer, including the port if there is one. Raises: SetupFailed."""
-    parts = ADDRESS.fullmatch(typed)
-    if not (parts and HOST_NAME.fullmatch(parts[2]) and 0 < int(parts[3] or 443) <= 65535):
+    url = parse_server_url(typed)
+    if not (url and HOST_NAME.fullmatch(url.ascii_host)):
         raise _invalid_domain_error()
-    return parts[2] if int(parts[3] or 443) == 443 else f"{parts[2]}:{int(parts[3])}"
+    return url.format_host_port("https")
 
 
 def _invalid_domain_error() -> SetupFailed:

@@ -10,6 +10,7 @@ from cloudgrpc.errors import SetupFailed
 from cloudgrpc.terminal import terminal, yes_no
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.text import text_files
+from cloudgrpc.text.invisible_characters import trim
 
 if TYPE_CHECKING:
     import argparse
@@ -41,7 +42,7 @@ class SetupAnswers:
         self.flags[flag] = None
         if answer is None:
             return default
-        return "" if answer == NONE else str(answer).strip()
+        return "" if answer == NONE else trim(str(answer))
 
     def secret(self, flag: str, question: str, *, is_set: bool) -> str:
         """Read a secret from the flag's file, or prompt for it without echo. "" means keep the current secret."""

@@ -10,6 +10,7 @@ from cloudgrpc.terminal import language
 from cloudgrpc.terminal.flags import add_ask_nothing
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.text import numbers
+from cloudgrpc.text.invisible_characters import trim
 
 # The value of --recover when no recovery kit is given.
 OWN_DISKS = Path("/mnt")
@@ -149,7 +150,10 @@ and never replaces a secret.
         help=tr("install PostgreSQL on this machine, or use the database at this URL"),
     )
     drive.add_argument(
-        "--acme-url", metavar="URL", help=tr("certificate authority's ACME directory URL (default: Let's Encrypt)")
+        "--acme-url",
+        metavar="URL",
+        type=trim,
+        help=tr("certificate authority's ACME directory URL (default: Let's Encrypt)"),
     )
     drive.add_argument(
         "--recover",

@@ -15,6 +15,7 @@ from tomlkit.exceptions import TOMLKitError
 
 from cloudgrpc import config
 from cloudgrpc.config import sample
+from cloudgrpc.config.pasted_values import clean_value
 from cloudgrpc.errors import SettingsWrong, UsageWrong
 from cloudgrpc.setup.service_user import HOME, as_user
 from cloudgrpc.terminal.language import tr, translate, trn
@@ -24,7 +25,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 PATH = HOME / "config.toml"
-REDACTED_KEYS = {*config.SECRET_KEYS, ("alerts", "webhook_url"), ("alerts", "ping_url")}
 MAX_LISTED_CHANGES = 5
 
 
@@ -81,13 +81,13 @@ class SettingsFile:
         is parsed as JSON. An invalid value is stored as a string and reported when the settings are loaded.
         """
         for assignment in assignments:
-            if not (parts := re.fullmatch(r"([a-z]+)\.([a-z_]+)=(.*)", assignment)):
+            if not (parts := re.fullmatch(r"([a-z]+)\.([a-z_]+)=(.*)\s*", assignment)):
                 raise UsageWrong(reason=tr("--set must be SECTION.KEY=VALUE, such as drive.new_account_mb=500"))
             section, key, value = parts.groups()
             if not isinstance(getattr(getattr(config.Config(), section, None), key, ""), str):
                 with suppress(ValueError):
                     value = json.loads(value, parse_float=numbers.float_or_text)
-            self.put(section, **{key: value})
+            self.put(section, **{key: clean_value(section, key, value)})
 
     def load(self, tolerated: list[str] | None = None) -> config.Config:
         """Return the settings as the services will see them, by loading the unsaved text from a temporary folder.
@@ -109,7 +109,7 @@ class SettingsFile:
         hidden = tr("(hidden)")
         return [
             f"[{key[0]}] {key[1]} = "
-            f"{hidden if value and key in REDACTED_KEYS else json.dumps(value, ensure_ascii=False)}"
+            f"{hidden if value and key in config.REDACTED_KEYS else json.dumps(value, ensure_ascii=False)}"
             for key, value in _parse_values(self.text).items()
             if self._before.get(key) != value
         ]

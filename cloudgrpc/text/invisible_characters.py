@@ -36,6 +36,12 @@ def clean_text(text: str) -> str:
     return text.replace("\r\n", "\n").translate(_PLAIN_TEXT)
 
 
+def trim(text: str) -> str:
+    """Remove the whitespace and invisible characters around a pasted value, such as a URL."""
+    blanks = {char for char in text if char.isspace() or unicodedata.category(char) == "Cf"}
+    return text.strip("".join(blanks))
+
+
 def is_displayable(char: str) -> bool:
     """Return whether a character is safe to print in a terminal, including emoji too new for this Python."""
     is_flag_tag = "\U000e0020" <= char <= "\U000e007f"

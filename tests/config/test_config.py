@@ -149,7 +149,9 @@ def test_campay_url_determines_payment_mode(tmp_path: Path, url: str, mode: str,
 @pytest.mark.parametrize("host", ["www.campay.net", "127.0.0.1.example.org", "localhost.example.org", "192.168.0.1"])
 def test_campay_url_requires_https_for_remote_hosts(tmp_path: Path, host: str) -> None:
     variables = {"CAMPAY_BASE_URL": f"http://{host}/api"}
-    assert load_errors(tmp_path, environment=variables) == ["[campay] base_url: must start with https://"]
+    assert load_errors(tmp_path, environment=variables) == [
+        f'[campay] base_url: must start with https:// (got "http://{host}/api")'
+    ]
 
 
 def test_campay_url_with_password_is_rejected_without_printing_it(tmp_path: Path) -> None:
