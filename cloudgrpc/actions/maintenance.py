@@ -21,7 +21,7 @@ from cloudgrpc.errors import CloudError
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+    from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 
     from cloudgrpc.actions.activity import ActivityMonitor
     from cloudgrpc.actions.leases import Leases
@@ -62,6 +62,14 @@ def periodic(step: Step, interval_s: float | None = None, *, begins_with_pause: 
     return MaintenanceTask(
         step, lease=None, is_pausable=False, interval_s=interval_s, begins_with_pause=begins_with_pause, may_rest=False
     )
+
+
+def workers(name: str, steps: Sequence[Step], interval_s: float, *kinds: JobKind) -> dict[str, MaintenanceTask]:
+    """Return a numbered task for each queue worker. Jobs have their own leases, so all gateways take part."""
+    return {
+        f"{name} {number}": MaintenanceTask(step, lease=None, is_pausable=False, interval_s=interval_s, jobs=kinds)
+        for number, step in enumerate(steps, start=1)
+    }
 
 
 class MaintenanceScheduler:

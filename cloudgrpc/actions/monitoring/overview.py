@@ -19,7 +19,7 @@ from cloudgrpc.system import clock
 from cloudgrpc.system.machine_clocks import clock_id
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Sequence
+    from collections.abc import Awaitable, Callable
 
     from cloudgrpc import config
     from cloudgrpc.actions.monitoring.cluster_totals import ClusterTotalsReader
@@ -121,7 +121,7 @@ class StatusCollector:
     """Collects the cluster status.
 
     `started_at` is when this gateway started, in microseconds since the Unix epoch. For `is_key_unsaved`, see
-    `trust.secrets_backup`. `watchers` are callbacks that return warnings from other components.
+    `trust.secrets_backup`. `get_warnings` returns the warnings from other components.
     """
 
     def __init__(
@@ -135,7 +135,7 @@ class StatusCollector:
         is_key_unsaved: Callable[[], bool],
         settings: config.Database,
         configured_site: SiteSettings,
-        watchers: Sequence[Callable[[], Awaitable[list[AdminWarning]]]] = (),
+        get_warnings: Callable[[], Awaitable[list[AdminWarning]]],
         local_disks: LocalDisks | None = None,
         has_other_gateways: Callable[[], bool] = bool,
     ) -> None:
@@ -146,7 +146,7 @@ class StatusCollector:
         self._endings = endings
         self._settings = settings
         self._configured_site = configured_site
-        self._watchers = watchers
+        self._get_warnings = get_warnings
         self._local_disks = local_disks
         self._has_other_gateways = has_other_gateways
         self.is_key_unsaved = is_key_unsaved
@@ -164,7 +164,7 @@ class StatusCollector:
         promisable = await self._db.read(overcommit.limit_bytes, self._promise)
         remaining = [node.record.state for node in nodes if node.record.state.draining_at is None]
         is_all_local = all(state.machine in {"", clock_id()} for state in remaining)
-        other_warnings = [warning for watcher in self._watchers for warning in await watcher()]
+        other_warnings = await self._get_warnings()
         facts = ClusterHealthInputs(
             whole=count.whole,
             missing=count.missing,

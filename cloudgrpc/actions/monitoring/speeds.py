@@ -76,7 +76,7 @@ class SpeedMonitor:
             self._saved_s = clock.monotonic()
             await asyncio.to_thread(self._traffic.save)
 
-    def close(self) -> None:
+    async def close(self) -> None:
         self.take_sample()
         self._traffic.save()
 

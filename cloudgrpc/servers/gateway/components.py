@@ -1,4 +1,7 @@
-"""Create the gateway's components, grouped by feature area."""
+"""Create the gateway's components, grouped by feature area.
+
+A component that has background tasks, admin warnings or a shutdown step is added to the registry where it's created.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions import clock_monitor
 from cloudgrpc.actions.accounts.access_keys import AccessKeys
 from cloudgrpc.actions.accounts.accounts import Accounts
 from cloudgrpc.actions.accounts.admin_keys import AdminKeys
@@ -38,9 +42,12 @@ from cloudgrpc.actions.backups.server_move import ServerMove
 from cloudgrpc.actions.backups.timelines import Timelines
 from cloudgrpc.actions.clock_monitor import ClockMonitor
 from cloudgrpc.actions.encryption.master_keys import MasterKeys
+from cloudgrpc.actions.encryption.plain_data import BackgroundEncryptor
+from cloudgrpc.actions.encryption.rewrapping import KeyRewrapper
 from cloudgrpc.actions.events.audit import RequestAudit
 from cloudgrpc.actions.events.event_feed import EventFeed
 from cloudgrpc.actions.events.history import AccountHistory
+from cloudgrpc.actions.events.trimming import RecordTrimmer
 from cloudgrpc.actions.export import schedule
 from cloudgrpc.actions.export.exports import Exports
 from cloudgrpc.actions.files.cleanup import StorageCleanup
@@ -51,12 +58,15 @@ from cloudgrpc.actions.files.trash import Trash
 from cloudgrpc.actions.files.versions import FileVersions
 from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.actions.large_operations import LargeOperations
+from cloudgrpc.actions.leases import lease_us
 from cloudgrpc.actions.links.albums import Albums
 from cloudgrpc.actions.links.links import PublicLinks
 from cloudgrpc.actions.links.location_stripping import LocationStrippedDownloads
 from cloudgrpc.actions.links.passwords import LinkPasswords
 from cloudgrpc.actions.links.sharing_previews import SharingPreviews
 from cloudgrpc.actions.links.visits import LinkVisits
+from cloudgrpc.actions.maintenance import MaintenanceTask, periodic, workers
+from cloudgrpc.actions.monitoring import speeds
 from cloudgrpc.actions.monitoring.cluster_totals import ClusterTotalsReader
 from cloudgrpc.actions.monitoring.overload import AdmissionControl
 from cloudgrpc.actions.monitoring.overview import StatusCollector
@@ -82,6 +92,7 @@ from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
 from cloudgrpc.actions.payments.payments import CustomerPayments
 from cloudgrpc.actions.payments.restored_payments import RestoredPayments
 from cloudgrpc.actions.payments.shop import Shop
+from cloudgrpc.actions.photos import scheduling, video_copies
 from cloudgrpc.actions.photos.conversions import FileConverter
 from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
 from cloudgrpc.actions.photos.on_this_day import OnThisDayPhotos
@@ -101,6 +112,7 @@ from cloudgrpc.actions.replication.repair import ChunkRepair
 from cloudgrpc.actions.replication.scrub import ChunkScrubber
 from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
 from cloudgrpc.actions.sharing.sharing import ShareManager
+from cloudgrpc.actions.transfers import cache_maintenance
 from cloudgrpc.actions.transfers.archiving import ArchiveSource
 from cloudgrpc.actions.transfers.budget import MemoryBudget
 from cloudgrpc.actions.transfers.cache_maintenance import CacheMaintenance
@@ -114,19 +126,23 @@ from cloudgrpc.actions.transfers.multipart import MultipartUploads
 from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.actions.transfers.small_uploads import SmallUploads
+from cloudgrpc.actions.transfers.upload_expiry import UploadExpiry
 from cloudgrpc.actions.transfers.upload_groups import UploadGroups
 from cloudgrpc.actions.transfers.upload_receiver import TransferContext
 from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
 from cloudgrpc.actions.transfers.uploads import Uploads
+from cloudgrpc.actions.visitors import meter
 from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
 from cloudgrpc.actions.visitors.meter import PublicDownloadMeter
 from cloudgrpc.actions.webdav.part_uploads import PartUploads
 from cloudgrpc.actions.webdav.path_uploads import PathUploads
 from cloudgrpc.actions.webdav.resources import DavResources
 from cloudgrpc.actions.webdav.stream_links import StreamLinks
+from cloudgrpc.api.grpc import health
 from cloudgrpc.api.grpc.health import HealthReporter, full_service_names
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import MIB
+from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.device_links import DeviceLinks
 from cloudgrpc.core.accounts.email_priority import EmailBudget
 from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_legacy_shared_space
@@ -146,6 +162,7 @@ from cloudgrpc.servers.gateway import node_probe, offered_release, self_backup, 
 from cloudgrpc.servers.gateway.alerting import AlertProbes, build_alerts
 from cloudgrpc.servers.gateway.join_endpoint import address_for_nodes, build_joining
 from cloudgrpc.servers.gateway.placeholder_secrets import PlaceholderSecretMonitor
+from cloudgrpc.servers.gateway.registry import ComponentRegistry
 from cloudgrpc.servers.gateway.web_url import web_app_url
 from cloudgrpc.system import clock
 from cloudgrpc.system.memory import usable_bytes
@@ -194,14 +211,22 @@ class GatewayComponents:
         config = base.config
         database = base.database
         sells = base.external.campay is not None
+        round_s = config.upkeep.round_s
         self.base = base
+        self.registry = registry = ComponentRegistry()
+        save_liveness = periodic(self._save_liveness, liveness.SAVE_INTERVAL_S, begins_with_pause=True)
+        registry.add(process_tasks={"liveness": save_liveness}, close=self._save_liveness)
         self.meters = ProcessMetrics()
         self.budget = MemoryBudget(usable_bytes() // config.gateway.processes)
         self.audit = RequestAudit(database)
+        registry.add(close=self.audit.close)
         self.activity = ActivityMonitor(database, config.upkeep.round_s)
         self.jobs = Jobs(database)
+        registry.add({"jobs that were given up": MaintenanceTask(self.jobs.clean_up)}, warnings=self.jobs.concerns)
         self.limiter = PeerLimiter(config.limits.peer_calls_per_second)
         self.overload = AdmissionControl(database)
+        renew_overload = periodic(partial(self.overload.renew_warning, lease_us(round_s)), _renewal_interval_s(config))
+        registry.add(process_tasks={"overload": renew_overload}, warnings=self.overload.concerns)
         self.restore_mode = RestoreMode(database, sells=sells, grace_us=int(config.upkeep.grace_s * SECOND_US))
         self.overcommit = OvercommitPolicy(
             config.drive.new_account_mb * MIB,
@@ -213,13 +238,15 @@ class GatewayComponents:
             is_unnamed=is_legacy_shared_space(config),
         )
         self.link_meter = PublicDownloadMeter(database, config.links)
+        store_traffic = periodic(self.link_meter.store, meter.FLUSH_INTERVAL_S)
+        registry.add(process_tasks={"link traffic": store_traffic}, close=self.link_meter.store)
         self.gate = DownloadAccessCheck(database, self.link_meter)
         self.digest_key = shared_secret(config, DIGEST)
         self.is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
         self.kits = RecoveryKitDelivery(config, base.config_file, self.restore_mode.is_paused)
         self.page = web_app_url(config, base.trust).rstrip("/") if config.web.port or config.web.public_url else ""
 
-        self.cluster = ClusterComponents(base)
+        self.cluster = ClusterComponents(base, registry)
         self.people = AccountComponents(base, self)
         self.drive = FileComponents(base, self)
         self.database = DatabaseComponents(base, self)
@@ -244,39 +271,23 @@ class GatewayComponents:
         """Return the gateway's load from user transfers, which take priority over background work."""
         return self.budget.busy
 
-    async def save_liveness(self) -> None:
+    async def _save_liveness(self) -> None:
         if liveness.is_deferring():
             # The database logs its own failure, and the alerts report it.
             with suppress(DatabaseUnavailable):
                 await self.base.database.run(liveness.save)
 
-    async def close(self) -> None:
-        self.monitoring.speeds.close()
-        await self.link_meter.store()
-        await self.save_liveness()
-        await self.sales.payments.close()
-        await self.sales.reconciler.close()
-        await self.people.accounts.close()
-        await self.people.site.close()
-        await self.monitoring.readiness.close()
-        await self.transfers.checksums.close()
-        await self.photos.scheduler.close()
-        await self.photos.videos.close()
-        await self.audit.close()
-        await self.database.log_shipper.close()
-        await self.database.timelines.close()
-        await self.cluster.nodes.close()
-        await self.cluster.tunnels.close()
-
 
 class ClusterComponents:
-    def __init__(self, base: GatewayDependencies) -> None:
+    def __init__(self, base: GatewayDependencies, registry: ComponentRegistry) -> None:
         config = base.config
         database = base.database
         trust = base.trust
+        round_s = config.upkeep.round_s
         watch = NodeStats()
         tls = trust.tls if trust else None
         self.tunnels = Tunnels()
+        registry.add(close=self.tunnels.close)
         self.nodes = NodeRegistry(
             database,
             config.cluster,
@@ -297,13 +308,30 @@ class ClusterComponents:
             # Decides whether the gateway reaches a node directly at its address or through the node's tunnels.
             ways=NodeRouter(self.tunnels, partial(node_probe.is_reachable, current_tls=tls)),
         )
+        registry.add(
+            process_tasks={
+                "probes": periodic(partial(self.nodes.run_probes, round_s)),
+                "node routes": periodic(self.nodes.review_routes, config.cluster.heartbeat_s, begins_with_pause=True),
+            },
+            close=self.nodes.close,
+        )
         self.node_admin = NodeAdmin(database, self.nodes)
         self.upgrades = NodeUpgrades(database, self.nodes, watch, partial(offered_release.build_offer, config, trust))
         self.gateways = GatewayList(database, address_for_nodes(config, trust) if config.database.host else "")
+        renew_address = periodic(partial(self.gateways.renew, lease_us(round_s)), _renewal_interval_s(config))
+        registry.add(process_tasks={"gateway list": renew_address})
         self.names = HostnameChanges(config.web, self.nodes)
+        registry.add(warnings=self.names.concerns)
         self.joining = build_joining(config, database, base.secret)
+        registry.add({"join codes": MaintenanceTask(self.joining.delete_expired, is_pausable=False)})
         self.certificate_expiry = CertificateExpiry(database, trust.list_expiring if trust else None)
+        record_expiry = MaintenanceTask(self.certificate_expiry.record_warnings, is_pausable=False)
+        registry.add({"certificate expiry": record_expiry})
         self.clock = ClockMonitor(database, config, clock.get_source())
+        check_clock = periodic(
+            self.clock.check, min(round_s, clock_monitor.MAX_CHECK_INTERVAL_S), begins_with_pause=True
+        )
+        registry.add(process_tasks={"clock check": check_clock}, warnings=self.clock.concerns)
 
     def is_local(self, node: NodeState) -> bool:
         """Return whether a node runs on the same machine as the gateway."""
@@ -314,6 +342,7 @@ class ClusterComponents:
 
 class AccountComponents:
     def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
+        registry = built.registry
         config = base.config
         database = base.database
         limits = base.config.limits
@@ -334,13 +363,16 @@ class AccountComponents:
             page=built.page,
             gives_codes=config.mail.can_send_codes,
         )
+        registry.add(warnings=self.accounts.concerns, close=self.accounts.close)
         pages = [built.page, *config.web.other_urls] if built.page else []
         self.operator_links = SignInLinks(database, self.accounts.sign_in_link_digest, built.overcommit, pages)
         self.imports = ImportSessions(database, self.accounts, built.digest_key)
         self.own_account = AccountSelfService(database, config.upkeep.closed_account_s)
+        registry.add({"closed accounts": MaintenanceTask(self.own_account.clean_up)})
         self.access_keys = AccessKeys(
             database, self.accounts.key_digest, tree_limits, is_at_home=config.web.has_home_http_url
         )
+        registry.add({"device backups": MaintenanceTask(self.access_keys.watch_backups)})
         self.device_sign_in = DeviceSignIn(database, DeviceLinks(key), self.accounts.key_digest, tree_limits)
         self.passkeys = Passkeys(database, DeviceLinks(key), self.accounts, config.web.public_url)
         self.oidc = OidcSignIn(
@@ -363,25 +395,48 @@ class AccountComponents:
             text=SmsSender(config.sms).send,
             budget=email_budget,
         )
+        senders = {"notices": MaintenanceTask(self.notices.send_emails, jobs=(jobs.EMAIL,))}
+        if config.sms.url:
+            senders["sms"] = MaintenanceTask(self.notices.send_sms, jobs=(jobs.SMS,))
+        registry.add(senders, warnings=self.notices.concerns)
         self.admins = AdminKeys(database, shared_secret(config, ADMIN), limits.admin_tries_per_hour)
         self.user_admin = UserAdmin(database, built.overcommit)
+        registry.add({"shared quotas": MaintenanceTask(self.user_admin.update_shared_quotas)})
         self.site = SiteAdmin(database, config)
+        registry.add(close=self.site.close)
         self.household = Household(database, self.site, built.cluster.clock, config.web.public_url)
 
 
 class FileComponents:
     def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
+        registry = built.registry
         config = base.config
         database = base.database
         self.large_operations = LargeOperations(database, limits_from_settings(config.drive), built.jobs)
+        run_steps = MaintenanceTask(self.large_operations.round, jobs=(jobs.COPY, jobs.CONTINUATION))
+        registry.add({"large operations": run_steps})
         self.files = Files(database, config.drive, built.gate, self.large_operations)
         self.trash = Trash(database, config.drive)
+        registry.add(
+            {
+                "old trash": MaintenanceTask(self.trash.delete_expired),
+                "purged trash": MaintenanceTask(self.trash.sweep, jobs=(jobs.DELETION,)),
+            }
+        )
         self.rewinds = Rewinds(database, config.drive, built.jobs)
+        registry.add({"rewinds": MaintenanceTask(self.rewinds.run_maintenance, jobs=(jobs.REWIND, jobs.MASS_CHANGE))})
         self.versions = FileVersions(database, config.drive)
+        registry.add(
+            {
+                "old versions": MaintenanceTask(self.versions.prune_excess),
+                "extra versions": MaintenanceTask(self.versions.drop_extra),
+            }
+        )
         self.history = AccountHistory(database)
         # Sharing by username reveals whether an account exists, so only allow it if the server can't email sign-in
         # codes. Outsiders then can't get an account and use it to guess children's usernames.
         self.sharing = ShareManager(database, takes_user_names=not config.mail.can_send_codes)
+        registry.add({"expired shares": MaintenanceTask(self.sharing.delete_expired)})
         self.searching = FileSearch(database)
         self.cleanup = StorageCleanup(database)
         self.on_this_day = OnThisDayPhotos(database)
@@ -391,6 +446,7 @@ class FileComponents:
 
 class ReplicationComponents:
     def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
+        registry = built.registry
         config = base.config
         database = base.database
         nodes = built.cluster.nodes
@@ -410,21 +466,52 @@ class ReplicationComponents:
             extras=surplus,
             rebalance=Rebalancer(database, copier, surplus, meters, throttle=slow, settings=settings),
         )
+        audit = self.manager.audit
+        registry.add(
+            {
+                "audit": MaintenanceTask(audit.run_once, is_pausable=False, has_work=lambda: audit.is_behind),
+                # An offline node's replicas are repaired after a delay. Nothing changes in the database when that delay
+                # ends, so `has_work` keeps this task running while a node is absent.
+                "replication": MaintenanceTask(
+                    self.manager.run_once, has_work=nodes.has_absent_nodes, wanted=nodes.repair_wanted
+                ),
+                "drained nodes": MaintenanceTask(self.manager.record_drained),
+            }
+        )
         self.scrub = ChunkScrubber(database, nodes, settings, built.busy, meters, pieces=built.database.piece_scrub)
-        self.garbage_collector = GarbageCollector(database, nodes, settings)
+        registry.add(
+            {
+                "scrub": MaintenanceTask(self.scrub.run_once, has_work=self.scrub.is_behind),
+                "proofs": MaintenanceTask(self.scrub.run_proofs),
+            }
+        )
+        self.garbage_collector = collector = GarbageCollector(database, nodes, settings)
+        registry.add(
+            {
+                "inventories": MaintenanceTask(
+                    collector.take_inventories, is_pausable=False, has_work=lambda: collector.is_behind
+                ),
+                "garbage collection": MaintenanceTask(collector.collect),
+            }
+        )
         # The garbage collector keeps unused chunks for a grace period. `SpaceReclaimer` deletes them sooner if space is
         # low.
         self.reclaiming = SpaceReclaimer(database, nodes, self.garbage_collector, built.drive.trash, config)
+        registry.add({"reclaiming": MaintenanceTask(self.reclaiming.trim_full_nodes)})
         self.checking = ConsistencyCheck(database, nodes)
 
 
 class TransferComponents:
     def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
+        registry = built.registry
         config = base.config
         database = base.database
         drive = base.config.drive
         nodes = built.cluster.nodes
         self.cache_upkeep = CacheMaintenance(database, config)
+        sweep_s = min(config.upkeep.round_s, cache_maintenance.SWEEP_INTERVAL_S)
+        sweep = MaintenanceTask(self.cache_upkeep.sweep, lease=None, is_pausable=False, interval_s=sweep_s)
+        registry.add(process_tasks={"cache": periodic(self.cache_upkeep.trim, sweep_s), "cache sweep": sweep})
         parts = TransferContext(
             database,
             nodes,
@@ -445,7 +532,18 @@ class TransferComponents:
         self.checksums = ContentChecksums(
             parts, self.downloads, built.jobs, Throttle(config.upkeep.scrub_mib_s, built.busy)
         )
+        registry.add(
+            {"checksums": MaintenanceTask(self.checksums.verify_claims, jobs=(jobs.DIGEST,))},
+            close=self.checksums.close,
+        )
         self.uploads = Uploads(parts, drive)
+        expiry = UploadExpiry(database, config.upkeep.upload_record_s)
+        registry.add(
+            {
+                "expired uploads": MaintenanceTask(expiry.abort_expired),
+                "lapsed uploads": MaintenanceTask(expiry.clean_up_lapsed),
+            }
+        )
         self.small_uploads = SmallUploads(parts, drive, partial(built.audit.record_rejection, UPLOAD_FILES))
         self.sessions = UploadSessions(parts, self.downloads, drive)
         self.deduplication = Deduplication(
@@ -470,11 +568,13 @@ class TransferComponents:
 
 class LinkComponents:
     def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
+        registry = built.registry
         database = base.database
         settings = base.config.links
         key = LinkKey(built.digest_key)
         passwords = LinkPasswords(database, settings.password_tries_per_hour)
         self.links = PublicLinks(database, settings, key, passwords, built.page)
+        registry.add(warnings=self.links.concerns)
         self.visits = LinkVisits(database, key, passwords, built.transfers.uploads, is_enabled=settings.enabled)
         self.albums = Albums(database)
         self.clean_downloads = LocationStrippedDownloads(built.transfers.parts, built.transfers.downloads.fetches)
@@ -483,6 +583,7 @@ class LinkComponents:
 
 class PhotoComponents:
     def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
+        registry = built.registry
         config = base.config
         downloads = built.transfers.downloads
         generator = PreviewGenerator(built.transfers.parts, downloads, built.jobs, config.upkeep.grace_s)
@@ -496,7 +597,15 @@ class PhotoComponents:
             throttle=throttle,
             settings=config.previews,
         )
+        registry.add(
+            process_tasks={
+                "decoders": periodic(self.scheduler.resume_supported, scheduling.DECODER_CHECK_INTERVAL_S),
+                **workers("previews", self.scheduler.workers(), scheduling.POLL_INTERVAL_S, jobs.PREVIEW, jobs.SIDECAR),
+            },
+            close=self.scheduler.close,
+        )
         self.previews = PreviewProvider(base.database, downloads, self.scheduler)
+        registry.add({"lost previews": MaintenanceTask(self.previews.regenerate_lost)})
         self.converter = FileConverter(downloads, self.scheduler, built.transfers.parts.spool_folder)
         self.videos = VideoCopies(
             built.transfers.parts,
@@ -506,23 +615,41 @@ class PhotoComponents:
             throttle=throttle,
             settings=config.previews,
         )
+        registry.add(
+            {
+                **workers("video copies", self.videos.workers(), video_copies.POLL_INTERVAL_S, jobs.VIDEO_COPY),
+                "impossible video copies": MaintenanceTask(self.videos.drop_impossible_jobs),
+            },
+            close=self.videos.close,
+        )
 
 
 class PaymentComponents:
     def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
+        registry = built.registry
         config = base.config
         database = base.database
         campay = base.external.campay
         self.reconciler = PaymentReconciler(database, campay, config.payments.look_s, from_config(config))
+        # This task and the next have their own leases, because the leader may not have a Campay account.
+        poll = MaintenanceTask(
+            self.reconciler.poll_due, lease=self.reconciler.lease, is_pausable=False, may_rest=campay is None
+        )
+        registry.add({self.reconciler.lease: poll}, close=self.reconciler.close)
         self.restored = RestoredPayments(database, campay, self.reconciler, built.database.recovery.replay)
+        catch_up = MaintenanceTask(self.restored.catch_up, lease=self.restored.lease, is_pausable=False)
+        registry.add({self.restored.lease: catch_up})
         self.payments = CustomerPayments(
             database, campay, self.reconciler, config, built.overcommit, digest_key=built.digest_key
         )
+        registry.add(close=self.payments.close)
         self.shop = Shop(database, self.payments, config, built.overcommit, built.database.log_shipper.flush)
+        registry.add({"shop": MaintenanceTask(self.shop.run_maintenance)})
         console_url = f"{built.page}/admin" if built.page and config.web.admin else ""
         self.claims = PaymentClaims(
             database, built.database.log_shipper.flush, from_config(config), built.digest_key, console_url
         )
+        registry.add({"unclaimed orders": MaintenanceTask(self.claims.expire_orders)}, warnings=self.claims.concerns)
         self.incoming = IncomingTransactions(
             database, built.database.log_shipper.flush, from_config(config), built.page
         )
@@ -532,10 +659,16 @@ class PaymentComponents:
 
 class DatabaseComponents:
     def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
+        registry = built.registry
         config = base.config
         database = base.database
         nodes = built.cluster.nodes
         self.master_keys = MasterKeys(database)
+        rewrapper = KeyRewrapper(database)
+        registry.add({"key rewrapping": MaintenanceTask(rewrapper.round)})
+        encryptor = BackgroundEncryptor(database, nodes, config, built.busy)
+        registry.add({"sealing": MaintenanceTask(encryptor.round)})
+        registry.add({"upgrade backups": MaintenanceTask(partial(upgrade_backups.delete_expired, database, config))})
         self.backups = Backups(database, config.data_folder, nodes, built.restore_mode)
         keys = self_backup.sealing_keys(config)
         self.cluster_choice = ClusterChoice(database, nodes, keys)
@@ -543,15 +676,24 @@ class DatabaseComponents:
         way_back_at = partial(upgrade_backups.earliest_rollback_time, config)
         is_on_trial = (config.data_folder / UPGRADE_TEST_MARKER).exists()
         self.timelines = Timelines(database, store, nodes, built.restore_mode, config.upkeep, keys=keys)
+        check_timelines = MaintenanceTask(
+            self.timelines.run_once, lease=None, is_pausable=False, wanted=self.timelines.replay_wanted
+        )
+        registry.add({"timelines": check_timelines}, warnings=self.timelines.concerns, close=self.timelines.close)
         self.log_shipper = LogShipper(
             database, store, nodes, config.upkeep, way_back_at, timelines=self.timelines, is_on_trial=is_on_trial
         )
+        # Runs on every gateway, so that changes never have to wait for a dead gateway's lease.
+        registry.add({"change log": periodic(self.log_shipper.run_once)}, close=self.log_shipper.close)
         self.log_keeper = LogMaintenance(
             database, store, self.log_shipper, nodes, config.upkeep, timelines=self.timelines, way_back_at=way_back_at
         )
+        registry.add({"backup copies": MaintenanceTask(self.log_keeper.run_once)})
         self.piece_scrub = BackupScrubber(store, nodes, keys, on_loss=self.log_keeper.compare_soon)
         self.damage_watch = CorruptionMonitor(database, config.data_folder)
+        registry.add({"database damage": periodic(self.damage_watch.run_once)}, warnings=self.damage_watch.concerns)
         self.key_repair = LiveKeyRepair(database, store)
+        registry.add(warnings=self.key_repair.concerns)
         self.node_backups = NodeBackups(
             database,
             self.backups,
@@ -564,7 +706,10 @@ class DatabaseComponents:
             timelines=self.timelines,
             trial=partial(self_backup.run_test_restore, config, base.config_file),
         )
+        registry.add({"backups": MaintenanceTask(self.node_backups.run_once)}, warnings=self.node_backups.concerns)
         self.moving = ServerMove(database, nodes, self.node_backups, built.restore_mode, keys)
+        check_marks = MaintenanceTask(self.moving.check_marks, is_pausable=False, has_work=nodes.has_absent_nodes)
+        registry.add({"generation marks": check_marks})
         self.recovery = ClusterRecovery(database, self.backups, store, nodes, self.timelines)
 
     async def is_paused(self) -> bool:
@@ -578,18 +723,27 @@ class DatabaseComponents:
 
 class MonitoringComponents:
     def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
+        registry = built.registry
         config = base.config
         database = base.database
         cluster = built.cluster
-        accounts = built.people.accounts
         self.feed = EventFeed(database, config.upkeep.event_days)
+        registry.add({"old events": MaintenanceTask(self.feed.clean_up, is_pausable=False)})
+        registry.add({"event trimming": MaintenanceTask(RecordTrimmer(database).round)})
         self.speeds = SpeedMonitor(built.meters, TrafficLog(config.data_folder, config.gateway.number))
+        sample_speeds = periodic(self.speeds.run_once, speeds.SAMPLE_INTERVAL_S, begins_with_pause=True)
+        registry.add(process_tasks={"speeds": sample_speeds}, close=self.speeds.close)
         self.readiness = ReadinessCheck(cluster.nodes)
+        registry.add(close=self.readiness.close)
         # Only a plaintext cluster serves nodes on the client port.
         served = [name for name in full_service_names() if base.trust is None or not name.endswith(".NodeService")]
         self.health = HealthReporter(self.readiness.check, served)
-        probes = AlertProbes(config, base.external)
+        registry.add(process_tasks={"health": periodic(self.health.update_statuses, health.INTERVAL_S)})
         self.placeholders = PlaceholderSecretMonitor(config, base.secret)
+        registry.add(warnings=self.placeholders.concerns)
+        probes = AlertProbes(config, base.external)
+        registry.add(warnings=probes.concerns)
+        registry.add(warnings=partial(schedule.get_warnings, config.data_folder))
         self.overviews = StatusCollector(
             database,
             cluster.nodes,
@@ -601,24 +755,13 @@ class MonitoringComponents:
             configured_site=from_config(config),
             local_disks=LocalDisks(config.data_folder),
             has_other_gateways=lambda: bool(cluster.gateways.others),
-            watchers=[
-                self.placeholders.concerns,
-                cluster.clock.concerns,
-                cluster.names.concerns,
-                accounts.concerns,
-                built.people.notices.concerns,
-                built.jobs.concerns,
-                probes.concerns,
-                partial(schedule.get_warnings, config.data_folder),
-                built.sales.claims.concerns,
-                built.public.links.concerns,
-                built.database.damage_watch.concerns,
-                built.database.key_repair.concerns,
-                built.database.node_backups.concerns,
-                built.database.timelines.concerns,
-                built.overload.concerns,
-            ],
+            get_warnings=registry.get_warnings,
         )
         self.alerts = build_alerts(
             config, database, self.overviews, probes, base.external, figures=built.people.notices.get_report_lines
         )
+
+
+def _renewal_interval_s(config: Config) -> float:
+    """Return how often a gateway renews what it announces to the other gateways."""
+    return min(config.upkeep.round_s, config.cluster.heartbeat_s)

@@ -198,7 +198,7 @@ async def _stop_serving(
     await (cluster_server or server).stop(SHUTDOWN_GRACE_S)
     # Without certificates, clients and nodes share one server, which was still accepting changes until now.
     await components.database.log_shipper.flush()
-    await components.close()
+    await components.registry.close()
 
 
 def _check_settings(config: Config, trust: GatewayCertificates | None) -> None:
