@@ -87,7 +87,7 @@ class ClockMonitor:
         await self.check()
         await self._db.run(checks.confirm, shown_at, operator.name, self._moments)
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         state = await self._db.read(confirmed_time.get_state)
         warnings: list[AdminWarning] = [] if state.is_confirmed else [ClockUnconfirmed(finding=state.finding)]
         return [*warnings, GatewayClockOff(offset=format_offset(self._off_us))] if self._off_us else warnings

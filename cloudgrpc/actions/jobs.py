@@ -79,7 +79,7 @@ class Jobs:
         while await self._db.read(queue.has_outdated):
             await self._db.run(queue.delete_outdated)
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         """Return warnings about jobs that were given up within the last day and jobs that keep failing."""
         warnings: list[AdminWarning] = []
         if given_up := await self._db.read(queue.count_given_up):

@@ -160,7 +160,7 @@ async def simulate_month(drive, customers, clock):
         database.run(settle_due_plans)
         await drive.notices.send_emails()
         drive.waited_h.update(database.rows("SELECT notice_id FROM notice WHERE kind IN ('receipt', 'plan_ending')"))
-        if not drive.warned and await drive.accounts.concerns():
+        if not drive.warned and await drive.accounts.get_warnings():
             drive.warned.append(drive.hour)
         clock.advance(3540)
 

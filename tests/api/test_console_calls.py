@@ -100,7 +100,7 @@ def test_a_downloaded_backup_is_restored_only_if_it_is_complete(make_cluster):
     backup = empty.post("BackupMetadata", json={}).content
     assert empty.post("RestoreMetadata", data=backup[:-1]).json()["error"] == "backup_unreadable"
     assert empty.post("RestoreMetadata", data=backup).json().get("success")
-    assert "restored" in [concern["kind"] for concern in empty.call("GetSystemStatus")["concerns"]]
+    assert "restored" in [warning["kind"] for warning in empty.call("GetSystemStatus")["concerns"]]
 
 
 def test_console_can_be_disabled_by_setting(tmp_path):

@@ -39,7 +39,7 @@ def take_job(database, kind=VIDEO_COPY):
 
 
 def warnings(database):
-    return [str(warning) for warning in asyncio.run(Jobs(database.database).concerns())]
+    return [str(warning) for warning in asyncio.run(Jobs(database.database).get_warnings())]
 
 
 def run_failing_attempt(database, error, *, is_seen_before=False):

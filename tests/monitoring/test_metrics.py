@@ -30,6 +30,7 @@ from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.meta import db, schema
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.servers.gateway.registry import ComponentRegistry
 from cloudgrpc.system.meters import ProcessMetrics
 from support.clients.file_transfers import content
 from support.clients.grpc_user import CALL_S
@@ -279,7 +280,8 @@ def make_gateway_metrics(folder: Path) -> GatewayMetrics:
         nodes,
         ClusterTotalsReader(database, 2),
         OvercommitPolicy(1, 2, 4.0),
-        endings=CertificateExpiry(database, list),
+        get_warnings=ComponentRegistry().get_warnings,
+        certificate_expiry=CertificateExpiry(database, list),
         is_key_unsaved=lambda: False,
         settings=config.Database(),
         configured_site=SiteSettings(),

@@ -113,7 +113,7 @@ async def start_cluster(meta: Meta, folder: Path) -> AsyncIterator[PlacementHarn
                 ExternalServices(_fail_on_email, None, _fail_on_email),
             )
         )
-        stack.push_async_callback(components.close)
+        stack.push_async_callback(components.registry.close)
         server = build_server(components, original_put_each, CLUSTER_SECRET, build_services(components))
         port = rpc.listen(server, "127.0.0.1", 0, "")
         await server.start()
@@ -199,7 +199,7 @@ def test_unhealthy_node_is_used_if_too_few_others_are_available(meta: Meta, tmp_
                 cluster.components.cluster.nodes._watch.record_request("node1", DiskFailed(node_id="node1", reason="r"))
             assert (await cluster.health("node1")).is_unwell
             assert await cluster.upload() == [{"node1", "node2"}]
-            assert (await cluster.components.monitoring.overviews.status()).can_write
+            assert (await cluster.components.monitoring.status_collector.status()).can_write
 
     asyncio.run(main())
 

@@ -248,8 +248,8 @@ def test_gateway_clock_differing_from_database_needs_another_gateway_to_confirm(
     assert not wrong.check()
     assert machine.check()
     assert wrong.check()
-    (concern,) = asyncio.run(wrong.watch.concerns())
-    assert "gateway's clock is 35 days ahead of the database's" in str(concern)
+    (warning,) = asyncio.run(wrong.watch.get_warnings())
+    assert "gateway's clock is 35 days ahead of the database's" in str(warning)
 
 
 def test_gateway_replaces_certificate_that_is_not_yet_valid(tmp_path: Path) -> None:

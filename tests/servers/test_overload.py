@@ -91,7 +91,7 @@ def test_unauthenticated_calls_fill_queue_and_every_gateway_warns_of_rejections(
         assert sum(isinstance(result, Overloaded) for result in results) == WARN_AFTER_REJECTIONS
         await overload.admit("later")
         await overload.renew_warning(int(REJECTION_RESET_S * 1e6))
-        assert [concern.code for concern in await leader.concerns()] == ["overloaded"]
+        assert [warning.code for warning in await leader.get_warnings()] == ["overloaded"]
         assert overload.turns.taken == 0
 
     asyncio.run(work())

@@ -51,9 +51,9 @@ def test_gateway_warns_until_master_key_is_backed_up(idle_cluster: LocalCluster,
     assert advice in idle_cluster.gateway.out.read_text()
     assert [warning.endswith(advice) for warning in unsaved_key_warnings(idle_cluster)] == [True]
     assert "secrets/master.key" in run_secrets(idle_cluster.data, "backup", tmp_path / "saved.tar")
-    idle_cluster.wait(lambda: not unsaved_key_warnings(idle_cluster), what="the concern gone, without a restart")
+    idle_cluster.wait(lambda: not unsaved_key_warnings(idle_cluster), what="the warning gone, without a restart")
     run_secrets(idle_cluster.data, "add", "master")
-    idle_cluster.wait(lambda: unsaved_key_warnings(idle_cluster), what="the concern about the new one")
+    idle_cluster.wait(lambda: unsaved_key_warnings(idle_cluster), what="the warning about the new one")
 
 
 def test_list_shows_fingerprints_but_no_secrets(idle_cluster: LocalCluster) -> None:

@@ -214,7 +214,7 @@ class Accounts:
     def _resend_limit(self, subject: str) -> RateLimit:
         return RateLimit(accounts.resend_limit_name(subject), int(self._limits.resend_s * 1_000_000), 1)
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         return await self._db.read(email_budget.get_warnings, self._budget) if self._budget else []
 
     async def verify_code(self, email: str, code: str) -> tuple[str, str]:

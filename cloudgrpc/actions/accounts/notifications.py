@@ -97,7 +97,7 @@ class NotificationSender:
             await self._notify(digest.email, subject, text, unsubscribe_url)
             await self._db.run(notifications.mark_sent, digest)
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         """Return warnings about emails and SMS that have been queued for more than an hour."""
         warnings: list[AdminWarning] = []
         count, waited_us = await self._db.read(notifications.get_backlog)

@@ -54,7 +54,7 @@ class CorruptionMonitor:
         if not self._record.exists():
             await asyncio.to_thread(private_files.write, self._record, self._db.damage.encode())
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         return [DatabaseCorrupt(reason=self._db.damage)] if self._db.damage else []
 
     async def _is_intact(self) -> bool:

@@ -99,7 +99,7 @@ class LiveKeyRepair:
         """
         return bool(self._unrepaired) and all(node_ids & self._searched_ids for node_ids in holders if node_ids)
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         return [KeysDamaged(count=len(self._unrepaired))] if self._unrepaired else []
 
 

@@ -149,7 +149,7 @@ class NodeBackups:
             names = {newest.name, *(latest.whole or ())}
         return {backup.name for backup in found.backups if backup.name in names or backup.position in names}
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         return [*await self._get_lag_warnings(), *(BackupForged(node_id=node_id) for node_id in self._store.suspects)]
 
     async def _get_lag_warnings(self) -> list[AdminWarning]:

@@ -217,7 +217,7 @@ class Timelines:
     async def get_protection(self, found: RestorePointListing) -> TimelineProtection:
         return await self._db.read(_compute_protection, found)
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         reported = await self._db.read(_list_reported)
         if not reported:
             return []

@@ -52,10 +52,10 @@ MAX_UNPAGED_ENTRIES = 40_000
 
 class Files:
     def __init__(
-        self, database: Database, settings: Drive, gate: DownloadAccessCheck, large_operations: LargeOperations
+        self, database: Database, settings: Drive, access_check: DownloadAccessCheck, large_operations: LargeOperations
     ) -> None:
         self._db = database
-        self._gate = gate
+        self._access_check = access_check
         self._large_operations = large_operations
         self._limits = limits_from_settings(settings)
 
@@ -149,7 +149,7 @@ class Files:
         with suppress(OtherDrive):
             return "", await self.move(person, entry_id, to)
         charge = await self._db.read(get_copy_charge, person, entry_id, to.folder_id or "")
-        with self._gate.charging(charge):
+        with self._access_check.charging(charge):
             return await self._large_operations.run_copying(
                 lambda draft: cross_drive_moves.move(person, entry_id, to, self._limits, draft)
             )
@@ -165,7 +165,7 @@ class Files:
         if to.name:
             paths.check_name(to.name, "new_name")
         charge = await self._db.read(get_copy_charge, person, entry_id, to.folder_id)
-        with self._gate.charging(charge):
+        with self._access_check.charging(charge):
             return await self._large_operations.run_copying(
                 lambda draft: saves.copy(person, entry_id, replace(to, draft=draft), self._limits)
             )

@@ -142,7 +142,7 @@ class PublicLinks:
         """Return the URL where an admin can review a link, once `handle_report` has allowed the review."""
         return self.page + PATH + self._key.make_review_token(link_id, clock.wall_us() + REVIEW_TOKEN_TTL_US)
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         return [LinksReported(count=count)] if (count := await self._db.read(reports.count_open)) else []
 
     def _invitation_digest(self, link: str) -> str:

@@ -61,7 +61,7 @@ class AlertSender:
         self._next_s = 0.0
         self._resumed_at = 0
         # The warnings from the last successful status check.
-        self._concerns: list[AdminWarning] = []
+        self._warnings: list[AdminWarning] = []
         # An in-memory copy of each channel's state, used while the database is unavailable.
         self._states: dict[str, AlertState] = {}
         self._unsaved: set[str] = set()
@@ -81,12 +81,12 @@ class AlertSender:
         try:
             status = await self._overviews.status()
             report_lines = _build_report_lines(status) + await self._figures()
-            self._concerns = status.concerns
+            self._warnings = status.warnings
             self._resumed_at = status.figures.resumed_at
             now = status.figures.asked_at
         except DatabaseUnavailable as error:
             failure = error
-        warnings = [DatabaseFailing(error=str(failure)), *self._concerns] if failure else self._concerns
+        warnings = [DatabaseFailing(error=str(failure)), *self._warnings] if failure else self._warnings
         for channel, send in self._channels.items():
             try:
                 await self._update_channel(channel, send, warnings, report_lines, now)

@@ -65,7 +65,7 @@ class AdmissionControl:
         if self._recent_rejections >= WARN_AFTER_REJECTIONS:
             await self._db.run(overload_warnings.renew, warning_us)
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         """Return an admin warning if any gateway is overloaded."""
         if await self._db.read(overload_warnings.is_active):
             return [GatewayOverloaded()]

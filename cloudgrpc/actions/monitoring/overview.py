@@ -96,7 +96,7 @@ class ClusterStatus:
     can_write: bool
     encrypts: bool
     health: float
-    concerns: list[AdminWarning]
+    warnings: list[AdminWarning]
     database: str
     disk_used_bytes: int
     copies_promised: int
@@ -128,10 +128,10 @@ class StatusCollector:
         self,
         database: Database,
         nodes: NodeRegistry,
-        census: ClusterTotalsReader,
-        promise: OvercommitPolicy,
+        totals_reader: ClusterTotalsReader,
+        overcommit_policy: OvercommitPolicy,
         *,
-        endings: CertificateExpiry,
+        certificate_expiry: CertificateExpiry,
         is_key_unsaved: Callable[[], bool],
         settings: config.Database,
         configured_site: SiteSettings,
@@ -141,9 +141,9 @@ class StatusCollector:
     ) -> None:
         self._db = database
         self._nodes = nodes
-        self._census = census
-        self._promise = promise
-        self._endings = endings
+        self._totals_reader = totals_reader
+        self._overcommit_policy = overcommit_policy
+        self._certificate_expiry = certificate_expiry
         self._settings = settings
         self._configured_site = configured_site
         self._get_warnings = get_warnings
@@ -157,11 +157,11 @@ class StatusCollector:
     async def status(self) -> ClusterStatus:
         """Return the cluster status. Raises: DatabaseUnavailable."""
         totals = await self._db.read(overview.overview)
-        count = await self._census.latest()
+        count = await self._totals_reader.latest()
         site_settings = await self._db.read(site.get_current, self._configured_site)
         nodes = await self.nodes()
         _, quorum = await self._nodes.copy_counts()
-        promisable = await self._db.read(overcommit.limit_bytes, self._promise)
+        promisable = await self._db.read(overcommit.limit_bytes, self._overcommit_policy)
         remaining = [node.record.state for node in nodes if node.record.state.draining_at is None]
         is_all_local = all(state.machine in {"", clock_id()} for state in remaining)
         other_warnings = await self._get_warnings()
@@ -178,7 +178,7 @@ class StatusCollector:
             payments_attention=totals.payments_attention,
             restored_at=totals.restored_at,
             is_key_unsaved=self.is_key_unsaved(),
-            endings=await self._endings.list_expiring(),
+            endings=await self._certificate_expiry.list_expiring(),
             nodes=[await self._collect_node_facts(node) for node in nodes],
             has_other_gateways=self._has_other_gateways(),
             together=count.together,
@@ -187,10 +187,12 @@ class StatusCollector:
             awaits_backup=totals.awaits_backup,
             disk=count.disk,
             copies_wanted=count.copies_wanted,
-            copies_promised=promised_copies(self._promise.copies, len(remaining), self._promise.accepted_copies),
-            copies_accepted=self._promise.accepted_copies,
+            copies_promised=promised_copies(
+                self._overcommit_policy.copies, len(remaining), self._overcommit_policy.accepted_copies
+            ),
+            copies_accepted=self._overcommit_policy.accepted_copies,
             sells=site_settings.sells,
-            has_shared_quotas=self._promise.has_shared_quotas,
+            has_shared_quotas=self._overcommit_policy.has_shared_quotas,
         )
         # Nodes are expected to leave a stopped server, so don't report that as a node problem.
         stopped_warning = ServerReplaced() if totals.is_replaced else ServerMoveInProgress()
@@ -202,14 +204,14 @@ class StatusCollector:
             nodes=nodes,
             quorum=quorum,
             promisable_bytes=promisable,
-            has_shared_space=self._promise.has_shared_quotas,
-            zone_safe_bytes=await self._db.read(overcommit.safe_across_zones_bytes, self._promise),
-            repair_bytes_s=self._census.repair_bytes_s,
-            repair_seconds_left=self._census.repair_seconds_left,
+            has_shared_space=self._overcommit_policy.has_shared_quotas,
+            zone_safe_bytes=await self._db.read(overcommit.safe_across_zones_bytes, self._overcommit_policy),
+            repair_bytes_s=self._totals_reader.repair_bytes_s,
+            repair_seconds_left=self._totals_reader.repair_seconds_left,
             can_write=facts.can_write and not totals.is_stopped,
             encrypts=sealing.is_encryption_enabled(),
             health=cluster_health.compute_score(facts),
-            concerns=[stopped_warning] if totals.is_stopped else cluster_health.list_warnings(facts),
+            warnings=[stopped_warning] if totals.is_stopped else cluster_health.list_warnings(facts),
             disk_used_bytes=facts.used_bytes,
             copies_promised=facts.copies_promised,
             accepted_risk=cluster_health.get_accepted_risk(facts),

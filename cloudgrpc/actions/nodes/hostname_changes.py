@@ -28,7 +28,7 @@ class HostnameChanges:
         self._called_host_by_node[node_id] = called_host
         return self._host if called_host in self._former_hosts else ""
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         """Return a warning for each node that would lose its connection if a former domain expired."""
         if not self._former_hosts:
             return []

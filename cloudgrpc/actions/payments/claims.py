@@ -165,7 +165,7 @@ class PaymentClaims:
             await self._db.run(auto_confirm.confirm_within_caps)
             await self.save_changes()
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         """Return the warnings about open claims and changed payment numbers, which are used to send alerts."""
         return await self._db.read(_collect_warnings, self._claims_url)
 

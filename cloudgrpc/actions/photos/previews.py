@@ -88,9 +88,9 @@ class PreviewProvider:
             if isinstance(outcome, CloudError):
                 raise outcome
             file, found = outcome
-            payer = await self._downloads.gate.admit(person, file)
+            payer = await self._downloads.access_check.admit(person, file)
             picture = await self.get_or_generate(file, size, is_known, found)
-            self._downloads.gate.count(payer, len(picture.content))
+            self._downloads.access_check.count(payer, len(picture.content))
             return picture
 
         outcomes = await self._db.quick_read(previews.find_many, person, wanted, size)

@@ -169,7 +169,7 @@ class Downloads:
 
     def __init__(self, parts: TransferContext, fetches: ChunkFetches | None = None) -> None:
         self.fetches = fetches or ChunkFetches(parts)
-        self.gate = parts.gate
+        self.access_check = parts.access_check
         self._db = parts.db
         self._silence_s = parts.silence_s
         self._batches = SmallDownloads(parts)
@@ -193,7 +193,7 @@ class Downloads:
         remaining = file.size_bytes - offset
         if remaining < 0:
             raise InvalidField(field="offset", reason=f"is past the end of the file ({file.size_bytes} bytes)")
-        payer = await self.gate.admit(person, file)
+        payer = await self.access_check.admit(person, file)
         return OpenDownload(person, file, offset, remaining if length is None else min(length, remaining), payer)
 
     async def date_history(self, opened: OpenDownload) -> DateHistory:
@@ -222,7 +222,7 @@ class Downloads:
                 while offset < min(opened.end, start + reading.piece.length):
                     data = await reading.read(offset - start, min(piece_bytes, opened.end - offset))
                     await recheck.admit(len(data))
-                    self.gate.count(opened.payer, len(data), has_more=offset + len(data) < opened.end)
+                    self.access_check.count(opened.payer, len(data), has_more=offset + len(data) < opened.end)
                     started_at = clock.monotonic()
                     await self.send_piece(write, data, delivered_bytes)
                     if clock.monotonic() - started_at > SLOW_WRITE_S:
@@ -244,7 +244,7 @@ class Downloads:
         if content is None:
             content = await self.read_chunk(file.name, piece, opened.cache_priority(piece))
         self._count(opened.length)
-        self.gate.count(opened.payer, opened.length)
+        self.access_check.count(opened.payer, opened.length)
         return content[opened.offset : opened.end]
 
     async def read_batch(self, person: Principal, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:

@@ -31,7 +31,7 @@ class SmallDownloads:
         self._nodes = parts.nodes
         self._budget = parts.budget
         self._cache = parts.cache
-        self._gate = parts.gate
+        self._access_check = parts.access_check
         self._count_out = parts.meters.transferred_bytes.labels("out").inc
 
     async def download(self, person: Principal, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
@@ -43,7 +43,7 @@ class SmallDownloads:
         Raises: Missing, MasterKeyMissing, KeyDamaged, and the same errors as `DownloadAccessCheck.admit_all`.
         """
         candidates = list(_filter_to_batch_size(await self._db.read(small_downloads.find, person, file_ids)))
-        payers = await self._gate.admit_all(person, [file for file, _ in candidates])
+        payers = await self._access_check.admit_all(person, [file for file, _ in candidates])
         admitted = [(file, piece) for file, piece in candidates if file.file_id in payers]
 
         # A small file has one chunk, and an empty file has none. Other visitors to a link will want the same chunks.
@@ -55,7 +55,7 @@ class SmallDownloads:
             content = contents[piece.chunk_id] if piece else b""
             if content is not None and len(content) == file.size_bytes:
                 delivered.append((file, content))
-                self._gate.count(payers[file.file_id], file.size_bytes)
+                self._access_check.count(payers[file.file_id], file.size_bytes)
         self._count_out(sum(file.size_bytes for file, _ in delivered))
         return delivered
 

@@ -74,7 +74,7 @@ class TransferContext:
     # The maximum time a chunk waits for a slot in the spool folder.
     spool_wait_s: float = SPOOL_WAIT_S
     may_compress: Callable[[], bool] = lambda: True
-    gate: DownloadAccessCheck = field(kw_only=True)
+    access_check: DownloadAccessCheck = field(kw_only=True)
 
 
 @dataclass(frozen=True)

@@ -30,10 +30,10 @@ if TYPE_CHECKING:
 
 class DavResources:
     def __init__(
-        self, database: Database, settings: Drive, gate: DownloadAccessCheck, large_operations: LargeOperations
+        self, database: Database, settings: Drive, access_check: DownloadAccessCheck, large_operations: LargeOperations
     ) -> None:
         self._db = database
-        self._gate = gate
+        self._access_check = access_check
         self._large_operations = large_operations
         self._limits = limits_from_settings(settings)
 
@@ -84,7 +84,7 @@ class DavResources:
         if content is None:
             return None
         file, pieces = content
-        payer = await self._gate.admit(request.person, file)
+        payer = await self._access_check.admit(request.person, file)
         return OpenDownload(request.person, file, 0, file.size_bytes, payer, pieces[0] if pieces else None)
 
     async def make_folder(self, request: DavRequest, attributes: FileAttributes) -> WrittenEntry:
@@ -117,7 +117,7 @@ class DavResources:
         self, change: Callable[[DavRequest, DavDestination, DriveLimits], bool], request: DavRequest, to: DavDestination
     ) -> bool:
         charge = await self._db.read(write_operations.calculate_charge, request, to)
-        with self._gate.charging(charge):
+        with self._access_check.charging(charge):
             return await self._large_operations.run_copying(
                 lambda draft: change(request, replace(to, draft=draft), self._limits)
             )

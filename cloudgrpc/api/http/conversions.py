@@ -119,7 +119,7 @@ class ConversionRoutes:
                 length = min(SLOW_PIECE_BYTES, end - offset)
                 piece = await asyncio.to_thread(converted.spool.read_at, offset, length)
                 # These bytes count against the same traffic limit as the original, such as a public link's limit.
-                self._downloads.gate.count(original.payer, length, has_more=offset + length < end)
+                self._downloads.access_check.count(original.payer, length, has_more=offset + length < end)
                 await self._downloads.send_piece(write, piece, write.delivered_bytes)
 
         return StreamedResponse(

@@ -165,7 +165,7 @@ def _status_metrics(status: ClusterStatus) -> Iterator[Metric]:
     warnings = GaugeMetricFamily("cloudgrpc_warnings", "Number of admin warnings.", labels=["code", "gravity"])
     for code, kind in AdminWarning.entries().items():
         warnings.add_metric(
-            [code, kind.gravity], sum(code in {item.code, item.symptom.code} for item in status.concerns)
+            [code, kind.gravity], sum(code in {item.code, item.symptom.code} for item in status.warnings)
         )
     yield warnings
     yield _scalar("accounts", "Accounts.", figures.users)

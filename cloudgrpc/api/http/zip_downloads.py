@@ -93,7 +93,7 @@ class ZipDownloadRoute:
         Raises: Missing, ArchiveTooLarge, InvalidField, and the errors of `Gate`.
         """
         selected = await self._archiving.select(caller, entry_ids)
-        await self._downloads.gate.check_archive(caller, entry_ids)
+        await self._downloads.access_check.check_archive(caller, entry_ids)
         name = name or (len(selected) == 1 and selected[0].name) or DEFAULT_ARCHIVE_NAME
         name = paths.check_name(name.removesuffix(EXTENSION), "name")
 

@@ -77,9 +77,9 @@ class AlertProbes:
         """Update the probes, always retrying failed ones so that a one-off failure doesn't look persistent."""
         await asyncio.gather(*(probe.refresh() if probe.value else probe.get() for probe in self._probes))
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         await self._recheck_fixable()
-        warnings = [concern for probe in self._probes if probe.is_fresh for concern in probe.value]
+        warnings = [warning for probe in self._probes if probe.is_fresh for warning in probe.value]
         warnings += home_address.get_warnings(self._config)
         if (disk := shutil.disk_usage(self._folder)).free < min(LOW_DISK_BYTES, disk.total * LOW_DISK_FRACTION):
             warning = admin_warnings.ServerDiskFull if disk.free < FULL_BYTES else admin_warnings.ServerDiskLow
@@ -94,8 +94,8 @@ class AlertProbes:
         """Recheck a stopped proxy or changed hostname, in case `setup` or a reboot has just fixed it."""
         for probe in self._probes:
             if any(
-                isinstance(concern, admin_warnings.ProxyDown | admin_warnings.LocalHostnameChanged)
-                for concern in probe.value
+                isinstance(warning, admin_warnings.ProxyDown | admin_warnings.LocalHostnameChanged)
+                for warning in probe.value
             ):
                 with suppress(TimeoutError):
                     await asyncio.wait_for(probe.refresh(), RECHECK_TIMEOUT_S)

@@ -31,8 +31,8 @@ def with_webdav(
     web_app: ASGIApp, config: Config, components: GatewayComponents, calls: HttpRequestRunner, files: FileDownloadRoute
 ) -> ASGIApp:
     """Return an app that handles WebDAV and sync app requests, and passes all others to the web app."""
-    keys = AccessKeyRequestRunner(calls, components.people.accounts, components.people.access_keys)
-    resources = components.drive.resources
+    keys = AccessKeyRequestRunner(calls, components.users.accounts, components.users.access_keys)
+    resources = components.drive.dav_resources
     public_url = config.web.public_url
     dav = DavMethods(
         resources,
@@ -40,24 +40,24 @@ def with_webdav(
         files,
         components.transfers.checksums,
         components.photos.previews,
-        archives=ZipDownloadRoute(calls, components.transfers.archiving, components.transfers.downloads),
+        archives=ZipDownloadRoute(calls, components.transfers.archives, components.transfers.downloads),
         downloads=components.transfers.downloads,
         public_url=public_url,
     )
     chunking = ChunkedUploadRoutes(components.transfers.part_uploads, dav, public_url)
-    search = AppSearch(components.drive.searching, resources, dav, public_url)
+    search = AppSearch(components.drive.search, resources, dav, public_url)
     routes = [
-        *Login(components.people.device_sign_in, components.people.access_keys, public_url).routes(keys),
-        *ServerInfo(config, components.people.site, components.drive.files, components.public.links).routes(keys),
+        *Login(components.users.device_sign_in, components.users.access_keys, public_url).routes(keys),
+        *ServerInfo(config, components.users.site, components.drive.files, components.public_links.links).routes(keys),
         *chunking.routes(keys),
         *pictures.routes(keys, resources, components.photos.previews),
-        *streaming.routes(keys, components.people.stream_links, resources, files, public_url),
+        *streaming.routes(keys, components.users.stream_links, resources, files, public_url),
         *search.routes(keys),
-        *AlbumFolders(components.public.albums, resources, dav, files).routes(keys),
+        *AlbumFolders(components.public_links.albums, resources, dav, files).routes(keys),
         *TrashFolder(components.drive.trash).routes(keys),
         *VersionFolders(components.drive.versions, resources, files).routes(keys),
-        *links.LinkShares(components.public.links, resources).routes(keys),
-        *AppNotifications(components.people.notice_lists, public_url).routes(keys),
+        *links.LinkShares(components.public_links.links, resources).routes(keys),
+        *AppNotifications(components.users.notification_lists, public_url).routes(keys),
         *empty_responses.routes(keys),
     ]
     apps = AppsApp(web_app, routes if config.apps.enabled else [])

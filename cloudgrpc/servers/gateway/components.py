@@ -207,26 +207,26 @@ class GatewayDependencies:
 class GatewayComponents:
     """The shared components, followed by one group per feature area. A group only uses earlier groups."""
 
-    def __init__(self, base: GatewayDependencies) -> None:
-        config = base.config
-        database = base.database
-        sells = base.external.campay is not None
+    def __init__(self, dependencies: GatewayDependencies) -> None:
+        config = dependencies.config
+        database = dependencies.database
+        sells = dependencies.external.campay is not None
         round_s = config.upkeep.round_s
-        self.base = base
+        self.dependencies = dependencies
         self.registry = registry = ComponentRegistry()
         save_liveness = periodic(self._save_liveness, liveness.SAVE_INTERVAL_S, begins_with_pause=True)
         registry.add(process_tasks={"liveness": save_liveness}, close=self._save_liveness)
-        self.meters = ProcessMetrics()
-        self.budget = MemoryBudget(usable_bytes() // config.gateway.processes)
+        self.metrics = ProcessMetrics()
+        self.memory_budget = MemoryBudget(usable_bytes() // config.gateway.processes)
         self.audit = RequestAudit(database)
         registry.add(close=self.audit.close)
         self.activity = ActivityMonitor(database, config.upkeep.round_s)
         self.jobs = Jobs(database)
-        registry.add({"jobs that were given up": MaintenanceTask(self.jobs.clean_up)}, warnings=self.jobs.concerns)
-        self.limiter = PeerLimiter(config.limits.peer_calls_per_second)
-        self.overload = AdmissionControl(database)
-        renew_overload = periodic(partial(self.overload.renew_warning, lease_us(round_s)), _renewal_interval_s(config))
-        registry.add(process_tasks={"overload": renew_overload}, warnings=self.overload.concerns)
+        registry.add({"jobs that were given up": MaintenanceTask(self.jobs.clean_up)}, warnings=self.jobs.get_warnings)
+        self.rate_limiter = PeerLimiter(config.limits.peer_calls_per_second)
+        self.admission = AdmissionControl(database)
+        renew_overload = periodic(partial(self.admission.renew_warning, lease_us(round_s)), _renewal_interval_s(config))
+        registry.add(process_tasks={"overload": renew_overload}, warnings=self.admission.get_warnings)
         self.restore_mode = RestoreMode(database, sells=sells, grace_us=int(config.upkeep.grace_s * SECOND_US))
         self.overcommit = OvercommitPolicy(
             config.drive.new_account_mb * MIB,
@@ -240,68 +240,70 @@ class GatewayComponents:
         self.link_meter = PublicDownloadMeter(database, config.links)
         store_traffic = periodic(self.link_meter.store, meter.FLUSH_INTERVAL_S)
         registry.add(process_tasks={"link traffic": store_traffic}, close=self.link_meter.store)
-        self.gate = DownloadAccessCheck(database, self.link_meter)
+        self.access_check = DownloadAccessCheck(database, self.link_meter)
         self.digest_key = shared_secret(config, DIGEST)
         self.is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
-        self.kits = RecoveryKitDelivery(config, base.config_file, self.restore_mode.is_paused)
-        self.page = web_app_url(config, base.trust).rstrip("/") if config.web.port or config.web.public_url else ""
+        self.recovery_kits = RecoveryKitDelivery(config, dependencies.config_file, self.restore_mode.is_paused)
+        self.web_url = (
+            web_app_url(config, dependencies.trust).rstrip("/") if config.web.port or config.web.public_url else ""
+        )
 
-        self.cluster = ClusterComponents(base, registry)
-        self.people = AccountComponents(base, self)
-        self.drive = FileComponents(base, self)
-        self.database = DatabaseComponents(base, self)
-        self.replication = ReplicationComponents(base, self)
-        self.transfers = TransferComponents(base, self)
-        self.public = LinkComponents(base, self)
-        self.photos = PhotoComponents(base, self)
-        self.sales = PaymentComponents(base, self)
-        self.monitoring = MonitoringComponents(base, self)
+        self.cluster = ClusterComponents(dependencies, registry)
+        self.users = AccountComponents(dependencies, self)
+        self.drive = FileComponents(dependencies, self)
+        self.database = DatabaseComponents(dependencies, self)
+        self.replication = ReplicationComponents(dependencies, self)
+        self.transfers = TransferComponents(dependencies, self)
+        self.public_links = LinkComponents(dependencies, self)
+        self.photos = PhotoComponents(dependencies, self)
+        self.sales = PaymentComponents(dependencies, self)
+        self.monitoring = MonitoringComponents(dependencies, self)
 
     @property
-    def turns(self) -> dict[str, FairSemaphore]:
+    def semaphores(self) -> dict[str, FairSemaphore]:
         """Return every fair semaphore that accounts share, keyed by its name in the metrics."""
         return {
-            **self.budget.pools,
-            "calls": self.overload.turns,
-            "database_readers": self.base.database.reads,
+            **self.memory_budget.pools,
+            "calls": self.admission.turns,
+            "database_readers": self.dependencies.database.reads,
             "decoders": self.photos.scheduler.turns,
         }
 
-    def busy(self) -> float:
+    def get_transfer_load(self) -> float:
         """Return the gateway's load from user transfers, which take priority over background work."""
-        return self.budget.busy
+        return self.memory_budget.busy
 
     async def _save_liveness(self) -> None:
         if liveness.is_deferring():
             # The database logs its own failure, and the alerts report it.
             with suppress(DatabaseUnavailable):
-                await self.base.database.run(liveness.save)
+                await self.dependencies.database.run(liveness.save)
 
 
 class ClusterComponents:
-    def __init__(self, base: GatewayDependencies, registry: ComponentRegistry) -> None:
-        config = base.config
-        database = base.database
-        trust = base.trust
+    def __init__(self, dependencies: GatewayDependencies, registry: ComponentRegistry) -> None:
+        config = dependencies.config
+        database = dependencies.database
+        trust = dependencies.trust
         round_s = config.upkeep.round_s
-        watch = NodeStats()
+        stats = NodeStats()
         tls = trust.tls if trust else None
         self.tunnels = Tunnels()
         registry.add(close=self.tunnels.close)
         self.nodes = NodeRegistry(
             database,
             config.cluster,
-            base.cluster_id,
-            watch,
+            dependencies.cluster_id,
+            stats,
             lambda node: RemoteStore(
                 node.node_id,
                 node.host,
                 node.port,
-                base.secret,
+                dependencies.secret,
                 config.cluster.node_timeout_s,
                 current_tls=tls,
                 expected=node_identity(node.node_id).host,
-                watch=partial(watch.record_request, node.node_id),
+                watch=partial(stats.record_request, node.node_id),
                 # For a tunnelled node, only the tunnels' own connections show whether a call is making progress.
                 carriers=partial(self.tunnels.peers, (node.host, node.port)),
             ),
@@ -316,13 +318,13 @@ class ClusterComponents:
             close=self.nodes.close,
         )
         self.node_admin = NodeAdmin(database, self.nodes)
-        self.upgrades = NodeUpgrades(database, self.nodes, watch, partial(offered_release.build_offer, config, trust))
+        self.upgrades = NodeUpgrades(database, self.nodes, stats, partial(offered_release.build_offer, config, trust))
         self.gateways = GatewayList(database, address_for_nodes(config, trust) if config.database.host else "")
         renew_address = periodic(partial(self.gateways.renew, lease_us(round_s)), _renewal_interval_s(config))
         registry.add(process_tasks={"gateway list": renew_address})
-        self.names = HostnameChanges(config.web, self.nodes)
-        registry.add(warnings=self.names.concerns)
-        self.joining = build_joining(config, database, base.secret)
+        self.hostname_changes = HostnameChanges(config.web, self.nodes)
+        registry.add(warnings=self.hostname_changes.get_warnings)
+        self.joining = build_joining(config, database, dependencies.secret)
         registry.add({"join codes": MaintenanceTask(self.joining.delete_expired, is_pausable=False)})
         self.certificate_expiry = CertificateExpiry(database, trust.list_expiring if trust else None)
         record_expiry = MaintenanceTask(self.certificate_expiry.record_warnings, is_pausable=False)
@@ -331,7 +333,7 @@ class ClusterComponents:
         check_clock = periodic(
             self.clock.check, min(round_s, clock_monitor.MAX_CHECK_INTERVAL_S), begins_with_pause=True
         )
-        registry.add(process_tasks={"clock check": check_clock}, warnings=self.clock.concerns)
+        registry.add(process_tasks={"clock check": check_clock}, warnings=self.clock.get_warnings)
 
     def is_local(self, node: NodeState) -> bool:
         """Return whether a node runs on the same machine as the gateway."""
@@ -341,34 +343,34 @@ class ClusterComponents:
 
 
 class AccountComponents:
-    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
-        registry = built.registry
-        config = base.config
-        database = base.database
-        limits = base.config.limits
+    def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
+        registry = gateway.registry
+        config = dependencies.config
+        database = dependencies.database
+        limits = dependencies.config.limits
         email_budget = (
             EmailBudget(limits.codes_per_day, limits.code_reserve_percent) if config.mail.is_enabled else None
         )
         site = from_config(config)
-        key = built.digest_key
+        key = gateway.digest_key
         tree_limits = limits_from_settings(config.drive)
         self.accounts = Accounts(
             database,
             key,
-            base.external.deliver,
-            built.overcommit,
+            dependencies.external.deliver,
+            gateway.overcommit,
             limits,
             site=site,
             budget=email_budget,
-            page=built.page,
+            page=gateway.web_url,
             gives_codes=config.mail.can_send_codes,
         )
-        registry.add(warnings=self.accounts.concerns, close=self.accounts.close)
-        pages = [built.page, *config.web.other_urls] if built.page else []
-        self.operator_links = SignInLinks(database, self.accounts.sign_in_link_digest, built.overcommit, pages)
-        self.imports = ImportSessions(database, self.accounts, built.digest_key)
-        self.own_account = AccountSelfService(database, config.upkeep.closed_account_s)
-        registry.add({"closed accounts": MaintenanceTask(self.own_account.clean_up)})
+        registry.add(warnings=self.accounts.get_warnings, close=self.accounts.close)
+        pages = [gateway.web_url, *config.web.other_urls] if gateway.web_url else []
+        self.sign_in_links = SignInLinks(database, self.accounts.sign_in_link_digest, gateway.overcommit, pages)
+        self.imports = ImportSessions(database, self.accounts, gateway.digest_key)
+        self.self_service = AccountSelfService(database, config.upkeep.closed_account_s)
+        registry.add({"closed accounts": MaintenanceTask(self.self_service.clean_up)})
         self.access_keys = AccessKeys(
             database, self.accounts.key_digest, tree_limits, is_at_home=config.web.has_home_http_url
         )
@@ -381,41 +383,41 @@ class AccountComponents:
             self.accounts,
             config.oidc,
             public_url=config.web.public_url,
-            policy=built.overcommit,
+            policy=gateway.overcommit,
             site=site,
         )
         self.stream_links = StreamLinks(database, DeviceLinks(key))
-        self.notice_lists = NotificationLists(database, config, key, built.page)
-        self.notices = NotificationSender(
+        self.notification_lists = NotificationLists(database, config, key, gateway.web_url)
+        self.notifications = NotificationSender(
             database,
             config,
-            self.notice_lists,
-            built.jobs,
-            notify=base.external.notify,
+            self.notification_lists,
+            gateway.jobs,
+            notify=dependencies.external.notify,
             text=SmsSender(config.sms).send,
             budget=email_budget,
         )
-        senders = {"notices": MaintenanceTask(self.notices.send_emails, jobs=(jobs.EMAIL,))}
+        senders = {"notices": MaintenanceTask(self.notifications.send_emails, jobs=(jobs.EMAIL,))}
         if config.sms.url:
-            senders["sms"] = MaintenanceTask(self.notices.send_sms, jobs=(jobs.SMS,))
-        registry.add(senders, warnings=self.notices.concerns)
-        self.admins = AdminKeys(database, shared_secret(config, ADMIN), limits.admin_tries_per_hour)
-        self.user_admin = UserAdmin(database, built.overcommit)
+            senders["sms"] = MaintenanceTask(self.notifications.send_sms, jobs=(jobs.SMS,))
+        registry.add(senders, warnings=self.notifications.get_warnings)
+        self.admin_keys = AdminKeys(database, shared_secret(config, ADMIN), limits.admin_tries_per_hour)
+        self.user_admin = UserAdmin(database, gateway.overcommit)
         registry.add({"shared quotas": MaintenanceTask(self.user_admin.update_shared_quotas)})
         self.site = SiteAdmin(database, config)
         registry.add(close=self.site.close)
-        self.household = Household(database, self.site, built.cluster.clock, config.web.public_url)
+        self.household = Household(database, self.site, gateway.cluster.clock, config.web.public_url)
 
 
 class FileComponents:
-    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
-        registry = built.registry
-        config = base.config
-        database = base.database
-        self.large_operations = LargeOperations(database, limits_from_settings(config.drive), built.jobs)
+    def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
+        registry = gateway.registry
+        config = dependencies.config
+        database = dependencies.database
+        self.large_operations = LargeOperations(database, limits_from_settings(config.drive), gateway.jobs)
         run_steps = MaintenanceTask(self.large_operations.round, jobs=(jobs.COPY, jobs.CONTINUATION))
         registry.add({"large operations": run_steps})
-        self.files = Files(database, config.drive, built.gate, self.large_operations)
+        self.files = Files(database, config.drive, gateway.access_check, self.large_operations)
         self.trash = Trash(database, config.drive)
         registry.add(
             {
@@ -423,7 +425,7 @@ class FileComponents:
                 "purged trash": MaintenanceTask(self.trash.sweep, jobs=(jobs.DELETION,)),
             }
         )
-        self.rewinds = Rewinds(database, config.drive, built.jobs)
+        self.rewinds = Rewinds(database, config.drive, gateway.jobs)
         registry.add({"rewinds": MaintenanceTask(self.rewinds.run_maintenance, jobs=(jobs.REWIND, jobs.MASS_CHANGE))})
         self.versions = FileVersions(database, config.drive)
         registry.add(
@@ -437,34 +439,34 @@ class FileComponents:
         # codes. Outsiders then can't get an account and use it to guess children's usernames.
         self.sharing = ShareManager(database, takes_user_names=not config.mail.can_send_codes)
         registry.add({"expired shares": MaintenanceTask(self.sharing.delete_expired)})
-        self.searching = FileSearch(database)
+        self.search = FileSearch(database)
         self.cleanup = StorageCleanup(database)
         self.on_this_day = OnThisDayPhotos(database)
-        self.hiding = HiddenPhotos(database)
-        self.resources = DavResources(database, config.drive, built.gate, self.large_operations)
+        self.hidden_photos = HiddenPhotos(database)
+        self.dav_resources = DavResources(database, config.drive, gateway.access_check, self.large_operations)
 
 
 class ReplicationComponents:
-    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
-        registry = built.registry
-        config = base.config
-        database = base.database
-        nodes = built.cluster.nodes
-        meters = built.meters
+    def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
+        registry = gateway.registry
+        config = dependencies.config
+        database = dependencies.database
+        nodes = gateway.cluster.nodes
+        metrics = gateway.metrics
         settings = config.upkeep
         copier = ChunkCopier(database, nodes)
-        # `busy` returns the load from user transfers, from 0 to 1. Background work slows down as the load rises.
-        fast = Throttle(settings.repair_mib_s, built.busy)
-        slow = Throttle(settings.rebalance_mib_s, built.busy)
-        surplus = SurplusCopies(database, nodes, settings.repair_mib_s, built.busy, meters)
+        # Background work slows down as the load from user transfers rises.
+        fast = Throttle(settings.repair_mib_s, gateway.get_transfer_load)
+        slow = Throttle(settings.rebalance_mib_s, gateway.get_transfer_load)
+        surplus = SurplusCopies(database, nodes, settings.repair_mib_s, gateway.get_transfer_load, metrics)
         self.manager = ReplicationManager(
             database,
             nodes,
             settings,
-            audit=ChunkAudit(database, config.cluster.replication_factor, built.activity.idle_since),
-            repair=ChunkRepair(database, nodes, copier, meters, fast=fast, slow=slow),
+            audit=ChunkAudit(database, config.cluster.replication_factor, gateway.activity.idle_since),
+            repair=ChunkRepair(database, nodes, copier, metrics, fast=fast, slow=slow),
             extras=surplus,
-            rebalance=Rebalancer(database, copier, surplus, meters, throttle=slow, settings=settings),
+            rebalance=Rebalancer(database, copier, surplus, metrics, throttle=slow, settings=settings),
         )
         audit = self.manager.audit
         registry.add(
@@ -478,7 +480,9 @@ class ReplicationComponents:
                 "drained nodes": MaintenanceTask(self.manager.record_drained),
             }
         )
-        self.scrub = ChunkScrubber(database, nodes, settings, built.busy, meters, pieces=built.database.piece_scrub)
+        self.scrub = ChunkScrubber(
+            database, nodes, settings, gateway.get_transfer_load, metrics, pieces=gateway.database.backup_scrubber
+        )
         registry.add(
             {
                 "scrub": MaintenanceTask(self.scrub.run_once, has_work=self.scrub.is_behind),
@@ -496,47 +500,47 @@ class ReplicationComponents:
         )
         # The garbage collector keeps unused chunks for a grace period. `SpaceReclaimer` deletes them sooner if space is
         # low.
-        self.reclaiming = SpaceReclaimer(database, nodes, self.garbage_collector, built.drive.trash, config)
-        registry.add({"reclaiming": MaintenanceTask(self.reclaiming.trim_full_nodes)})
-        self.checking = ConsistencyCheck(database, nodes)
+        self.space_reclaimer = SpaceReclaimer(database, nodes, self.garbage_collector, gateway.drive.trash, config)
+        registry.add({"reclaiming": MaintenanceTask(self.space_reclaimer.trim_full_nodes)})
+        self.consistency_check = ConsistencyCheck(database, nodes)
 
 
 class TransferComponents:
-    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
-        registry = built.registry
-        config = base.config
-        database = base.database
-        drive = base.config.drive
-        nodes = built.cluster.nodes
-        self.cache_upkeep = CacheMaintenance(database, config)
+    def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
+        registry = gateway.registry
+        config = dependencies.config
+        database = dependencies.database
+        drive = dependencies.config.drive
+        nodes = gateway.cluster.nodes
+        self.cache_maintenance = CacheMaintenance(database, config)
         sweep_s = min(config.upkeep.round_s, cache_maintenance.SWEEP_INTERVAL_S)
-        sweep = MaintenanceTask(self.cache_upkeep.sweep, lease=None, is_pausable=False, interval_s=sweep_s)
-        registry.add(process_tasks={"cache": periodic(self.cache_upkeep.trim, sweep_s), "cache sweep": sweep})
-        parts = TransferContext(
+        sweep = MaintenanceTask(self.cache_maintenance.sweep, lease=None, is_pausable=False, interval_s=sweep_s)
+        registry.add(process_tasks={"cache": periodic(self.cache_maintenance.trim, sweep_s), "cache sweep": sweep})
+        context = TransferContext(
             database,
             nodes,
-            ChunkWriter(database, nodes, built.replication.reclaiming),
-            built.budget,
-            self.cache_upkeep.cache,
+            ChunkWriter(database, nodes, gateway.replication.space_reclaimer),
+            gateway.memory_budget,
+            self.cache_maintenance.cache,
             drive.silence_s,
-            built.meters,
+            gateway.metrics,
             config.data_folder,
-            may_compress=lambda: config.encryption.compress and built.cluster.gateways.all_read_zstd,
-            gate=built.gate,
+            may_compress=lambda: config.encryption.compress and gateway.cluster.gateways.all_read_zstd,
+            access_check=gateway.access_check,
         )
-        self.parts = parts
-        self.downloads = Downloads(parts)
-        self.small_downloads = SmallDownloads(parts)
-        self.exports = Exports(database, self.downloads.fetches, self.small_downloads, built.digest_key)
-        self.archiving = ArchiveSource(database)
+        self.context = context
+        self.downloads = Downloads(context)
+        self.small_downloads = SmallDownloads(context)
+        self.exports = Exports(database, self.downloads.fetches, self.small_downloads, gateway.digest_key)
+        self.archives = ArchiveSource(database)
         self.checksums = ContentChecksums(
-            parts, self.downloads, built.jobs, Throttle(config.upkeep.scrub_mib_s, built.busy)
+            context, self.downloads, gateway.jobs, Throttle(config.upkeep.scrub_mib_s, gateway.get_transfer_load)
         )
         registry.add(
             {"checksums": MaintenanceTask(self.checksums.verify_claims, jobs=(jobs.DIGEST,))},
             close=self.checksums.close,
         )
-        self.uploads = Uploads(parts, drive)
+        self.uploads = Uploads(context, drive)
         expiry = UploadExpiry(database, config.upkeep.upload_record_s)
         registry.add(
             {
@@ -544,56 +548,58 @@ class TransferComponents:
                 "lapsed uploads": MaintenanceTask(expiry.clean_up_lapsed),
             }
         )
-        self.small_uploads = SmallUploads(parts, drive, partial(built.audit.record_rejection, UPLOAD_FILES))
-        self.sessions = UploadSessions(parts, self.downloads, drive)
+        self.small_uploads = SmallUploads(context, drive, partial(gateway.audit.record_rejection, UPLOAD_FILES))
+        self.sessions = UploadSessions(context, self.downloads, drive)
         self.deduplication = Deduplication(
             database,
             drive,
             nodes,
-            is_here=built.cluster.is_local,
-            is_key_unsaved=built.is_key_unsaved,
+            is_here=gateway.cluster.is_local,
+            is_key_unsaved=gateway.is_key_unsaved,
             makes_backups=bool(config.upkeep.backup_s),
         )
-        self.ordered_uploads = OrderedUploads(parts, self.sessions)
+        self.ordered_uploads = OrderedUploads(context, self.sessions)
         # Each request reports its own rejection.
-        groups = UploadGroups(SmallUploads(parts, drive, refused=lambda _: None))
+        groups = UploadGroups(SmallUploads(context, drive, refused=lambda _: None))
         self.path_uploads = PathUploads(database, self.uploads, groups, drive, config.data_folder)
         self.part_uploads = PartUploads(
-            MultipartUploads(parts, self.sessions, self.downloads, drive), self.path_uploads
+            MultipartUploads(context, self.sessions, self.downloads, drive), self.path_uploads
         )
         self.direct_nodes = DirectNodes(nodes)
-        self.direct_downloads = DirectDownloads(parts, self.direct_nodes)
-        self.direct_uploads = DirectUploads(parts, self.direct_nodes, drive)
+        self.direct_downloads = DirectDownloads(context, self.direct_nodes)
+        self.direct_uploads = DirectUploads(context, self.direct_nodes, drive)
 
 
 class LinkComponents:
-    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
-        registry = built.registry
-        database = base.database
-        settings = base.config.links
-        key = LinkKey(built.digest_key)
+    def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
+        registry = gateway.registry
+        database = dependencies.database
+        settings = dependencies.config.links
+        key = LinkKey(gateway.digest_key)
         passwords = LinkPasswords(database, settings.password_tries_per_hour)
-        self.links = PublicLinks(database, settings, key, passwords, built.page)
-        registry.add(warnings=self.links.concerns)
-        self.visits = LinkVisits(database, key, passwords, built.transfers.uploads, is_enabled=settings.enabled)
+        self.links = PublicLinks(database, settings, key, passwords, gateway.web_url)
+        registry.add(warnings=self.links.get_warnings)
+        self.visits = LinkVisits(database, key, passwords, gateway.transfers.uploads, is_enabled=settings.enabled)
         self.albums = Albums(database)
-        self.clean_downloads = LocationStrippedDownloads(built.transfers.parts, built.transfers.downloads.fetches)
-        self.sharing_previews = SharingPreviews(database, self.clean_downloads)
+        self.stripped_downloads = LocationStrippedDownloads(
+            gateway.transfers.context, gateway.transfers.downloads.fetches
+        )
+        self.sharing_previews = SharingPreviews(database, self.stripped_downloads)
 
 
 class PhotoComponents:
-    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
-        registry = built.registry
-        config = base.config
-        downloads = built.transfers.downloads
-        generator = PreviewGenerator(built.transfers.parts, downloads, built.jobs, config.upkeep.grace_s)
-        throttle = Throttle(config.previews.background_mib_s, built.busy)
-        side_files = SidecarFiles(built.transfers.parts, downloads, built.jobs, built.restore_mode)
+    def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
+        registry = gateway.registry
+        config = dependencies.config
+        downloads = gateway.transfers.downloads
+        generator = PreviewGenerator(gateway.transfers.context, downloads, gateway.jobs, config.upkeep.grace_s)
+        throttle = Throttle(config.previews.background_mib_s, gateway.get_transfer_load)
+        sidecar_files = SidecarFiles(gateway.transfers.context, downloads, gateway.jobs, gateway.restore_mode)
         self.scheduler = PreviewScheduler(
-            base.database,
+            dependencies.database,
             generator,
-            side_files,
-            restore_mode=built.restore_mode,
+            sidecar_files,
+            restore_mode=gateway.restore_mode,
             throttle=throttle,
             settings=config.previews,
         )
@@ -604,14 +610,14 @@ class PhotoComponents:
             },
             close=self.scheduler.close,
         )
-        self.previews = PreviewProvider(base.database, downloads, self.scheduler)
+        self.previews = PreviewProvider(dependencies.database, downloads, self.scheduler)
         registry.add({"lost previews": MaintenanceTask(self.previews.regenerate_lost)})
-        self.converter = FileConverter(downloads, self.scheduler, built.transfers.parts.spool_folder)
+        self.converter = FileConverter(downloads, self.scheduler, gateway.transfers.context.spool_folder)
         self.videos = VideoCopies(
-            built.transfers.parts,
+            gateway.transfers.context,
             generator,
-            built.jobs,
-            restore_mode=built.restore_mode,
+            gateway.jobs,
+            restore_mode=gateway.restore_mode,
             throttle=throttle,
             settings=config.previews,
         )
@@ -625,75 +631,82 @@ class PhotoComponents:
 
 
 class PaymentComponents:
-    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
-        registry = built.registry
-        config = base.config
-        database = base.database
-        campay = base.external.campay
+    def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
+        registry = gateway.registry
+        config = dependencies.config
+        database = dependencies.database
+        campay = dependencies.external.campay
         self.reconciler = PaymentReconciler(database, campay, config.payments.look_s, from_config(config))
         # This task and the next have their own leases, because the leader may not have a Campay account.
         poll = MaintenanceTask(
             self.reconciler.poll_due, lease=self.reconciler.lease, is_pausable=False, may_rest=campay is None
         )
         registry.add({self.reconciler.lease: poll}, close=self.reconciler.close)
-        self.restored = RestoredPayments(database, campay, self.reconciler, built.database.recovery.replay)
-        catch_up = MaintenanceTask(self.restored.catch_up, lease=self.restored.lease, is_pausable=False)
-        registry.add({self.restored.lease: catch_up})
+        self.restored_payments = RestoredPayments(database, campay, self.reconciler, gateway.database.recovery.replay)
+        catch_up = MaintenanceTask(
+            self.restored_payments.catch_up, lease=self.restored_payments.lease, is_pausable=False
+        )
+        registry.add({self.restored_payments.lease: catch_up})
         self.payments = CustomerPayments(
-            database, campay, self.reconciler, config, built.overcommit, digest_key=built.digest_key
+            database, campay, self.reconciler, config, gateway.overcommit, digest_key=gateway.digest_key
         )
         registry.add(close=self.payments.close)
-        self.shop = Shop(database, self.payments, config, built.overcommit, built.database.log_shipper.flush)
+        self.shop = Shop(database, self.payments, config, gateway.overcommit, gateway.database.log_shipper.flush)
         registry.add({"shop": MaintenanceTask(self.shop.run_maintenance)})
-        console_url = f"{built.page}/admin" if built.page and config.web.admin else ""
+        console_url = f"{gateway.web_url}/admin" if gateway.web_url and config.web.admin else ""
         self.claims = PaymentClaims(
-            database, built.database.log_shipper.flush, from_config(config), built.digest_key, console_url
+            database, gateway.database.log_shipper.flush, from_config(config), gateway.digest_key, console_url
         )
-        registry.add({"unclaimed orders": MaintenanceTask(self.claims.expire_orders)}, warnings=self.claims.concerns)
-        self.incoming = IncomingTransactions(
-            database, built.database.log_shipper.flush, from_config(config), built.page
+        registry.add(
+            {"unclaimed orders": MaintenanceTask(self.claims.expire_orders)}, warnings=self.claims.get_warnings
         )
-        self.gifts = Gifts(database, built.digest_key, built.page, built.database.log_shipper.flush)
+        self.incoming_transactions = IncomingTransactions(
+            database, gateway.database.log_shipper.flush, from_config(config), gateway.web_url
+        )
+        self.gifts = Gifts(database, gateway.digest_key, gateway.web_url, gateway.database.log_shipper.flush)
         self.payment_admin = PaymentAdmin(database, campay, self.reconciler)
 
 
 class DatabaseComponents:
-    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
-        registry = built.registry
-        config = base.config
-        database = base.database
-        nodes = built.cluster.nodes
+    def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
+        registry = gateway.registry
+        config = dependencies.config
+        database = dependencies.database
+        nodes = gateway.cluster.nodes
         self.master_keys = MasterKeys(database)
         rewrapper = KeyRewrapper(database)
         registry.add({"key rewrapping": MaintenanceTask(rewrapper.round)})
-        encryptor = BackgroundEncryptor(database, nodes, config, built.busy)
+        encryptor = BackgroundEncryptor(database, nodes, config, gateway.get_transfer_load)
         registry.add({"sealing": MaintenanceTask(encryptor.round)})
         registry.add({"upgrade backups": MaintenanceTask(partial(upgrade_backups.delete_expired, database, config))})
-        self.backups = Backups(database, config.data_folder, nodes, built.restore_mode)
+        self.backups = Backups(database, config.data_folder, nodes, gateway.restore_mode)
         keys = self_backup.sealing_keys(config)
         self.cluster_choice = ClusterChoice(database, nodes, keys)
-        store = BackupStore(nodes, keys, built.cluster.is_local, config.data_folder)
+        store = BackupStore(nodes, keys, gateway.cluster.is_local, config.data_folder)
         way_back_at = partial(upgrade_backups.earliest_rollback_time, config)
         is_on_trial = (config.data_folder / UPGRADE_TEST_MARKER).exists()
-        self.timelines = Timelines(database, store, nodes, built.restore_mode, config.upkeep, keys=keys)
+        self.timelines = Timelines(database, store, nodes, gateway.restore_mode, config.upkeep, keys=keys)
         check_timelines = MaintenanceTask(
             self.timelines.run_once, lease=None, is_pausable=False, wanted=self.timelines.replay_wanted
         )
-        registry.add({"timelines": check_timelines}, warnings=self.timelines.concerns, close=self.timelines.close)
+        registry.add({"timelines": check_timelines}, warnings=self.timelines.get_warnings, close=self.timelines.close)
         self.log_shipper = LogShipper(
             database, store, nodes, config.upkeep, way_back_at, timelines=self.timelines, is_on_trial=is_on_trial
         )
         # Runs on every gateway, so that changes never have to wait for a dead gateway's lease.
         registry.add({"change log": periodic(self.log_shipper.run_once)}, close=self.log_shipper.close)
-        self.log_keeper = LogMaintenance(
+        self.log_maintenance = LogMaintenance(
             database, store, self.log_shipper, nodes, config.upkeep, timelines=self.timelines, way_back_at=way_back_at
         )
-        registry.add({"backup copies": MaintenanceTask(self.log_keeper.run_once)})
-        self.piece_scrub = BackupScrubber(store, nodes, keys, on_loss=self.log_keeper.compare_soon)
-        self.damage_watch = CorruptionMonitor(database, config.data_folder)
-        registry.add({"database damage": periodic(self.damage_watch.run_once)}, warnings=self.damage_watch.concerns)
+        registry.add({"backup copies": MaintenanceTask(self.log_maintenance.run_once)})
+        self.backup_scrubber = BackupScrubber(store, nodes, keys, on_loss=self.log_maintenance.compare_soon)
+        self.corruption_monitor = CorruptionMonitor(database, config.data_folder)
+        registry.add(
+            {"database damage": periodic(self.corruption_monitor.run_once)},
+            warnings=self.corruption_monitor.get_warnings,
+        )
         self.key_repair = LiveKeyRepair(database, store)
-        registry.add(warnings=self.key_repair.concerns)
+        registry.add(warnings=self.key_repair.get_warnings)
         self.node_backups = NodeBackups(
             database,
             self.backups,
@@ -701,14 +714,14 @@ class DatabaseComponents:
             nodes,
             config.upkeep,
             shipper=self.log_shipper,
-            keeper=self.log_keeper,
+            keeper=self.log_maintenance,
             key_repair=self.key_repair,
             timelines=self.timelines,
-            trial=partial(self_backup.run_test_restore, config, base.config_file),
+            trial=partial(self_backup.run_test_restore, config, dependencies.config_file),
         )
-        registry.add({"backups": MaintenanceTask(self.node_backups.run_once)}, warnings=self.node_backups.concerns)
-        self.moving = ServerMove(database, nodes, self.node_backups, built.restore_mode, keys)
-        check_marks = MaintenanceTask(self.moving.check_marks, is_pausable=False, has_work=nodes.has_absent_nodes)
+        registry.add({"backups": MaintenanceTask(self.node_backups.run_once)}, warnings=self.node_backups.get_warnings)
+        self.server_move = ServerMove(database, nodes, self.node_backups, gateway.restore_mode, keys)
+        check_marks = MaintenanceTask(self.server_move.check_marks, is_pausable=False, has_work=nodes.has_absent_nodes)
         registry.add({"generation marks": check_marks})
         self.recovery = ClusterRecovery(database, self.backups, store, nodes, self.timelines)
 
@@ -718,39 +731,41 @@ class DatabaseComponents:
         While paused, maintenance must not create or delete anything.
         """
         await self.timelines.wait_for_first_check()
-        return await self.moving.is_paused()
+        return await self.server_move.is_paused()
 
 
 class MonitoringComponents:
-    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
-        registry = built.registry
-        config = base.config
-        database = base.database
-        cluster = built.cluster
+    def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
+        registry = gateway.registry
+        config = dependencies.config
+        database = dependencies.database
+        cluster = gateway.cluster
         self.feed = EventFeed(database, config.upkeep.event_days)
         registry.add({"old events": MaintenanceTask(self.feed.clean_up, is_pausable=False)})
         registry.add({"event trimming": MaintenanceTask(RecordTrimmer(database).round)})
-        self.speeds = SpeedMonitor(built.meters, TrafficLog(config.data_folder, config.gateway.number))
+        self.speeds = SpeedMonitor(gateway.metrics, TrafficLog(config.data_folder, config.gateway.number))
         sample_speeds = periodic(self.speeds.run_once, speeds.SAMPLE_INTERVAL_S, begins_with_pause=True)
         registry.add(process_tasks={"speeds": sample_speeds}, close=self.speeds.close)
         self.readiness = ReadinessCheck(cluster.nodes)
         registry.add(close=self.readiness.close)
         # Only a plaintext cluster serves nodes on the client port.
-        served = [name for name in full_service_names() if base.trust is None or not name.endswith(".NodeService")]
+        served = [
+            name for name in full_service_names() if dependencies.trust is None or not name.endswith(".NodeService")
+        ]
         self.health = HealthReporter(self.readiness.check, served)
         registry.add(process_tasks={"health": periodic(self.health.update_statuses, health.INTERVAL_S)})
-        self.placeholders = PlaceholderSecretMonitor(config, base.secret)
-        registry.add(warnings=self.placeholders.concerns)
-        probes = AlertProbes(config, base.external)
-        registry.add(warnings=probes.concerns)
+        self.placeholder_secrets = PlaceholderSecretMonitor(config, dependencies.secret)
+        registry.add(warnings=self.placeholder_secrets.get_warnings)
+        probes = AlertProbes(config, dependencies.external)
+        registry.add(warnings=probes.get_warnings)
         registry.add(warnings=partial(schedule.get_warnings, config.data_folder))
-        self.overviews = StatusCollector(
+        self.status_collector = StatusCollector(
             database,
             cluster.nodes,
             ClusterTotalsReader(database, config.cluster.replication_factor),
-            built.overcommit,
-            endings=cluster.certificate_expiry,
-            is_key_unsaved=built.is_key_unsaved,
+            gateway.overcommit,
+            certificate_expiry=cluster.certificate_expiry,
+            is_key_unsaved=gateway.is_key_unsaved,
             settings=config.database,
             configured_site=from_config(config),
             local_disks=LocalDisks(config.data_folder),
@@ -758,7 +773,12 @@ class MonitoringComponents:
             get_warnings=registry.get_warnings,
         )
         self.alerts = build_alerts(
-            config, database, self.overviews, probes, base.external, figures=built.people.notices.get_report_lines
+            config,
+            database,
+            self.status_collector,
+            probes,
+            dependencies.external,
+            figures=gateway.users.notifications.get_report_lines,
         )
 
 

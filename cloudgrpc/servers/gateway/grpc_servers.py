@@ -52,30 +52,33 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
         small_downloads=components.transfers.small_downloads,
         downloads=components.transfers.downloads,
         sharing=components.drive.sharing,
-        searching=components.drive.searching,
+        searching=components.drive.search,
         on_this_day=components.drive.on_this_day,
-        hiding=components.drive.hiding,
-        adapt_advice=components.people.site.adapt_advice,
+        hiding=components.drive.hidden_photos,
+        adapt_advice=components.users.site.adapt_advice,
     )
-    people = components.people
+    users = components.users
     drive = components.drive
     transfers = components.transfers
     return _build_guard(components).wrap_servicers(
         files,
         AuthService(
-            people.accounts,
-            people.own_account,
-            people.access_keys,
-            people.device_sign_in,
-            people.passkeys,
-            site=people.site,
-            household=people.household,
-            oidc=people.oidc,
+            users.accounts,
+            users.self_service,
+            users.access_keys,
+            users.device_sign_in,
+            users.passkeys,
+            site=users.site,
+            household=users.household,
+            oidc=users.oidc,
         ),
         UploadService(transfers.sessions, transfers.deduplication),
-        HistoryService(drive.trash, drive.versions, drive.history, drive.rewinds, people.notice_lists),
+        HistoryService(drive.trash, drive.versions, drive.history, drive.rewinds, users.notification_lists),
         SharingService(
-            drive.sharing, components.public.links, components.public.albums, components.public.sharing_previews
+            drive.sharing,
+            components.public_links.links,
+            components.public_links.albums,
+            components.public_links.sharing_previews,
         ),
         StorageService(drive.files, drive.cleanup),
         PaymentService(
@@ -85,18 +88,18 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
 
 
 def _build_guard(components: GatewayComponents) -> CredentialGuard:
-    return CredentialGuard(components.people.accounts, components.people.admins)
+    return CredentialGuard(components.users.accounts, components.users.admin_keys)
 
 
 def build_calls(components: GatewayComponents) -> RequestRunner:
     """Build the admission control and request metrics that all protocols share."""
     return RequestRunner(
-        components.meters,
-        components.limiter,
-        components.overload,
+        components.metrics,
+        components.rate_limiter,
+        components.admission,
         components.restore_mode,
         components.audit.record_rejection,
-        adapt_advice=components.people.site.adapt_advice,
+        adapt_advice=components.users.site.adapt_advice,
         wait_for_first_check=components.database.timelines.wait_for_first_check,
     )
 
@@ -121,8 +124,8 @@ def build_server(
     interceptors = [
         # The first interceptor is the outermost. They all run in the call's task, so `ErrorInterceptor` can still see
         # the caller that `AdmissionInterceptor` recorded.
-        RequestMeter(components.meters),
-        ErrorInterceptor(components.audit.record_rejection, components.people.site.adapt_advice),
+        RequestMeter(components.metrics),
+        ErrorInterceptor(components.audit.record_rejection, components.users.site.adapt_advice),
         AdmissionInterceptor(build_calls(components), proxies),
         ClusterSecretInterceptor(secret),
     ]
@@ -139,19 +142,19 @@ def build_server(
 
 def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
     """Build the admin RPCs."""
-    alerts = components.base.config.alerts
+    alerts = components.dependencies.config.alerts
     service = AdminService(
-        admins=components.people.admins,
+        admins=components.users.admin_keys,
         payment_admin=components.sales.payment_admin,
         mode=components.sales.payments.mode,
         claims=components.sales.claims,
-        incoming=components.sales.incoming,
+        incoming=components.sales.incoming_transactions,
         has_alerts=bool(alerts.emails or alerts.webhook_url),
-        overviews=components.monitoring.overviews,
-        people=components.people.user_admin,
-        imports=components.people.imports,
-        operator_links=components.people.operator_links,
-        site=components.people.site,
+        overviews=components.monitoring.status_collector,
+        people=components.users.user_admin,
+        imports=components.users.imports,
+        operator_links=components.users.sign_in_links,
+        site=components.users.site,
         speeds=components.monitoring.speeds,
         feed=components.monitoring.feed,
         node_care=components.cluster.node_admin,
@@ -160,19 +163,21 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
         shop=components.sales.shop,
         backups=components.database.backups,
         node_backups=components.database.node_backups,
-        moving=components.database.moving,
+        moving=components.database.server_move,
         recovery=components.database.recovery,
         timelines=components.database.timelines,
-        checking=components.replication.checking,
+        checking=components.replication.consistency_check,
         restore_mode=components.restore_mode,
         joining=components.cluster.joining,
         clock=components.cluster.clock,
-        reclaiming=components.replication.reclaiming,
+        reclaiming=components.replication.space_reclaimer,
         previews=components.photos.scheduler,
-        links=components.public.links,
-        access_keys=components.people.access_keys,
+        links=components.public_links.links,
+        access_keys=components.users.access_keys,
         master_keys=components.database.master_keys,
-        first_code=FirstRecoveryCode(components.base.config, components.base.config_file, components.kits),
+        first_code=FirstRecoveryCode(
+            components.dependencies.config, components.dependencies.config_file, components.recovery_kits
+        ),
     )
     return _build_guard(components).wrap_servicers(service)
 
@@ -180,7 +185,7 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
 def build_cluster_server(components: GatewayComponents, secret: AnySecret) -> grpc.aio.Server:
     """Build the gRPC server for nodes. Its port requires a certificate from every caller."""
     interceptors = [
-        RequestMeter(components.meters),
+        RequestMeter(components.metrics),
         ErrorInterceptor(components.audit.record_rejection),
         # `ClusterSecretInterceptor` comes first because it can reject a call without reading the request, whereas
         # `CertificateInterceptor` has to read the node ID from the request.
@@ -201,10 +206,10 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
         components.cluster.clock,
         tunnels=components.cluster.tunnels,
         gateways=components.cluster.gateways,
-        names=components.cluster.names,
+        names=components.cluster.hostname_changes,
         restore_mode=components.restore_mode,
         upgrades=components.cluster.upgrades,
-        kits=components.kits,
+        kits=components.recovery_kits,
         cluster_choice=components.database.cluster_choice,
         log_shipper=components.database.log_shipper,
     )  # type: ignore[abstract]
@@ -214,7 +219,7 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
 def _build_direct_service(components: GatewayComponents) -> DirectService:
     """Build the direct transfer service. It hands out data keys, so it's never exposed to browser scripts."""
     transfers = components.transfers
-    trust = components.base.trust
+    trust = components.dependencies.trust
     return DirectService(
         transfers.downloads,
         transfers.direct_nodes,

@@ -67,11 +67,11 @@ class HttpServers:
             from cloudgrpc.api.http.metrics import GatewayMetrics
 
             self._metrics = GatewayMetrics(
-                components.meters,
+                components.metrics,
                 database,
-                components.monitoring.overviews,
+                components.monitoring.status_collector,
                 components.monitoring.readiness,
-                components.turns,
+                components.semaphores,
             )
             self.inner_port = await self._start_listener(
                 _build_internal_listener(config, components, self._metrics, self._rotation)
@@ -85,7 +85,7 @@ class HttpServers:
                 if config.web.port != Web().port or config.gateway.processes > 1:
                     raise
                 # Disable links, because their tokens would be sent to whichever program is using the port.
-                components.public.links.is_enabled = False
+                components.public_links.links.is_enabled = False
                 self.page = f"unavailable because port {config.web.port} is in use; set a different one with [web] port"
         # On a server installed with `setup`, Caddy serves this port.
         if deployment.served_folder() and config.cluster.gateway_host:
@@ -182,9 +182,9 @@ def _build_web_listener(
     is_secure = web_app_url(config, trust).startswith("https:")
     calls = HttpRequestRunner(
         build_calls(components),
-        components.people.accounts,
+        components.users.accounts,
         SessionCookie(secure=is_secure, port=config.web.port),
-        DeviceCookie(components.people.accounts.devices, secure=is_secure, port=config.web.port),
+        DeviceCookie(components.users.accounts.devices, secure=is_secure, port=config.web.port),
         proxies,
     )
     abuse_email = config.links.abuse_email or config.mail.sender or config.mail.user
@@ -194,29 +194,33 @@ def _build_web_listener(
     )
     contents = LinkContents(
         calls,
-        components.public.visits,
-        components.transfers.archiving,
+        components.public_links.visits,
+        components.transfers.archives,
         components.photos.previews,
         conversions=conversions,
         whole=components.transfers.downloads,
-        clean=components.public.clean_downloads,
+        clean=components.public_links.stripped_downloads,
     )
     links = LinkRoutes(
         calls,
-        components.public.visits,
+        components.public_links.visits,
         meter=components.link_meter,
-        site=components.people.site,
+        site=components.users.site,
         pages=LinkPages(
-            components.drive.files, components.public.visits, contents, abuse_email, components.public.links.page
+            components.drive.files,
+            components.public_links.visits,
+            contents,
+            abuse_email,
+            components.public_links.links.page,
         ),
-        receiver=VisitorUploadReceiver(components.public.visits, config.data_folder, config.drive.silence_s),
-        pieces=VisitorTusReceiver(components.public.visits, components.transfers.ordered_uploads),
+        receiver=VisitorUploadReceiver(components.public_links.visits, config.data_folder, config.drive.silence_s),
+        pieces=VisitorTusReceiver(components.public_links.visits, components.transfers.ordered_uploads),
         contents=contents,
     )
     app = build_app(
         calls,
         user_rpcs,
-        site=components.people.site,
+        site=components.users.site,
         new_account_bytes=config.drive.new_account_mb * MIB,
         app_color=config.apps.color if config.apps.enabled else "",
         public_url=config.web.public_url,
@@ -229,12 +233,12 @@ def _build_web_listener(
             *previews.routes(calls, components.photos.previews),
             *thumbnail_batches.routes(calls, components.photos.previews),
             *conversions.routes(),
-            *account_export.routes(calls, components.people.accounts, components.people.own_account),
+            *account_export.routes(calls, components.users.accounts, components.users.self_service),
             *tus.routes(calls, components.transfers.ordered_uploads),
-            *zip_downloads.routes(calls, components.transfers.archiving, components.transfers.downloads),
+            *zip_downloads.routes(calls, components.transfers.archives, components.transfers.downloads),
             *release_downloads.routes(components.cluster.upgrades, lambda: offered_release.files(config)),
-            *unsubscribe.routes(calls, components.people.notice_lists),
-            *forwarded_sms.routes(calls, components.sales.incoming),
+            *unsubscribe.routes(calls, components.users.notification_lists),
+            *forwarded_sms.routes(calls, components.sales.incoming_transactions),
             *security_txt.routes(config.web.security_contact),
             *reverse_proxy.routes(proxies),
             *_console_routes(config, components, calls),
@@ -274,7 +278,7 @@ def _console_routes(config: Config, components: GatewayComponents, calls: HttpRe
     return ConsoleApp(
         calls,
         cookie,
-        components.people.admins,
+        components.users.admin_keys,
         build_admin_service(components),
         node_options,
         accepts_remote_nodes=not is_local_only,

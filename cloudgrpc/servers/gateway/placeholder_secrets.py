@@ -38,7 +38,7 @@ class PlaceholderSecretMonitor:
         self._digest_key = shared_secret(config, DIGEST)
         self._cluster_secret = cluster_secret
 
-    async def concerns(self) -> list[AdminWarning]:
+    async def get_warnings(self) -> list[AdminWarning]:
         # The cluster secret can be rotated while the gateway is running, so read it on every check.
         return placeholders.list_warnings(
             admin_key=self._admin_key, cluster_secrets=self._cluster_secret.accepted, digest_key=self._digest_key

@@ -138,7 +138,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         components = GatewayComponents(
             GatewayDependencies(config, database, secret, cluster_id, external, trust, config_file)
         )
-        _log_warnings(await components.monitoring.placeholders.concerns())
+        _log_warnings(await components.monitoring.placeholder_secrets.get_warnings())
         with full_disk.optional_write():
             await components.cluster.clock.check()
             # If a decoder has changed, this requeues the previews and video copies that previously failed.
@@ -368,7 +368,7 @@ async def _print_startup_message(
 
     `pool` is the total capacity of all nodes, in bytes.
     """
-    site = await components.people.site.get_cached()
+    site = await components.users.site.get_cached()
     payments = PAYMENT_MODE_LABELS[config.campay.mode].format(most=config.campay.demo_max_xaf)
     pool_hint = "" if pool else ", will grow as nodes join"
     own_host = config.gateway.own_host
@@ -385,7 +385,7 @@ async def _print_startup_message(
         f"  email       {_describe_email_setup(config)}",
         *([f"  payments    {payments}"] if site.sells else []),
         f"  admin key   {describe_secret_source(config, ADMIN)}",
-        *_master_key_lines(config, is_unsaved=components.monitoring.overviews.is_key_unsaved()),
+        *_master_key_lines(config, is_unsaved=components.monitoring.status_collector.is_key_unsaved()),
     ]
     print("\n".join(lines), flush=True)
 

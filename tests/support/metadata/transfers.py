@@ -144,7 +144,7 @@ class Gateway:
             ProcessMetrics(),
             spool_folder or Path(gettempdir()),
             0.05,
-            gate=DownloadAccessCheck(used, PublicDownloadMeter(used, config.Links())),
+            access_check=DownloadAccessCheck(used, PublicDownloadMeter(used, config.Links())),
         )
         self.downloads = Downloads(parts)
         self.uploads = Uploads(parts, config.Drive())

@@ -57,8 +57,8 @@ def status(overview: ClusterStatus, speeds: SpeedMonitor, started_at: int) -> pb
         revenue_today=revenue_today,
         revenue_today_xaf=revenue_today,
         payments_attention=figures.payments_attention,
-        warnings=[warning.message for warning in overview.concerns],
-        concerns=map(_warning_message, overview.concerns),
+        warnings=[warning.message for warning in overview.warnings],
+        concerns=map(_warning_message, overview.warnings),
         day=[
             pb.TrafficSpan(began_at=rfc3339(start_s * 1_000_000), up_bytes=up, down_bytes=down)
             for start_s, (up, down) in speeds.day.items()

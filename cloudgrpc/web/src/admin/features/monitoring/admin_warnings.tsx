@@ -44,10 +44,10 @@ const FIX_BUTTONS: { [Code in keyof Catalogue]?: () => JSX.Element } = {
   payments: () => <Link class="button" href="/admin/payments">{t("Review")}</Link>,
 };
 
-export function Concerns(): JSX.Element {
+export function Warnings(): JSX.Element {
   return (
     <ul class="items">
-      {cluster.value.concerns?.map((concern) => <Warning key={`${concern.kind} ${concern.nodeId}`} {...concern} />)}
+      {cluster.value.concerns?.map((warning) => <Warning key={`${warning.kind} ${warning.nodeId}`} {...warning} />)}
     </ul>
   );
 }

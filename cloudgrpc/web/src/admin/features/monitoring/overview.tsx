@@ -10,7 +10,7 @@ import { Bar, Chart } from "../../ui/charts.tsx";
 import { KeyValueList, Section } from "../../ui/parts.tsx";
 import { EventFeed } from "../events/index.ts";
 import { NodeTable } from "../nodes/index.ts";
-import { Concerns } from "./admin_warnings.tsx";
+import { Warnings } from "./admin_warnings.tsx";
 import { healthText, riskText } from "./health.ts";
 import { StoragePool } from "./pool.tsx";
 
@@ -25,7 +25,7 @@ export function OverviewPage(): JSX.Element {
         <h1 class="title" aria-live="polite">
           {clusterError.value ? t("The cluster's status is unknown.") : healthText(status)}
         </h1>
-        <Concerns />
+        <Warnings />
         {risk && <p class="quiet">{risk}</p>}
       </section>
       <section class="charts">
