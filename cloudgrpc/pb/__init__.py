@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: a558a46f1aad8f10f402678859a3850656191b0391cc387320981d55e570a2da
+# sha256 of the proto: 3550c253175a2637a6973800fa0804c47bd2c2956299530b995d16ceb27ae4ec

@@ -3314,7 +3314,7 @@ class ResolvePathRequest(_message.Message):
     marks.
     """
     with_members: _builtins.bool
-    """also return has_members"""
+    """also return has_members and audience"""
     @_builtins.property
     def listing(self) -> Global___ListFilesRequest:
         """If the path refers to a folder, also list it with these options, saving a round trip. The token and folder_id in
@@ -3352,6 +3352,7 @@ class ResolvePathResponse(_message.Message):
     SHARE_TOKEN_FIELD_NUMBER: _builtins.int
     HAS_MEMBERS_FIELD_NUMBER: _builtins.int
     LISTING_FIELD_NUMBER: _builtins.int
+    AUDIENCE_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     path: _builtins.str
     """relative to the caller's root folder or to the shared file or folder, e.g. /photos/2026"""
@@ -3370,6 +3371,10 @@ class ResolvePathResponse(_message.Message):
     def listing(self) -> Global___ListFilesResponse:
         """only set if requested; older gateways omit it"""
 
+    @_builtins.property
+    def audience(self) -> Global___Audience:
+        """who else can read it, as counts only; omitted if no one can"""
+
     def __init__(
         self,
         *,
@@ -3382,10 +3387,11 @@ class ResolvePathResponse(_message.Message):
         share_token: _builtins.str = ...,
         has_members: _builtins.bool = ...,
         listing: Global___ListFilesResponse | None = ...,
+        audience: Global___Audience | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["entry", b"entry", "file", b"file", "folder", b"folder", "listing", b"listing"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["audience", b"audience", "entry", b"entry", "file", b"file", "folder", b"folder", "listing", b"listing"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["entry", b"entry", "file", b"file", "folder", b"folder", "has_members", b"has_members", "listing", b"listing", "owner_email", b"owner_email", "path", b"path", "permission", b"permission", "share_token", b"share_token", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["audience", b"audience", "entry", b"entry", "file", b"file", "folder", b"folder", "has_members", b"has_members", "listing", b"listing", "owner_email", b"owner_email", "path", b"path", "permission", b"permission", "share_token", b"share_token", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType_entry: _TypeAlias = _typing.Literal["file", "folder"]  # noqa: Y015
     _WhichOneofArgType_entry: _TypeAlias = _typing.Literal["entry", b"entry"]  # noqa: Y015
@@ -7210,6 +7216,237 @@ class PreviewSharingResponse(_message.Message):
 Global___PreviewSharingResponse: _TypeAlias = PreviewSharingResponse  # noqa: Y015
 
 @_typing.final
+class AccessGrant(_message.Message):
+    """A share or link that lets someone read a file or folder, and everything inside it."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    KIND_FIELD_NUMBER: _builtins.int
+    FILE_ID_FIELD_NUMBER: _builtins.int
+    FILENAME_FIELD_NUMBER: _builtins.int
+    EMAIL_FIELD_NUMBER: _builtins.int
+    FULL_NAME_FIELD_NUMBER: _builtins.int
+    LINK_ID_FIELD_NUMBER: _builtins.int
+    LABEL_FIELD_NUMBER: _builtins.int
+    ALBUM_NAME_FIELD_NUMBER: _builtins.int
+    CAN_WRITE_FIELD_NUMBER: _builtins.int
+    STATE_FIELD_NUMBER: _builtins.int
+    kind: _builtins.str
+    """"owner", "member", "invited" (hasn't accepted yet), "invitation_link", "public_link" or "album_link" """
+    file_id: _builtins.str
+    """The file or folder that has the share or link; "" for the owner. For an album link inside a folder, this is the
+    folder that contains the album's items.
+    """
+    filename: _builtins.str
+    email: _builtins.str
+    """people only"""
+    full_name: _builtins.str
+    """"" until the person has accepted"""
+    link_id: _builtins.str
+    """links only"""
+    label: _builtins.str
+    album_name: _builtins.str
+    """"" for a link to a selection of files"""
+    can_write: _builtins.bool
+    """true if the reader can also edit or upload"""
+    state: _builtins.str
+    """"active", or the reason it's paused, as in LinkInfo; expired shares and links are omitted"""
+    def __init__(
+        self,
+        *,
+        kind: _builtins.str = ...,
+        file_id: _builtins.str = ...,
+        filename: _builtins.str = ...,
+        email: _builtins.str = ...,
+        full_name: _builtins.str = ...,
+        link_id: _builtins.str = ...,
+        label: _builtins.str = ...,
+        album_name: _builtins.str = ...,
+        can_write: _builtins.bool = ...,
+        state: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_name", b"album_name", "can_write", b"can_write", "email", b"email", "file_id", b"file_id", "filename", b"filename", "full_name", b"full_name", "kind", b"kind", "label", b"label", "link_id", b"link_id", "state", b"state"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AccessGrant: _TypeAlias = AccessGrant  # noqa: Y015
+
+@_typing.final
+class Audience(_message.Message):
+    """Readers other than the caller. Each person and link is counted once, even while it's paused."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    PEOPLE_FIELD_NUMBER: _builtins.int
+    PUBLIC_LINKS_FIELD_NUMBER: _builtins.int
+    INVITATION_LINKS_FIELD_NUMBER: _builtins.int
+    GRANTS_FIELD_NUMBER: _builtins.int
+    people: _builtins.int
+    """includes the owner and pending invitations"""
+    public_links: _builtins.int
+    """includes album links, but not file requests"""
+    invitation_links: _builtins.int
+    @_builtins.property
+    def grants(self) -> _containers.RepeatedCompositeFieldContainer[Global___AccessGrant]:
+        """for someone else's files, only the owner is listed"""
+
+    def __init__(
+        self,
+        *,
+        people: _builtins.int = ...,
+        public_links: _builtins.int = ...,
+        invitation_links: _builtins.int = ...,
+        grants: _abc.Iterable[Global___AccessGrant] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["grants", b"grants", "invitation_links", b"invitation_links", "people", b"people", "public_links", b"public_links"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Audience: _TypeAlias = Audience  # noqa: Y015
+
+@_typing.final
+class GetAudienceRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    FILE_IDS_FIELD_NUMBER: _builtins.int
+    ALBUM_ID_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    album_id: _builtins.str
+    """instead of file_ids"""
+    @_builtins.property
+    def file_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """up to 5,000 files and folders"""
+
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        file_ids: _abc.Iterable[_builtins.str] | None = ...,
+        album_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "file_ids", b"file_ids", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetAudienceRequest: _TypeAlias = GetAudienceRequest  # noqa: Y015
+
+@_typing.final
+class GetAudienceResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    AUDIENCE_FIELD_NUMBER: _builtins.int
+    INSIDE_FIELD_NUMBER: _builtins.int
+    HAS_FILE_REQUEST_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    has_file_request: _builtins.bool
+    """true if one of the caller's folders, or a folder inside it, has an upload-only link"""
+    @_builtins.property
+    def audience(self) -> Global___Audience:
+        """who can read any of the items, directly or through a folder above; lists up to 1,000 grants"""
+
+    @_builtins.property
+    def inside(self) -> Global___Audience:
+        """who can read something inside them; lists up to 50 grants"""
+
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        audience: Global___Audience | None = ...,
+        inside: Global___Audience | None = ...,
+        has_file_request: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["audience", b"audience", "inside", b"inside"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["audience", b"audience", "has_file_request", b"has_file_request", "inside", b"inside", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetAudienceResponse: _TypeAlias = GetAudienceResponse  # noqa: Y015
+
+@_typing.final
+class PreviewAccessChangeRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    ACTION_FIELD_NUMBER: _builtins.int
+    FILE_IDS_FIELD_NUMBER: _builtins.int
+    TARGET_FOLDER_ID_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    action: _builtins.str
+    """"move", "copy" or "restore" """
+    target_folder_id: _builtins.str
+    """for a move or copy; "" for the root folder"""
+    @_builtins.property
+    def file_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """up to 5,000; for a restore, none means the whole trash"""
+
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        action: _builtins.str = ...,
+        file_ids: _abc.Iterable[_builtins.str] | None = ...,
+        target_folder_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "file_ids", b"file_ids", "session_token", b"session_token", "target_folder_id", b"target_folder_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PreviewAccessChangeRequest: _TypeAlias = PreviewAccessChangeRequest  # noqa: Y015
+
+@_typing.final
+class PreviewAccessChangeResponse(_message.Message):
+    """Each audience lists up to 50 grants. People aren't matched between drives, so someone can be in both."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    GAINED_FIELD_NUMBER: _builtins.int
+    LOST_FIELD_NUMBER: _builtins.int
+    HAS_FILE_REQUEST_FIELD_NUMBER: _builtins.int
+    CHANGES_OWNER_FIELD_NUMBER: _builtins.int
+    LEAVES_ALBUMS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    has_file_request: _builtins.bool
+    """as in GetAudienceResponse"""
+    changes_owner: _builtins.bool
+    """true for a move to another drive"""
+    leaves_albums: _builtins.bool
+    """true if the move would remove something from one of the caller's albums"""
+    @_builtins.property
+    def gained(self) -> Global___Audience: ...
+    @_builtins.property
+    def lost(self) -> Global___Audience: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        gained: Global___Audience | None = ...,
+        lost: Global___Audience | None = ...,
+        has_file_request: _builtins.bool = ...,
+        changes_owner: _builtins.bool = ...,
+        leaves_albums: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["gained", b"gained", "lost", b"lost"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changes_owner", b"changes_owner", "gained", b"gained", "has_file_request", b"has_file_request", "leaves_albums", b"leaves_albums", "lost", b"lost", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PreviewAccessChangeResponse: _TypeAlias = PreviewAccessChangeResponse  # noqa: Y015
+
+@_typing.final
 class ListLinksRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -8888,15 +9125,19 @@ class TrashDuplicateResponse(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
+    KEEPS_CAPTION_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
+    keeps_caption: _builtins.bool
+    """true if the caption stayed with the deleted file, because more people can see the kept one"""
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
+        keeps_caption: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["keeps_caption", b"keeps_caption", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

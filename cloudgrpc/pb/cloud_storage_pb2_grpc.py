@@ -3822,6 +3822,16 @@ class SharingServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewSharingRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewSharingResponse.FromString,
                 _registered_method=True)
+        self.GetAudience = channel.unary_unary(
+                '/cloudstorage.SharingService/GetAudience',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetAudienceRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetAudienceResponse.FromString,
+                _registered_method=True)
+        self.PreviewAccessChange = channel.unary_unary(
+                '/cloudstorage.SharingService/PreviewAccessChange',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewAccessChangeRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewAccessChangeResponse.FromString,
+                _registered_method=True)
         self.EndLink = channel.unary_unary(
                 '/cloudstorage.SharingService/EndLink',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkRequest.SerializeToString,
@@ -3962,6 +3972,20 @@ class SharingServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetAudience(self, request, context):
+        """Say who can read some files or folders, and what is shared inside them. Members only get counts.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def PreviewAccessChange(self, request, context):
+        """Say who would gain or lose access through a move, a copy or a restore from the trash.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def EndLink(self, request, context):
         """Permanently disable a public link.
         """
@@ -4078,6 +4102,16 @@ def add_SharingServiceServicer_to_server(servicer, server):
                     servicer.PreviewSharing,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewSharingRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewSharingResponse.SerializeToString,
+            ),
+            'GetAudience': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetAudience,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetAudienceRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetAudienceResponse.SerializeToString,
+            ),
+            'PreviewAccessChange': grpc.unary_unary_rpc_method_handler(
+                    servicer.PreviewAccessChange,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewAccessChangeRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewAccessChangeResponse.SerializeToString,
             ),
             'EndLink': grpc.unary_unary_rpc_method_handler(
                     servicer.EndLink,
@@ -4490,6 +4524,60 @@ class SharingService:
             '/cloudstorage.SharingService/PreviewSharing',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewSharingRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewSharingResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetAudience(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/GetAudience',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetAudienceRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetAudienceResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PreviewAccessChange(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/PreviewAccessChange',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewAccessChangeRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewAccessChangeResponse.FromString,
             options,
             channel_credentials,
             insecure,

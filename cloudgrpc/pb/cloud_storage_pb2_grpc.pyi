@@ -1361,6 +1361,10 @@ class SharingServiceStub:
     """Update a public link's options. Its URL stays the same."""
     PreviewSharing: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewSharingRequest, _cloud_storage_pb2.PreviewSharingResponse]
     """Describe what sharing the caller's files would reveal, and which files a link that hides locations would withhold."""
+    GetAudience: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetAudienceRequest, _cloud_storage_pb2.GetAudienceResponse]
+    """Say who can read some files or folders, and what is shared inside them. Members only get counts."""
+    PreviewAccessChange: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewAccessChangeRequest, _cloud_storage_pb2.PreviewAccessChangeResponse]
+    """Say who would gain or lose access through a move, a copy or a restore from the trash."""
     EndLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]
     """Permanently disable a public link."""
     CreateAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.CreateAlbumResponse]
@@ -1420,6 +1424,10 @@ class SharingServiceAsyncStub(SharingServiceStub):
     """Update a public link's options. Its URL stays the same."""
     PreviewSharing: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewSharingRequest, _cloud_storage_pb2.PreviewSharingResponse]  # type: ignore[assignment]
     """Describe what sharing the caller's files would reveal, and which files a link that hides locations would withhold."""
+    GetAudience: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetAudienceRequest, _cloud_storage_pb2.GetAudienceResponse]  # type: ignore[assignment]
+    """Say who can read some files or folders, and what is shared inside them. Members only get counts."""
+    PreviewAccessChange: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewAccessChangeRequest, _cloud_storage_pb2.PreviewAccessChangeResponse]  # type: ignore[assignment]
+    """Say who would gain or lose access through a move, a copy or a restore from the trash."""
     EndLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]  # type: ignore[assignment]
     """Permanently disable a public link."""
     CreateAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.CreateAlbumResponse]  # type: ignore[assignment]
@@ -1560,6 +1568,22 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.PreviewSharingResponse, _abc.Awaitable[_cloud_storage_pb2.PreviewSharingResponse]]:
         """Describe what sharing the caller's files would reveal, and which files a link that hides locations would withhold."""
+
+    @_abc_1.abstractmethod
+    def GetAudience(
+        self,
+        request: _cloud_storage_pb2.GetAudienceRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.GetAudienceResponse, _abc.Awaitable[_cloud_storage_pb2.GetAudienceResponse]]:
+        """Say who can read some files or folders, and what is shared inside them. Members only get counts."""
+
+    @_abc_1.abstractmethod
+    def PreviewAccessChange(
+        self,
+        request: _cloud_storage_pb2.PreviewAccessChangeRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.PreviewAccessChangeResponse, _abc.Awaitable[_cloud_storage_pb2.PreviewAccessChangeResponse]]:
+        """Say who would gain or lose access through a move, a copy or a restore from the trash."""
 
     @_abc_1.abstractmethod
     def EndLink(

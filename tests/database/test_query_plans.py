@@ -43,7 +43,7 @@ from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.files.file_search import SearchFilter
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.files.trash import RestoreTarget
-from cloudgrpc.meta.links import sharing_previews
+from cloudgrpc.meta.links import albums, links, sharing_previews
 from cloudgrpc.meta.models import DATABASE, new_id
 from cloudgrpc.meta.monitoring import overview
 from cloudgrpc.meta.nodes import certificates, node_admin, nodes
@@ -51,15 +51,18 @@ from cloudgrpc.meta.photos import hidden_photos, sidecar_matching, timeline
 from cloudgrpc.meta.replication import consistency, copies, orphans, reclaiming, scrubs, spread
 from cloudgrpc.meta.replication.models import Copy
 from cloudgrpc.meta.replication.spread import SurplusCopy
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing import access_reports, sharing
 from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import small_downloads, upload_commit, upload_start, uploads
 from cloudgrpc.meta.transfers.upload_commit import StoredUpload
 from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk
 from cloudgrpc.meta.webdav import read_operations
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from support.large_folder import clone_statements
 from support.metadata import meta_database
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, fresh_meta, session, upload_request, visitor
+from support.metadata.query_cost import measure_work
+from trash.test_rewind_audiences_meta import create_link
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -369,6 +372,32 @@ def test_recent_shared_files_and_sharing_preview_avoid_full_scans(database: Meta
         partial(sharing_previews.read, alice, [file_id], ""),
         partial(sharing_previews.read, alice, [file_id, folder_id], ""),
     )
+
+
+def test_audience_costs_the_same_however_many_files_a_folder_has(database: Meta, statements: SqlRecorder) -> None:
+    alice, bob = database.enroll(), database.enroll()
+    top_id = database.mkdir(alice, "Top")
+    folder_id = database.mkdir(alice, "Team", top_id)
+    file_id = database.put(alice, "a.jpg", 10, parent_id=folder_id)
+    database.run(sharing.share, alice, folder_id, bob.email, Terms("write", None))
+    album_id = database.run(albums.create, alice, "Trip", [file_id]).album_id
+    create_link(database, alice, links.LinkTarget(album_id=album_id))
+    create_link(database, alice, links.LinkTarget(folder_id))
+    database.run(changes.trash, alice, database.mkdir(alice, "Deleted", folder_id))
+    questions = (
+        partial(access_reports.report, alice, [top_id]),
+        partial(access_reports.report, bob, [folder_id]),
+        partial(access_reports.report_album, alice, album_id),
+        partial(access_reports.preview_placing, alice, [folder_id], "", is_move=True),
+        partial(access_reports.preview_placing, bob, [file_id], "", is_move=True),
+        partial(access_reports.preview_restore, alice, []),
+    )
+    assert_no_full_scans(database, statements, *questions)
+    before = [database.read(measure_work, question) for question in questions]
+    for statement in clone_statements(file_id, [top_id, folder_id], 1000):
+        database.sql(statement)
+    after = [database.read(measure_work, question) for question in questions]
+    assert all(work < earlier + 200 for earlier, work in zip(before, after, strict=True)), (before, after)
 
 
 def test_sidecar_matching_searches_by_name(database: Meta, statements: SqlRecorder) -> None:

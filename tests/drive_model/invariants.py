@@ -7,6 +7,7 @@ sampled, because an error in them persists until the next check. A full check co
 
 from __future__ import annotations
 
+import copy
 from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -14,6 +15,7 @@ from typing import TYPE_CHECKING
 import grpc
 
 from drive_model import routes, trees
+from drive_model.audiences import AudienceCheck
 from drive_model.drive import NODE_IDS, InvariantViolation
 from drive_model.model import DAY_S, PHOTO_EXTENSION, TOP_FOLDER, GrantKind
 from drive_model.trees import ACTIONS
@@ -75,6 +77,7 @@ class Invariants:
         self._holders = self._find_chunk_holders()
         self._copied_at_s: dict[str, list[float]] = {}  # by chunk ID
         self._outages_at_s: dict[str, float] = {}  # the latest outage for each cause
+        self._audiences = AudienceCheck(model, drive, users, copy.copy(rng))
         self.deliveries = Counter[str]()  # by route
 
     def check(
@@ -89,6 +92,7 @@ class Invariants:
             self.check_counters(owner)
             self.check_photo_timelines(owner)
         self.check_access_control()
+        self._audiences.check(is_full=is_full)
         if has_time_passed:
             self.check_background_traffic()
         if is_full:
@@ -122,7 +126,7 @@ class Invariants:
                         content == version.content, 1, f"version {version.number} of {self._describe(file)} is lost"
                     )
 
-    # 2. No one can read a file, by any route, unless its owner has given them access.
+    # 2. No one can read a file, by any route, unless its owner has given them access. The server says who has.
 
     def check_access_control(self) -> None:
         self.check_visitors(is_full=self._is_full)

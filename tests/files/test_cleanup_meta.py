@@ -181,7 +181,7 @@ def test_concurrent_deletion_of_both_duplicates_rejects_one(database, alice, put
     outcomes = database.race(
         [partial(duplicates.trash, alice, first_id, other_id), partial(duplicates.trash, alice, other_id, first_id)]
     )
-    assert sorted(type(outcome).__name__ for outcome in outcomes) == ["LastCopy", "NoneType"]
+    assert sorted(type(outcome).__name__ for outcome in outcomes) == ["LastCopy", "bool"]
     assert len(largest(database, alice)) == 1
 
 
@@ -277,6 +277,19 @@ def test_duplicate_with_private_caption_is_preferred_and_captions_are_merged(dat
     assert duplicate_paths(database, alice) == [["/a.jpg", "/common/a.jpg"]]
     database.run(duplicates.trash, alice, shared_id, private_id)
     assert database.read(captions.get_for_file, private_id) == Caption("A bad day\nKribi", ("Ada", "Ben"))
+
+
+def test_caption_stays_with_trashed_duplicate_if_more_people_can_see_the_kept_file(database, alice, bob, put):
+    folder_id = database.mkdir(alice, "common")
+    share(database, alice, folder_id, bob, "read")
+    shared_id, beside_id = (put(name, "equal", parent_id=folder_id) for name in ("a.jpg", "b.jpg"))
+    private_id = put("a.jpg", "equal")
+    written = {private_id: Caption("A bad day", ("Ada",)), beside_id: Caption("Kribi")}
+    database.run(captions.store, alice, written, keeps_existing=False)
+    assert database.run(duplicates.trash, alice, private_id, shared_id)
+    assert not database.run(duplicates.trash, alice, beside_id, shared_id)
+    assert database.read(captions.get_for_file, shared_id) == Caption("Kribi")
+    assert database.read(captions.get_for_file, private_id) == written[private_id]
 
 
 def test_sidecar_files_are_not_duplicates_or_counted_as_folder_entries(database, alice, put):

@@ -39,10 +39,13 @@ pytestmark = pytest.mark.slow
 
 RPCS_WITH_IDS = [name for name in methods_needing(RequiredCredentials.SESSION) if RPCS[name].to_others == "NOT_FOUND"]
 FAVOURITE = "FileService/SetFavourite"  # only affects the caller's own view
+AUDIENCE_RPCS = {"SharingService/GetAudience", "SharingService/PreviewAccessChange"}  # members get counts
 READ_RPCS = methods_by_rule(effect="READS") & set(RPCS_WITH_IDS) | {FAVOURITE}
 # The RPCs that write, plus those that read shares, links, albums and payments, since only the owner may read these too.
 WRITE_RPCS = [
-    name for name in RPCS_WITH_IDS if name not in {*methods_by_rule("SESSION_OR_KEY", effect="READS"), FAVOURITE}
+    name
+    for name in RPCS_WITH_IDS
+    if name not in {*methods_by_rule("SESSION_OR_KEY", effect="READS"), FAVOURITE, *AUDIENCE_RPCS}
 ]
 
 

@@ -56,7 +56,7 @@ _RULES = {
     ("SESSION", "READS"): """ListAccessKeys GetDeviceRequest ListHistory ListShares ListLinks GetInvitation ListAlbums
         ListOnThisDay GetOnThisDayChoices ListLargestFiles ListDuplicates ListHidden
         ListBlocked ListEndedShares OpenAlbum CheckPaymentStatus GetPaymentHistory PreviewVoucher ListPasskeys
-        ListHousehold ReportTime PreviewSharing GetOidcLink""",
+        ListHousehold ReportTime PreviewSharing GetAudience PreviewAccessChange GetOidcLink""",
     ("SESSION", "MANAGES"): "DismissMassChange EndAccessKey EndLink MakePairingCode RemovePasskey RemoveOidcLink",
     ("SESSION", "WRITES"): """ChangeEmail AddAccessKey AllowDevice SetAutoFree ShareFile UnshareFile ShareWithList
         AnswerShares RemoveEndedShare SetOnThisDayChoices TrashDuplicate
@@ -586,6 +586,12 @@ RPCS: dict[str, RpcCase] = {
     "SharingService/ListLinks": _owner_rpc(lambda p: pb.ListLinksRequest(session_token=p.token, file_id=p.folder_id)),
     "SharingService/PreviewSharing": _owner_rpc(
         lambda p: pb.PreviewSharingRequest(session_token=p.token, file_ids=[p.folder_id], with_withheld=True)
+    ),
+    "SharingService/GetAudience": _owner_rpc(
+        lambda p: pb.GetAudienceRequest(session_token=p.token, file_ids=[p.folder_id])
+    ),
+    "SharingService/PreviewAccessChange": _owner_rpc(
+        lambda p: pb.PreviewAccessChangeRequest(session_token=p.token, action="move", file_ids=[p.folder_id])
     ),
     "SharingService/ChangeLink": _owner_rpc(
         lambda p: pb.ChangeLinkRequest(session_token=p.token, link_id=p.link_id, options=pb.LinkOptions(access="drop"))

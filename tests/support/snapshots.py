@@ -125,7 +125,7 @@ def with_id(name: str, messages: Sequence[Message], entry_id: str) -> list[Messa
     fields = dict.fromkeys(ID_FIELDS, entry_id)
     if name == "SharingService/UnshareFile":
         del fields["file_id"]  # the request must contain either file_id or share_token
-    if name == "SharingService/PreviewSharing":
+    if name in {"SharingService/PreviewSharing", "SharingService/GetAudience"}:
         del fields["album_id"]  # the request must contain either file_ids or album_id
     changed = with_fields(messages, **fields)
     for message in changed:

@@ -41,9 +41,9 @@ class StorageCleanup:
         groups, next_position = await self._db.read(duplicates.list_page, person, _parse_page_token(page_token), limit)
         return groups, write_token(*next_position) if next_position else ""
 
-    async def trash_duplicate(self, person: Principal, file_id: str, kept_file_id: str) -> None:
-        """Move a file to the trash if the kept file has the same content. Raises: Missing, OwnerOnly, LastCopy."""
-        await self._db.run(duplicates.trash, person, file_id, kept_file_id)
+    async def trash_duplicate(self, person: Principal, file_id: str, kept_file_id: str) -> bool:
+        """Move a file to the trash if the kept file has the same content; see `duplicates.trash`."""
+        return await self._db.run(duplicates.trash, person, file_id, kept_file_id)
 
 
 def _parse_page_token(page_token: str) -> largest_files.SizeCursor:

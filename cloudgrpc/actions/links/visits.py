@@ -154,6 +154,9 @@ class LinkVisits:
         is_ours = hmac.compare_digest(browser.encode(), self._sign_cookie(link, browser[:COOKIE_PART_CHARS]).encode())
         return LinkVisit(link, names, entry, browser if is_ours else "")
 
+    async def are_uploads_private(self, visit: LinkVisit) -> bool:
+        return await self._db.read(visitor_uploads.are_uploads_private, visit.link.guest)
+
     async def list_album_page(self, visit: LinkVisit, page_token: str, limit: int) -> tuple[list[LinkItem], str]:
         """Return a page of album members and the next page's token ("" after the last). Raises: InvalidField."""
         (after,) = read_token(page_token, int) or (0,)

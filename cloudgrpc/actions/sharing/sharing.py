@@ -18,19 +18,24 @@ from cloudgrpc.core.sharing import email_lists
 from cloudgrpc.core.sharing.consent import ACCEPTED, WAITING
 from cloudgrpc.errors import InvalidField, ListTooLong
 from cloudgrpc.meta.accounts import users
-from cloudgrpc.meta.sharing import contacts, share_names, share_tombstones, sharing
+from cloudgrpc.meta.sharing import access_reports, contacts, share_names, share_tombstones, sharing
 from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import revoked_uploads
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.core.sharing.audience import ReaderCounts
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.meta.sharing.access_reports import AccessChange, AccessReport
     from cloudgrpc.meta.sharing.share_tombstones import ShareTombstone
     from cloudgrpc.meta.sharing.sharing import Cursor, IncomingShare, OutgoingShare
 
 log = logging.getLogger(__name__)
 
 MAX_SHARES_PAGE_SIZE = 1000
+MAX_REPORTED_ENTRIES = 5000
 EXPIRY_BATCH_SIZE = 1000
 RECIPIENTS_PER_RUN = 50
 RESPONSES = ("accept", "decline", "block", "unblock")
@@ -122,8 +127,29 @@ class ShareManager:
         existing = await self._db.read(users.filter_existing_emails, list(addresses.values()))
         return {name: address for name, address in addresses.items() if address in existing}
 
-    async def has_members(self, entry: AccessibleEntry) -> bool:
-        return await self._db.quick_read(sharing.has_members, entry)
+    async def count_other_readers(self, person: Principal, entry: AccessibleEntry) -> ReaderCounts:
+        return await self._db.read(access_reports.count_others, person, entry)
+
+    async def report_access(self, person: Principal, entry_ids: Sequence[str], album_id: str) -> AccessReport:
+        """Return who can read some entries or an album. Raises: InvalidField, Missing, AlbumUnknown."""
+        if bool(entry_ids) == bool(album_id):
+            raise InvalidField(field="file_ids", reason="specify either file_ids or album_id")
+        _check_entry_count(entry_ids)
+        if album_id:
+            return await self._db.read(access_reports.report_album, person, album_id)
+        return await self._db.read(access_reports.report, person, entry_ids)
+
+    async def preview_access_change(
+        self, person: Principal, action: str, entry_ids: Sequence[str], folder_id: str
+    ) -> AccessChange:
+        """Return who would gain or lose access through an action. Raises: InvalidField, Missing."""
+        _check_entry_count(entry_ids)
+        if action == "restore":
+            return await self._db.read(access_reports.preview_restore, person, entry_ids)
+        if action not in {"move", "copy"}:
+            raise InvalidField(field="action", reason="must be move, copy or restore")
+        is_move = action == "move"
+        return await self._db.read(access_reports.preview_placing, person, entry_ids, folder_id, is_move=is_move)
 
     async def unshare(self, person: Principal, share_id: str, entry_id: str, email: str) -> None:
         """Remove a share, identified either by its ID or by the shared entry and the recipient's address.
@@ -215,6 +241,11 @@ class ShareManager:
         for email in recipients:
             await self._db.run(share_tombstones.update, email)
         await self._db.run(share_names.expire, EXPIRY_BATCH_SIZE)
+
+
+def _check_entry_count(entry_ids: Sequence[str]) -> None:
+    if len(entry_ids) > MAX_REPORTED_ENTRIES:
+        raise InvalidField(field="file_ids", reason=f"must have at most {MAX_REPORTED_ENTRIES} items")
 
 
 def _parse_terms(permission: str, until: str) -> Terms:

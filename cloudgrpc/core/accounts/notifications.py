@@ -150,6 +150,34 @@ class FilesReceived(Notification):
         return FilesReceived(path=self.folder, bytes=earlier.bytes + self.bytes, count=(earlier.count or 1) + 1)
 
 
+class MovedOutOfShare(Notification):
+    """A member moved the item at `path` out of a shared folder. If combined, `path` is the folder of `count` items."""
+
+    code = "moved_out"
+    words = "{member}: [{count} items from ]{path}"
+    page = "/trash"
+    rank = EmailPriority.NEWS
+    comes_in_bursts = True
+    subject = "Someone moved items out of your shared folder"
+    closing = (
+        "Other people can no longer open them there. If the items left your drive, you can restore them from your "
+        "trash. Otherwise, the folder's history shows where they went."
+    )
+    member: str
+    path: str
+    # 0 for a single item.
+    count: int = 0
+
+    @property
+    def folder(self) -> str:
+        return self.path if self.count else self.path.rpartition("/")[0]
+
+    def combine(self, earlier: Notification) -> Notification | None:
+        if not isinstance(earlier, MovedOutOfShare) or (earlier.member, earlier.folder) != (self.member, self.folder):
+            return None
+        return MovedOutOfShare(member=self.member, path=self.folder, count=(earlier.count or 1) + 1)
+
+
 class LinksPaused(Notification):
     code = "links_paused"
     words = "{bytes:size} downloaded today. Paused until {until_at:minute}"

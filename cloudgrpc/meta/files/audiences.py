@@ -68,6 +68,14 @@ def last_added_at(account_id: str) -> tuple[int, int]:
     return _last_share_at(account_id), _last_link_at(account_id)
 
 
+def share_has_audience(moment: int) -> Any:
+    return Share.until_at.is_null() | (Share.until_at > moment)
+
+
+def link_has_audience(moment: int) -> Any:
+    return (Link.access != "drop") & (Link.until_at.is_null() | (Link.until_at > moment))
+
+
 def _newest_per_entry(audiences: Iterable[tuple[str, int]]) -> dict[str, int]:
     newest: dict[str, int] = {}
     for entry_id, since_at in audiences:
@@ -79,16 +87,11 @@ def _later(first: Any, second: Any) -> Any:
     return Case(None, [(first > second, first)], second)
 
 
-def _link_has_audience(moment: int) -> Any:
-    return (Link.access != "drop") & (Link.until_at.is_null() | (Link.until_at > moment))
-
-
 def _audiences_query(moment: int, *, shares: Any, links: Any, album_members: Any) -> Any:
     """Return a query for the entry and start time of each audience that meets the condition for its kind."""
-    is_share_active = Share.until_at.is_null() | (Share.until_at > moment)
-    is_link_active = _link_has_audience(moment)
+    is_link_active = link_has_audience(moment)
     link_since_at = _later(Link.created_at, Link.reopened_at)
-    share_query = Share.select(Share.entry, Share.created_at).where(shares, is_share_active)
+    share_query = Share.select(Share.entry, Share.created_at).where(shares, share_has_audience(moment))
     link_query = Link.select(Link.entry, link_since_at).where(links, is_link_active, Link.album.is_null())
     album_query = (
         AlbumMember.select(AlbumMember.entry, _later(link_since_at, AlbumMember.added_at))
@@ -125,7 +128,7 @@ def _select_links(ids: Sequence[str], moment: int) -> Any:
 def _albums_linked_since(account_id: str, since_at: int, moment: int) -> Any:
     is_newer = _later(Link.created_at, Link.reopened_at) > since_at
     is_album_link = (Link.account == account_id) & Link.album.is_null(False)
-    return Link.select(Link.album).where(is_album_link, _link_has_audience(moment), is_newer)
+    return Link.select(Link.album).where(is_album_link, link_has_audience(moment), is_newer)
 
 
 @prepared.number

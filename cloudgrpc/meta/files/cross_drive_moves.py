@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.meta.files import changes, folder_copies, saves, tree
 from cloudgrpc.meta.files.copying import CopyTarget
+from cloudgrpc.meta.sharing import moved_out
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.changes import MoveTarget
@@ -27,4 +28,5 @@ def move(person: Principal, entry_id: str, to: MoveTarget, limits: DriveLimits, 
         folder_copies.check_source_unchanged(draft.request)
     copy = saves.copy(person, entry_id, CopyTarget(folder_id, to.name, draft=draft), limits)
     saves.delete(person, entry_id, changes.NO_CONDITIONS, limits)
+    moved_out.notify_owner(person, source, folder_id)
     return copy.entry_id, tree.resolve_entry(person, copy.entry_id).path

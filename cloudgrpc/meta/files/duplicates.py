@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
+from cloudgrpc.core.sharing.audience import PUBLIC_LINKS, subtract
 from cloudgrpc.errors import LastCopy, Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import prefer_indexes
@@ -23,6 +24,7 @@ from cloudgrpc.meta.files.largest_files import SizeCursor
 from cloudgrpc.meta.files.models import Entry, Favourite, Version
 from cloudgrpc.meta.links import albums
 from cloudgrpc.meta.photos import captions, hidden_photos, live_photos, photo_dates, sidecar_files
+from cloudgrpc.meta.sharing import readers
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -72,11 +74,12 @@ def list_page(person: Principal, start: SizeCursor, limit: int) -> tuple[list[li
     return _describe_groups(person, groups), next_start
 
 
-def trash(person: Principal, file_id: str, kept_file_id: str) -> None:
+def trash(person: Principal, file_id: str, kept_file_id: str) -> bool:
     """Move a file to the trash, but only if the person has another live, readable file with its content.
 
-    The kept file inherits the deleted file's date, marks and albums. A Live Photo is only deleted as a whole, and only
-    if both its picture and its video have duplicates in the kept one.
+    The kept file inherits the deleted file's date, marks and albums. It also inherits the caption, unless more people
+    would then see it. Return whether a caption was left behind for that reason. A Live Photo is only deleted as a
+    whole, and only if both its picture and its video have duplicates in the kept one.
 
     The check and the deletion happen under the drive's lock, so if two tabs each delete the file that the other keeps,
     the second request is rejected.
@@ -100,11 +103,28 @@ def trash(person: Principal, file_id: str, kept_file_id: str) -> None:
         if not matches:
             raise LastCopy(name=video.name)
         replacements.append((video, matches[0]))
+    keeps_caption = False
     for deleted, survivor in replacements:
+        if _would_reveal_caption(deleted, survivor):
+            keeps_caption = True
+        else:
+            captions.merge(person, deleted.entry_id, survivor.entry_id)
         changes.trash(person, deleted.entry_id)
         _transfer_marks(person, deleted, survivor)
     for survivor in (kept, *kept_videos):
         photo_dates.copy_if_better(file.version_id or "", survivor.version_id or "")
+    return keeps_caption
+
+
+def _would_reveal_caption(file: AccessibleEntry, kept: AccessibleEntry) -> bool:
+    if not captions.filter_captioned([file.entry_id]):
+        return False
+    kept_caption = captions.get_for_file(kept.entry_id)
+    if kept_caption.joined(captions.get_for_file(file.entry_id)) == kept_caption:
+        return False
+    # Public links never show captions.
+    new_readers = subtract(readers.list_grants(kept), readers.list_grants(file))
+    return any(grant.kind not in PUBLIC_LINKS for grant in new_readers)
 
 
 def _get_live_photo_videos(person: Principal, picture: AccessibleEntry) -> list[AccessibleEntry]:
@@ -113,7 +133,6 @@ def _get_live_photo_videos(person: Principal, picture: AccessibleEntry) -> list[
 
 def _transfer_marks(person: Principal, file: AccessibleEntry, kept: AccessibleEntry) -> None:
     albums.transfer_memberships(file, kept)
-    captions.merge(person, file.entry_id, kept.entry_id)
     if favourites.filter_ids(person, [file.entry_id]):
         favourites.mark(person, kept.entry_id, is_favourite=True)
     # Only transfer the file's own hidden mark. Otherwise, cleaning up a hidden folder of old backups would hide all the
@@ -285,7 +304,7 @@ def _keep_priority(
     """
     return (
         duplicate.is_deletable_by_others,
-        # Keeping a shared copy would transfer the private caption to it, where members could read it.
+        # A private caption doesn't move to a shared copy, so keeping that copy would lose it.
         duplicate.is_shared and has_private_caption,
         not duplicate.file.is_hidden,
         # Keeping only the copy in a hidden folder, such as a messaging app's, would remove the photo from the timeline.

@@ -41,6 +41,7 @@ from cloudgrpc.meta.files.entry_updates import AbsorbFile, RevertVersion, TakePl
 from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.replication.models import Copy
+from cloudgrpc.meta.sharing import moved_out
 from cloudgrpc.meta.webdav import properties
 
 if TYPE_CHECKING:
@@ -119,6 +120,8 @@ def move(
     moved = changes.lock_entry(person, entry_id)
     path = changes.move(person, entry_id, to, limits)
     file = Entry.get_by_id(entry_id)
+    if file.parent_id != moved.parent_id:
+        moved_out.notify_owner(person, moved, entry_id)
     if moved.is_folder or (file.parent_id, file.name_key) == (moved.parent_id, name_key(moved.name)):
         return path
     is_written = not scratch_files.is_placeholder(entry_id, moved.version_id)
@@ -174,6 +177,7 @@ def overwrite(
             properties.copy(source.entry_id, target.entry_id)
         _finish_save(person, target.entry_id, limits, VersionWrite(only_if_changed=True))
     if is_move and not (is_absorbed and is_written):
+        moved_out.notify_owner(person, source, target.entry_id)
         delete(person, source.entry_id, changes.NO_CONDITIONS, limits, [target.entry_id])
 
 

@@ -455,6 +455,15 @@ def _get_original_folder(person: Principal, folder_id: str, name: str, trashed_a
     return folder
 
 
+def can_return(person: Principal, folder_id: str, trashed_at: int) -> bool:
+    """Return whether an entry that was deleted from this folder at that time would be restored into it."""
+    try:
+        _get_original_folder(person, folder_id, "", trashed_at)
+    except PlaceGone:
+        return False
+    return True
+
+
 def _move_followers(person: Principal, folder_id: str, limits: DriveLimits) -> None:
     for follower in displaced_entries.pop_for_folder(person, folder_id):
         _move_back(person, follower, limits)

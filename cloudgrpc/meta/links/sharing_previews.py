@@ -7,19 +7,20 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from peewee import JOIN
 
+from cloudgrpc.core.sharing.audience import GrantKind
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.db import now, prefer_indexes, rows
+from cloudgrpc.meta.db import prefer_indexes, rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links import albums
-from cloudgrpc.meta.links.models import AlbumMember, Link
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.links.models import AlbumMember
+from cloudgrpc.meta.sharing import readers
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.meta.files.tree import Principal
 
 # The maximum number of files and folders to read.
 MAX_ENTRIES = 5000
@@ -43,22 +44,26 @@ class SharedContents:
 def read(person: Principal, entry_ids: Sequence[str], album_id: str) -> SharedContents:
     """Describe the user's own entries, or the members of their album. Raises: Missing, OwnerOnly, AlbumUnknown."""
     prefer_indexes()
-    is_shared_indirectly = False
     if album_id:
         members = AlbumMember.select(AlbumMember.entry).where(
             AlbumMember.album == albums.get_owned(person, album_id).album_id
         )
         top_ids = _filter_own_live(person, [entry_id for (entry_id,) in rows(members)])
     elif len(entry_ids) == 1:
-        entry = tree.resolve_entry(person, entry_ids[0]).check_own()
-        top_ids = [entry.entry_id]
-        is_shared_indirectly = _is_shared_indirectly(entry)
+        top_ids = [tree.resolve_entry(person, entry_ids[0]).check_own().entry_id]
     else:
         top_ids = _filter_own_live(person, [tree.replace_nul(entry_id) for entry_id in entry_ids])
         if len(top_ids) < len(set(entry_ids)):
             raise Missing(what="One of the files")
     files, is_complete = _list_files(top_ids)
-    return SharedContents(files, is_complete, _has_file_request(person, top_ids), is_shared_indirectly)
+    ancestry = Ancestry()
+    ancestry.load(top_ids)
+    paths = [ancestry.ids_to_root(entry_id)[::-1] for entry_id in top_ids]
+    found = readers.find(person.account_id, paths, with_inside=True)
+    is_shared_indirectly = len(entry_ids) == 1 and any(
+        grant.entry_id not in top_ids or grant.kind is GrantKind.ALBUM_LINK for grant in found.grants
+    )
+    return SharedContents(files, is_complete, found.has_file_request, is_shared_indirectly)
 
 
 def _filter_own_live(person: Principal, entry_ids: Sequence[str]) -> list[str]:
@@ -91,24 +96,3 @@ def _list_files(top_ids: list[str]) -> tuple[list[ContainedFile], bool]:
                     files[entry_id] = ContainedFile(entry_id, name, mime_type)
         column, ids = Entry.parent, folder_ids
     return list(files.values()), True
-
-
-def _has_file_request(person: Principal, top_ids: list[str]) -> bool:
-    """Return whether one of these entries, or a folder inside it, has a file request, even an expired one."""
-    query = Link.select(Link.entry).where(Link.account == person.account_id, Link.access == "drop")
-    folder_ids = [folder_id for (folder_id,) in rows(query.where(Link.album.is_null()))]
-    ancestry = Ancestry()
-    ancestry.load(folder_ids)
-    tops = set(top_ids)
-    return any(not tops.isdisjoint(ancestry.ids_to_root(folder_id)) for folder_id in folder_ids)
-
-
-def _is_shared_indirectly(entry: AccessibleEntry) -> bool:
-    """Return whether others can open the entry through a folder or album that contains it."""
-    above = entry.path_ids[:-1]
-    shares = Share.select().where(Share.entry.in_(above), Share.until_at.is_null() | (Share.until_at > now()))
-    links = Link.select().where(Link.access != "drop", Link.until_at.is_null() | (Link.until_at > now()))
-    album_ids = AlbumMember.select(AlbumMember.album).where(AlbumMember.entry.in_(entry.path_ids))
-    return any(
-        query.exists() for query in (shares, links.where(Link.entry.in_(above)), links.where(Link.album.in_(album_ids)))
-    )

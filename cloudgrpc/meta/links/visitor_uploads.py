@@ -19,6 +19,7 @@ from cloudgrpc.meta.files import changes, tree
 from cloudgrpc.meta.links import albums, visits
 from cloudgrpc.meta.links.models import Album, Link
 from cloudgrpc.meta.photos import received_photos
+from cloudgrpc.meta.sharing import readers
 from cloudgrpc.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
@@ -84,6 +85,14 @@ def get_uploader(guest: VisitorPrincipal) -> VisitorPrincipal:
     if not guest.is_of_album:
         return guest
     return replace(guest, root_id=albums.get_owned(guest, guest.root_id).folder_id, is_of_album=False)
+
+
+def are_uploads_private(guest: VisitorPrincipal) -> bool:
+    """Return whether only the owner can read what is uploaded through a link."""
+    if guest.is_of_album and readers.list_album_grants(guest.account_id, guest.root_id):
+        return False
+    path_ids = [entry_id for entry_id, _ in tree.get_path_entries(get_uploader(guest).root_id)]
+    return not readers.find(guest.account_id, [path_ids]).grants
 
 
 def _find_free_name(folder_id: str, name: str) -> str:

@@ -333,11 +333,6 @@ def delete_expired(limit: int) -> int:
     return sum(_expire(row) for row in _expired_shares(confirmed_now(), limit))
 
 
-def has_members(entry: AccessibleEntry) -> bool:
-    """Return whether an entry is shared with anyone, either directly or through an ancestor folder."""
-    return not entry.is_own or bool(Share.select().where(Share.entry.in_(entry.path_ids), _is_active()).exists())
-
-
 def _get_shareable_entry(person: Principal, entry_id: str, terms: Terms) -> AccessibleEntry:
     entry = lock_entry(person, entry_id).check_own()
     if entry.is_top:

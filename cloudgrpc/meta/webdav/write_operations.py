@@ -19,7 +19,7 @@ from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.models import Version
 from cloudgrpc.meta.links import access_check
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import share_names
+from cloudgrpc.meta.sharing import moved_out, share_names
 from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
 from cloudgrpc.meta.webdav import locks, properties, shared_files
 from cloudgrpc.meta.webdav.app_queries import WrittenEntry, describe_written
@@ -169,6 +169,7 @@ def move(request: DavRequest, to: DavDestination, limits: DriveLimits) -> bool:
             folder_copies.check_source_unchanged(to.draft.request)
         _copy(request, source, target, to, limits)
         saves.delete(request.person, entry.entry_id, changes.NO_CONDITIONS, limits)
+        moved_out.notify_owner(request.person, entry, _folder_id(target))
     else:
         place = changes.MoveTarget(_folder_id(target), target.name)
         saves.move(request.person, _release(request, source).entry_id, place, limits, only_if_changed=True)

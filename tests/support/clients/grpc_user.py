@@ -165,6 +165,16 @@ class GrpcUser:
         request = pb.PreviewSharingRequest(session_token=self.token, file_ids=entry_ids, **options)
         return self.cluster.sharing.PreviewSharing(request)
 
+    def audience(self, *entry_ids: str, album_id: str = "") -> pb.GetAudienceResponse:
+        request = pb.GetAudienceRequest(session_token=self.token, file_ids=entry_ids, album_id=album_id)
+        return self.cluster.sharing.GetAudience(request)
+
+    def preview_access(self, action: str, *entry_ids: str, to: str = "") -> pb.PreviewAccessChangeResponse:
+        request = pb.PreviewAccessChangeRequest(
+            session_token=self.token, action=action, file_ids=entry_ids, target_folder_id=to
+        )
+        return self.cluster.sharing.PreviewAccessChange(request)
+
     def album(self, name: str, *entry_ids: str) -> pb.AlbumInfo:
         request = pb.CreateAlbumRequest(session_token=self.token, name=name, file_ids=entry_ids)
         return self.cluster.sharing.CreateAlbum(request, timeout=CALL_S).album

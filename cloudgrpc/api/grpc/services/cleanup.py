@@ -32,8 +32,8 @@ class CleanupRpcs:
     async def TrashDuplicate(self, request: pb.TrashDuplicateRequest, caller: Caller) -> pb.TrashDuplicateResponse:
         file_id = serializers.file_id(request.file_id)
         kept_file_id = serializers.file_id(request.kept_file_id)
-        await self._cleanup.trash_duplicate(caller, file_id, kept_file_id)
-        return pb.TrashDuplicateResponse(success=True)
+        keeps_caption = await self._cleanup.trash_duplicate(caller, file_id, kept_file_id)
+        return pb.TrashDuplicateResponse(success=True, keeps_caption=keeps_caption)
 
 
 def _deletable_file(deletable: DeletableFile) -> pb.DeletableFile:

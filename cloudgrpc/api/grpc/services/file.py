@@ -8,6 +8,7 @@ import grpc
 
 from cloudgrpc.actions.files.file_search import SearchTerms
 from cloudgrpc.api.grpc.services import serializers, small_files, upload_stream
+from cloudgrpc.api.grpc.services.audiences import counted_audience
 from cloudgrpc.api.grpc.services.hidden_photos import HiddenPhotoRpcs
 from cloudgrpc.api.grpc.services.on_this_day import OnThisDayRpcs
 from cloudgrpc.core.photos.captions import Caption
@@ -230,10 +231,14 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             permission=resolved.reached.permission,
             # The API refers to a share's ID as its token.
             share_token=resolved.reached.share_id,
-            has_members=request.with_members and await self._sharing.has_members(resolved.reached),
             # A folder's change token changes whenever anything in it or below it changes.
             **serializers.entry(resolved.entry, with_stamp=True),
         )
+        if request.with_members:
+            others = await self._sharing.count_other_readers(caller, resolved.reached)
+            response.has_members = others.people > 0
+            if others.people or others.public_links or others.invitation_links:
+                response.audience.CopyFrom(counted_audience(others))
         if request.HasField("listing") and response.HasField("folder"):
             request.listing.folder_id = response.folder.folder_id
             response.listing.CopyFrom(await self.ListFiles(request.listing, caller))

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.api.grpc.services.albums import AlbumRpcs
+from cloudgrpc.api.grpc.services.audiences import AudienceRpcs
 from cloudgrpc.api.grpc.services.links import LinkRpcs
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
 
 
-class SharingService(LinkRpcs, AlbumRpcs):
+class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs):
     def __init__(self, sharing: ShareManager, links: PublicLinks, albums: Albums, previews: SharingPreviews) -> None:
         self._previews = previews
         self._albums = albums

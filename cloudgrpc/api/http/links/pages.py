@@ -77,7 +77,7 @@ class LinkPages:
         context = {"link": link, "entry": entry, "names": visit.names, "sent": sent, "download": download}
         context["may_upload"] = visit.may_upload
         if not link.terms.may_read:
-            return self._render(request, "drop", **context)
+            return self._render(request, "drop", is_private=await self._visits.are_uploads_private(visit), **context)
         context["above"] = await self._visits.get_parent_name(visit)
         # An empty `origin` omits the link preview (Open Graph) tags. Do this for links with a password or download
         # limit, because messaging apps keep the preview and show it to everyone in the chat.

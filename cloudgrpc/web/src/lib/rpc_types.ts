@@ -568,6 +568,27 @@ export interface ResolvePathResponse {
   shareToken?: string;
   hasMembers?: boolean;
   listing?: ListFilesResponse;
+  audience?: Audience;
+}
+
+export interface Audience {
+  people?: number;
+  publicLinks?: number;
+  invitationLinks?: number;
+  grants?: AccessGrant[];
+}
+
+export interface AccessGrant {
+  kind?: string;
+  fileId?: string;
+  filename?: string;
+  email?: string;
+  fullName?: string;
+  linkId?: string;
+  label?: string;
+  albumName?: string;
+  canWrite?: boolean;
+  state?: string;
 }
 
 export interface SearchFilesRequest {
@@ -1413,6 +1434,33 @@ export interface PreviewSharingResponse {
   isPartlyChecked?: boolean;
 }
 
+export interface GetAudienceRequest {
+  fileIds?: string[];
+  albumId?: string;
+}
+
+export interface GetAudienceResponse {
+  success?: boolean;
+  audience?: Audience;
+  inside?: Audience;
+  hasFileRequest?: boolean;
+}
+
+export interface PreviewAccessChangeRequest {
+  action?: string;
+  fileIds?: string[];
+  targetFolderId?: string;
+}
+
+export interface PreviewAccessChangeResponse {
+  success?: boolean;
+  gained?: Audience;
+  lost?: Audience;
+  hasFileRequest?: boolean;
+  changesOwner?: boolean;
+  leavesAlbums?: boolean;
+}
+
 export interface EndLinkRequest {
   linkId?: string;
 }
@@ -1584,6 +1632,7 @@ export interface TrashDuplicateRequest {
 
 export interface TrashDuplicateResponse {
   success?: boolean;
+  keepsCaption?: boolean;
 }
 
 export interface GetStorageTiersRequest {
@@ -3357,6 +3406,8 @@ export interface Requests {
   "SharingService/ListLinks": ListLinksRequest;
   "SharingService/ChangeLink": ChangeLinkRequest;
   "SharingService/PreviewSharing": PreviewSharingRequest;
+  "SharingService/GetAudience": GetAudienceRequest;
+  "SharingService/PreviewAccessChange": PreviewAccessChangeRequest;
   "SharingService/EndLink": EndLinkRequest;
   "SharingService/CreateAlbum": CreateAlbumRequest;
   "SharingService/ListAlbums": ListAlbumsRequest;
@@ -3482,6 +3533,8 @@ export interface Answers {
   "SharingService/ListLinks": ListLinksResponse;
   "SharingService/ChangeLink": ChangeLinkResponse;
   "SharingService/PreviewSharing": PreviewSharingResponse;
+  "SharingService/GetAudience": GetAudienceResponse;
+  "SharingService/PreviewAccessChange": PreviewAccessChangeResponse;
   "SharingService/EndLink": EndLinkResponse;
   "SharingService/CreateAlbum": CreateAlbumResponse;
   "SharingService/ListAlbums": ListAlbumsResponse;
@@ -3636,6 +3689,8 @@ export const READS: Method[] = [
   "SharingService/OpenShare",
   "SharingService/ListLinks",
   "SharingService/PreviewSharing",
+  "SharingService/GetAudience",
+  "SharingService/PreviewAccessChange",
   "SharingService/ListAlbums",
   "SharingService/OpenAlbum",
   "StorageService/GetStorageInfo",

@@ -1,0 +1,71 @@
+"""Serve the RPCs of SharingService that say who can read a file."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.api.grpc.services import serializers
+from cloudgrpc.core.sharing.audience import PEOPLE
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from cloudgrpc.actions.sharing.sharing import ShareManager
+    from cloudgrpc.core.sharing.audience import ReaderCounts
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.sharing.access_reports import Audience, NamedGrant
+
+
+class AudienceRpcs:
+    _sharing: ShareManager
+
+    async def GetAudience(self, request: pb.GetAudienceRequest, caller: Caller) -> pb.GetAudienceResponse:
+        entry_ids = list(map(serializers.file_id, request.file_ids))
+        report = await self._sharing.report_access(caller, entry_ids, request.album_id)
+        return pb.GetAudienceResponse(
+            success=True,
+            audience=_audience(report.audience),
+            inside=_audience(report.inside),
+            has_file_request=report.has_file_request,
+        )
+
+    async def PreviewAccessChange(
+        self, request: pb.PreviewAccessChangeRequest, caller: Caller
+    ) -> pb.PreviewAccessChangeResponse:
+        entry_ids = list(map(serializers.file_id, request.file_ids))
+        folder_id = serializers.folder_id(request.target_folder_id)
+        change = await self._sharing.preview_access_change(caller, request.action, entry_ids, folder_id)
+        return pb.PreviewAccessChangeResponse(
+            success=True,
+            gained=_audience(change.gained),
+            lost=_audience(change.lost),
+            has_file_request=change.has_file_request,
+            changes_owner=change.changes_owner,
+            leaves_albums=change.leaves_albums,
+        )
+
+
+def counted_audience(counts: ReaderCounts) -> pb.Audience:
+    return pb.Audience(people=counts.people, public_links=counts.public_links, invitation_links=counts.invitation_links)
+
+
+def _audience(audience: Audience) -> pb.Audience:
+    message = counted_audience(audience.counts)
+    message.grants.extend(map(_grant, audience.listed))
+    return message
+
+
+def _grant(named: NamedGrant) -> pb.AccessGrant:
+    grant = named.grant
+    is_person = grant.kind in PEOPLE
+    return pb.AccessGrant(
+        kind=grant.kind,
+        file_id=grant.entry_id,
+        filename=named.entry_name,
+        email=grant.reader if is_person else "",
+        full_name=named.full_name,
+        link_id="" if is_person else grant.reader,
+        label=grant.label,
+        album_name=grant.album_name,
+        can_write=grant.can_write,
+        state=grant.state,
+    )

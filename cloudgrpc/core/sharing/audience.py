@@ -1,0 +1,80 @@
+"""Describe who can read an entry, and compare two such audiences.
+
+A grant is one way in: a share with one person, or one link. An audience is a list of grants. A person can have several
+grants, so audiences are counted and compared by reader, which is the person or the link.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+
+class GrantKind(StrEnum):
+    OWNER = "owner"
+    MEMBER = "member"
+    # A share that its recipient hasn't accepted. They can accept it at any time.
+    INVITED = "invited"
+    INVITATION_LINK = "invitation_link"
+    PUBLIC_LINK = "public_link"
+    # A public link to an album, or to a selection of files.
+    ALBUM_LINK = "album_link"
+    # An upload-only link, which lets no one read.
+    FILE_REQUEST = "file_request"
+
+
+PEOPLE = frozenset({GrantKind.OWNER, GrantKind.MEMBER, GrantKind.INVITED})
+PUBLIC_LINKS = frozenset({GrantKind.PUBLIC_LINK, GrantKind.ALBUM_LINK})
+
+
+@dataclass(frozen=True)
+class Grant:
+    """A share or link that gives access to an entry and everything inside it."""
+
+    kind: GrantKind
+    owner_id: str
+    entry_id: str
+    # A person's email address, or a link's ID.
+    reader: str
+    can_write: bool = False
+    # "active", or why the grant doesn't work for now. It still counts, because it can be resumed without sharing again.
+    state: str = "active"
+    # A link's private label.
+    label: str = ""
+    # "" for a selection, which has no name.
+    album_name: str = ""
+
+    @property
+    def reader_key(self) -> tuple[str, str]:
+        """The reader's identity, which differs between drives.
+
+        Otherwise a member could find out whether someone belongs to a share, by sharing a folder with that person and
+        comparing the two audiences.
+        """
+        return self.owner_id, self.reader
+
+
+@dataclass(frozen=True)
+class ReaderCounts:
+    people: int
+    public_links: int
+    invitation_links: int
+
+
+def count_readers(grants: Iterable[Grant]) -> ReaderCounts:
+    kinds = list({grant.reader_key: grant.kind for grant in grants}.values())
+    return ReaderCounts(
+        people=sum(kind in PEOPLE for kind in kinds),
+        public_links=sum(kind in PUBLIC_LINKS for kind in kinds),
+        invitation_links=kinds.count(GrantKind.INVITATION_LINK),
+    )
+
+
+def subtract(grants: Iterable[Grant], others: Iterable[Grant]) -> list[Grant]:
+    """Return the grants whose readers have none of the `others`."""
+    other_keys = {grant.reader_key for grant in others}
+    return [grant for grant in grants if grant.reader_key not in other_keys]

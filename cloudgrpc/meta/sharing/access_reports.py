@@ -1,0 +1,235 @@
+"""Tell a user who can read some entries, and who would gain or lose access if they moved, copied or restored them.
+
+The answers come from `readers.find`. Only a drive's owner gets its grants. A member gets counts, which don't say where
+an access comes from, so they reveal nothing about the folders above the share.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from peewee import fn
+
+from cloudgrpc.core.sharing.audience import Grant, GrantKind, ReaderCounts, count_readers, subtract
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.files import authors, trash, tree
+from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.links import albums
+from cloudgrpc.meta.links.models import AlbumMember
+from cloudgrpc.meta.sharing import readers
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+
+# The most grants to list for the entries themselves, and for anything else. Counts are always complete.
+MAX_LISTED = 1000
+MAX_EXAMPLES = 50
+
+
+@dataclass(frozen=True)
+class NamedGrant:
+    grant: Grant
+    # The name of the entry that has the grant.
+    entry_name: str
+    # Only known once the person has accepted. Otherwise anyone could look up a name by inviting its address.
+    full_name: str
+
+
+@dataclass(frozen=True)
+class Audience:
+    """The readers of something other than the user, and those of their grants that the user may see."""
+
+    counts: ReaderCounts
+    listed: list[NamedGrant]
+
+
+@dataclass(frozen=True)
+class AccessReport:
+    audience: Audience
+    inside: Audience
+    has_file_request: bool
+
+
+@dataclass(frozen=True)
+class AccessChange:
+    gained: Audience
+    lost: Audience
+    has_file_request: bool = False
+    changes_owner: bool = False
+    leaves_albums: bool = False
+
+
+def report(person: Principal, entry_ids: Sequence[str]) -> AccessReport:
+    """Return who can read any of these entries, and what is shared inside them. Raises: Missing."""
+    grants: list[Grant] = []
+    inside: list[Grant] = []
+    has_file_request = False
+    for entries in _resolve_by_drive(person, entry_ids):
+        found = _find_with_inside(entries)
+        grants += [_owner_grant(entries[0]), *found.grants]
+        inside += found.inside
+        has_file_request |= entries[0].is_own and found.has_file_request
+    return AccessReport(_describe(person, grants, MAX_LISTED), _describe(person, inside), has_file_request)
+
+
+def report_album(person: Principal, album_id: str) -> AccessReport:
+    """Return the links to one of the user's albums, and how else its contents are shared. Raises: AlbumUnknown."""
+    album_id = albums.get_owned(person, album_id).album_id
+    paths = [path for path in _load_paths(_album_members(album_id)) if path[0] == person.root_id]
+    found = readers.find(person.account_id, paths, with_inside=True)
+    links = readers.list_album_grants(person.account_id, album_id)
+    inside = subtract([*found.grants, *found.inside], links)
+    return AccessReport(_describe(person, links, MAX_LISTED), _describe(person, inside), found.has_file_request)
+
+
+def count_others(person: Principal, entry: AccessibleEntry) -> ReaderCounts:
+    """Count the readers of an entry, other than the user."""
+    return count_readers(_without_user(person, [_owner_grant(entry), *readers.list_grants(entry)]))
+
+
+def preview_placing(person: Principal, entry_ids: Sequence[str], folder_id: str, *, is_move: bool) -> AccessChange:
+    """Return who would gain and lose access if the entries were moved or copied into a folder. Raises: Missing."""
+    folder = tree.resolve_folder(person, folder_id)
+    arriving = [_owner_grant(folder), *readers.list_grants(folder)]
+    gained: list[Grant] = []
+    lost: list[Grant] = []
+    has_file_request = changes_owner = leaves_albums = False
+    for entries in _resolve_by_drive(person, entry_ids):
+        found = _find_with_inside(entries)
+        is_leaving_drive = is_move and entries[0].owner_id != folder.owner_id
+        for inherited, direct in _list_combinations(entries, found.grants):
+            before = [_owner_grant(entries[0]), *inherited, *direct]
+            gained += subtract(arriving, before)
+            if is_move:
+                lost += before if is_leaving_drive else subtract(before, [*arriving, *direct])
+        if is_leaving_drive:
+            lost += found.inside
+        changes_owner |= is_leaving_drive
+        if entries[0].is_own:
+            has_file_request |= found.has_file_request
+            leaves_albums |= is_leaving_drive and readers.is_in_album(person.account_id, _get_paths(entries))
+    # The new owner keeps access. Only their own drive's shares are visible to the user, so this reveals nothing.
+    lost = [grant for grant in lost if (grant.owner_id, grant.reader) != (person.account_id, folder.owner_email)]
+    return AccessChange(
+        _describe(person, gained), _describe(person, lost), has_file_request, changes_owner, leaves_albums
+    )
+
+
+def preview_restore(person: Principal, entry_ids: Sequence[str]) -> AccessChange:
+    """Return who would get access again if the user restored these entries, or with none, their whole trash.
+
+    Entries in someone else's trash are ignored, because the Trash page says whose folder they return to.
+    """
+    trash.check_unconfined(person)
+    if entry_ids:
+        trashed = _trashed_among([tree.replace_nul(entry_id) for entry_id in entry_ids], person.account_id)
+    else:
+        trashed = _all_trashed(person.account_id)
+    found = readers.find(person.account_id, [(entry_id,) for entry_id, _, _ in trashed], with_inside=True)
+    # The latest deletion from a folder is the likeliest to be allowed back into it.
+    deleted_at = {folder_id: at for _, folder_id, at in sorted(trashed, key=lambda row: row[2]) if folder_id}
+    paths = [path for path in _load_paths(_filter_existing(sorted(deleted_at))) if path[0] == person.root_id]
+    shared_ids = {grant.entry_id for grant in readers.find(person.account_id, paths).grants}
+    shared_paths = [path for path in paths if not shared_ids.isdisjoint(path)]
+    returning = [path for path in shared_paths if trash.can_return(person, path[-1], deleted_at[path[-1]])]
+    gained = [*readers.find(person.account_id, returning).grants, *found.grants, *found.inside]
+    return AccessChange(_describe(person, gained), _describe(person, []))
+
+
+def _resolve_by_drive(person: Principal, entry_ids: Sequence[str]) -> list[list[AccessibleEntry]]:
+    by_owner = defaultdict(list)
+    for entry_id in dict.fromkeys(entry_ids):
+        entry = tree.resolve_entry(person, entry_id)
+        by_owner[entry.owner_id].append(entry)
+    return list(by_owner.values())
+
+
+def _find_with_inside(entries: list[AccessibleEntry]) -> readers.Readers:
+    has_folder = any(entry.is_folder for entry in entries)
+    return readers.find(entries[0].owner_id, _get_paths(entries), with_inside=has_folder)
+
+
+def _get_paths(entries: list[AccessibleEntry]) -> list[tuple[str, ...]]:
+    # A root folder isn't part of any path, not even its own.
+    return [entry.path_ids or (entry.entry_id,) for entry in entries]
+
+
+def _load_paths(entry_ids: Sequence[str]) -> list[list[str]]:
+    ancestry = Ancestry()
+    ancestry.load(entry_ids)
+    return [ancestry.ids_to_root(entry_id)[::-1] for entry_id in entry_ids]
+
+
+def _list_combinations(entries: list[AccessibleEntry], grants: list[Grant]) -> list[tuple[list[Grant], list[Grant]]]:
+    """Return the inherited and direct grants of the entries. Entries that have the same ones only count once."""
+    by_entry = defaultdict(list)
+    for grant in grants:
+        by_entry[grant.entry_id].append(grant)
+
+    def filter_shared(entry_ids: Sequence[str]) -> tuple[str, ...]:
+        return tuple(entry_id for entry_id in entry_ids if entry_id in by_entry)
+
+    def collect(entry_ids: Sequence[str]) -> list[Grant]:
+        return [grant for entry_id in entry_ids for grant in by_entry[entry_id]]
+
+    combinations = {(filter_shared(entry.path_ids[:-1]), filter_shared(entry.path_ids[-1:])) for entry in entries}
+    return [(collect(above_ids), collect(own_ids)) for above_ids, own_ids in combinations]
+
+
+def _owner_grant(entry: AccessibleEntry) -> Grant:
+    return Grant(GrantKind.OWNER, entry.owner_id, "", entry.owner_email, can_write=True)
+
+
+def _without_user(person: Principal, grants: Iterable[Grant]) -> list[Grant]:
+    return [grant for grant in dict.fromkeys(grants) if grant.reader != person.email]
+
+
+def _describe(person: Principal, grants: Iterable[Grant], limit: int = MAX_EXAMPLES) -> Audience:
+    others = _without_user(person, grants)
+    visible = [grant for grant in others if grant.owner_id == person.account_id or grant.kind is GrantKind.OWNER]
+    listed = sorted(visible, key=lambda grant: (list(GrantKind).index(grant.kind), grant.reader, grant.entry_id))[
+        :limit
+    ]
+    entry_names = dict(_entry_names(sorted({grant.entry_id for grant in listed})))
+    full_names = authors.get_names(
+        grant.reader for grant in listed if grant.kind in {GrantKind.OWNER, GrantKind.MEMBER}
+    )
+    return Audience(
+        count_readers(others),
+        [NamedGrant(grant, entry_names.get(grant.entry_id, ""), full_names.get(grant.reader, "")) for grant in listed],
+    )
+
+
+def _select_trashed(owner_id: str) -> Any:
+    query = Entry.select(Entry.entry_id, fn.COALESCE(Entry.trashed_from_id, ""), Entry.trashed_at)
+    return query.where(Entry.account == owner_id, Entry.trashed_at.is_null(False))
+
+
+@prepared.rows(tuple[str, str, int])
+def _all_trashed(owner_id: str) -> Any:
+    return _select_trashed(owner_id)
+
+
+@prepared.rows(tuple[str, str, int])
+def _trashed_among(ids: Sequence[str], owner_id: str) -> Any:
+    return _select_trashed(owner_id).where(Entry.entry_id.in_(ids))
+
+
+@prepared.rows(str)
+def _filter_existing(ids: Sequence[str]) -> Any:
+    return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids))
+
+
+@prepared.rows(tuple[str, str])
+def _entry_names(ids: Sequence[str]) -> Any:
+    return Entry.select(Entry.entry_id, Entry.name).where(Entry.entry_id.in_(ids))
+
+
+@prepared.rows(str)
+def _album_members(album_id: str) -> Any:
+    return AlbumMember.select(AlbumMember.entry).where(AlbumMember.album == album_id)

@@ -1,0 +1,241 @@
+"""Find who can read an entry. Every screen and rule that depends on privacy gets its answer from `find`.
+
+`files.audiences` says since when an entry has been shared, and this module says with whom. It never reads a folder's
+contents: to find what is shared further down, it starts from the drive's shares and links and walks up.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from peewee import JOIN
+
+from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
+from cloudgrpc.core.sharing.audience import Grant, GrantKind
+from cloudgrpc.core.sharing.consent import ACCEPTED
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import audiences
+from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.links.links import get_state
+from cloudgrpc.meta.links.models import Album, AlbumMember, Link
+from cloudgrpc.meta.sharing.models import Share
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from cloudgrpc.meta.files.tree import AccessibleEntry
+
+
+@dataclass(frozen=True)
+class Readers:
+    """Everyone but the owner who can read some entries of one drive."""
+
+    # The grants on the entries and on the folders above them.
+    grants: list[Grant]
+    # The grants further down. An album that has several entries in one folder is listed once, with that folder.
+    inside: list[Grant] = field(default_factory=list)
+    # Whether one of the entries or a folder inside them has a file request, even an expired one.
+    has_file_request: bool = False
+
+
+@dataclass(frozen=True)
+class _ShareRow:
+    entry_id: str
+    parent_id: str | None
+    email: str
+    permission: str
+    consent: str
+    is_suspended: bool
+
+
+@dataclass(frozen=True)
+class _LinkRow:
+    """A link and an entry that it covers, with the columns that `get_state` needs from the link and its owner."""
+
+    entry_id: str
+    parent_id: str | None
+    link_id: str
+    access: str
+    label: str
+    until_at: int | None
+    is_suspended: bool
+    is_taken_down: bool
+    max_downloads: int
+    downloads: int
+    closes_at: int | None
+    disabled_at: int | None
+    are_links_suspended: bool
+    album_id: str | None
+    album_name: str | None
+    is_selection: bool
+
+
+def find(owner_id: str, paths: Sequence[Sequence[str]], *, with_inside: bool = False) -> Readers:
+    """Return who can read some entries in one drive. The caller must have checked access.
+
+    Each path has the IDs of an entry's ancestors, followed by its own. Without `with_inside`, this takes three indexed
+    queries. With it, the time grows with the drive's shares and links, but not with its files.
+    """
+    moment = now()
+    path_ids = sorted({entry_id for path in paths for entry_id in path})
+    top_ids = {path[-1] for path in paths if path}
+    rows: list[_ShareRow | _LinkRow] = [
+        *_shares_on(path_ids, moment),
+        *_links_on(path_ids, moment),
+        *_album_links_on(path_ids, moment),
+    ]
+    grants = [_to_grant(row, owner_id, moment) for row in rows]
+    inside = (
+        [_to_grant(row, owner_id, moment) for row in _find_inside(owner_id, top_ids, moment)] if with_inside else []
+    )
+    requested = [*(grant for grant in grants if grant.entry_id in top_ids), *inside]
+    return Readers(
+        _without_requests(grants),
+        _without_requests(inside),
+        has_file_request=any(grant.kind is GrantKind.FILE_REQUEST for grant in requested),
+    )
+
+
+def list_grants(entry: AccessibleEntry) -> list[Grant]:
+    """Return the grants that let others read a live entry."""
+    return find(entry.owner_id, [entry.path_ids]).grants
+
+
+def list_album_grants(owner_id: str, album_id: str) -> list[Grant]:
+    """Return the links that show whatever is added to an album."""
+    moment = now()
+    return [_to_grant(row, owner_id, moment) for row in _links_to_album(album_id, moment)]
+
+
+def is_in_album(owner_id: str, paths: Sequence[Sequence[str]]) -> bool:
+    """Return whether any album shows these entries or something inside them, even an album without a link."""
+    if _album_members_among(sorted({entry_id for path in paths for entry_id in path})):
+        return True
+    return bool(_filter_within(_album_member_folders(owner_id), {path[-1] for path in paths if path}))
+
+
+def _find_inside(owner_id: str, top_ids: set[str], moment: int) -> list[_ShareRow | _LinkRow]:
+    rows: list[_ShareRow | _LinkRow] = [
+        *_shares_in_drive(owner_id, moment),
+        *_links_in_drive(owner_id, moment),
+        *_album_links_in_drive(owner_id, moment),
+    ]
+    folder_ids = _filter_within({row.parent_id for row in rows if row.parent_id}, top_ids)
+    return [row for row in rows if row.parent_id in folder_ids]
+
+
+def _filter_within(folder_ids: Iterable[str], top_ids: set[str]) -> set[str]:
+    """Return the folders that are one of `top_ids`, or inside one."""
+    candidates = set(folder_ids)
+    ancestry = Ancestry()
+    ancestry.load(candidates)
+    return {folder_id for folder_id in candidates if not top_ids.isdisjoint(ancestry.ids_to_root(folder_id))}
+
+
+def _without_requests(grants: list[Grant]) -> list[Grant]:
+    return [grant for grant in grants if grant.kind is not GrantKind.FILE_REQUEST]
+
+
+def _to_grant(row: _ShareRow | _LinkRow, owner_id: str, moment: int) -> Grant:
+    if isinstance(row, _ShareRow):
+        # A recipient who has blocked the owner looks like one who hasn't responded.
+        kind = GrantKind.MEMBER if row.consent == ACCEPTED else GrantKind.INVITED
+        state = "suspended" if row.is_suspended else "active"
+        return Grant(kind, owner_id, row.entry_id, row.email, can_write=row.permission == "write", state=state)
+    return Grant(
+        _get_link_kind(row),
+        owner_id,
+        row.entry_id,
+        row.link_id,
+        can_write=row.access in {"upload", "join_write"},
+        state=get_state(row, row, moment, is_live=True),
+        label=row.label,
+        album_name="" if row.is_selection else row.album_name or "",
+    )
+
+
+def _get_link_kind(link: _LinkRow) -> GrantKind:
+    if link.access == "drop":
+        return GrantKind.FILE_REQUEST
+    if link.access in INVITATION_PERMISSIONS:
+        return GrantKind.INVITATION_LINK
+    return GrantKind.ALBUM_LINK if link.album_id else GrantKind.PUBLIC_LINK
+
+
+def _select_shares(condition: Any, moment: int) -> Any:
+    query = Share.select(Share.entry, Entry.parent, Share.email, Share.permission, Share.consent, Share.is_suspended)
+    return query.join(Entry).where(condition, audiences.share_has_audience(moment))
+
+
+def _link_columns() -> tuple[Any, ...]:
+    return (
+        *(Link.link_id, Link.access, Link.label, Link.until_at, Link.is_suspended, Link.is_taken_down),
+        *(Link.max_downloads, Link.downloads, Account.closes_at, Account.disabled_at, Account.are_links_suspended),
+        *(Link.album, Album.name.alias("album_name"), Album.is_selection),
+    )
+
+
+def _select_links(entry_id: Any, parent_id: Any) -> Any:
+    query = Link.select(entry_id.alias("entry_id"), parent_id.alias("parent_id"), *_link_columns())
+    return query.join(Account).switch(Link).join(Album, JOIN.LEFT_OUTER).switch(Link)
+
+
+def _select_entry_links(condition: Any, moment: int) -> Any:
+    is_relevant = audiences.link_has_audience(moment) | (Link.access == "drop")
+    return _select_links(Link.entry, Entry.parent).join(Entry).where(condition, Link.album.is_null(), is_relevant)
+
+
+def _select_album_links(entry_id: Any, condition: Any, moment: int) -> Any:
+    query = _select_links(entry_id, Entry.parent).join(AlbumMember, on=(AlbumMember.album == Link.album)).join(Entry)
+    return query.where(condition, audiences.link_has_audience(moment))
+
+
+@prepared.rows(_ShareRow)
+def _shares_on(ids: Sequence[str], moment: int) -> Any:
+    return _select_shares(Share.entry.in_(ids), moment)
+
+
+@prepared.rows(_ShareRow)
+def _shares_in_drive(owner_id: str, moment: int) -> Any:
+    return _select_shares(Share.account == owner_id, moment)
+
+
+@prepared.rows(_LinkRow)
+def _links_on(ids: Sequence[str], moment: int) -> Any:
+    return _select_entry_links(Link.entry.in_(ids), moment)
+
+
+@prepared.rows(_LinkRow)
+def _links_in_drive(owner_id: str, moment: int) -> Any:
+    return _select_entry_links(Link.account == owner_id, moment)
+
+
+@prepared.rows(_LinkRow)
+def _album_links_on(ids: Sequence[str], moment: int) -> Any:
+    return _select_album_links(AlbumMember.entry, AlbumMember.entry.in_(ids), moment)
+
+
+@prepared.rows(_LinkRow)
+def _album_links_in_drive(owner_id: str, moment: int) -> Any:
+    is_in_folder = (Link.account == owner_id) & Entry.parent.is_null(False)
+    return _select_album_links(Entry.parent, is_in_folder, moment).distinct()
+
+
+@prepared.rows(_LinkRow)
+def _links_to_album(album_id: str, moment: int) -> Any:
+    return _select_links(Link.entry, Link.entry).where(Link.album == album_id, audiences.link_has_audience(moment))
+
+
+@prepared.rows(str)
+def _album_members_among(ids: Sequence[str]) -> Any:
+    return AlbumMember.select(AlbumMember.entry).join(Album).where(AlbumMember.entry.in_(ids), ~Album.is_selection)
+
+
+@prepared.rows(str)
+def _album_member_folders(owner_id: str) -> Any:
+    query = Album.select(Entry.parent).join(AlbumMember).join(Entry).distinct()
+    return query.where(Album.account == owner_id, ~Album.is_selection, Entry.parent.is_null(False))
