@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from cloudgrpc.config import Config
 from cloudgrpc.errors import PoolPromised
 from cloudgrpc.setup import smoke_test
 from support.clients.admin_cli import admin, admin_json
+from support.clients.file_transfers import new_user
+from support.program import free_port
 from support.settings import IDLE
 
 DAY_S = 86_400
@@ -18,6 +21,18 @@ def test_sold_out_cluster_only_admits_smoke_test_account(make_cluster):
     flags = ["--no-mail", "--yes"]
     admin(cluster, "user", "add", "anna@example.org", "Anna", *flags, exit_code=PoolPromised.exit_code)
     admin(cluster, "user", "add", "check-1@upgrade.invalid", "Check", "--quota", "1MB", *flags)
+
+
+@pytest.mark.slow
+def test_smoke_test_stores_and_reads_back_a_file_despite_proxy_variable(make_cluster, monkeypatch):
+    cluster = make_cluster(nodes=2, web_port=free_port(), **IDLE)
+    user = new_user(cluster)
+    credentials = user.email, user.add_key().key
+    site = f"http://127.0.0.1:{cluster.settings['web_port']}"
+    monkeypatch.setenv("http_proxy", f"http://127.0.0.1:{free_port()}")
+    monkeypatch.setenv("no_proxy", "example.org")
+    assert smoke_test._check_gateway(Config(), f"{site}/dav/check", credentials)
+    assert smoke_test._request("GET", f"{site}/").is_success
 
 
 @pytest.mark.slow
