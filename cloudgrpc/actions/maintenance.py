@@ -17,6 +17,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.leases import MAINTENANCE_LEASE
+from cloudgrpc.core.monitoring.task_errors import TaskError
 from cloudgrpc.errors import CloudError
 from cloudgrpc.system import clock
 
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.activity import ActivityMonitor
     from cloudgrpc.actions.leases import Leases
+    from cloudgrpc.actions.monitoring.task_errors import TaskErrorRecorder
     from cloudgrpc.core.jobs import JobKind
 
     # A step returns True if the next step should run immediately.
@@ -53,6 +55,8 @@ class MaintenanceTask:
     may_rest: bool = True
     jobs: tuple[JobKind, ...] = ()
     has_work: Callable[[], bool] = lambda: False
+    # Why the last step left work undone, for a task that catches its own errors so that it can process other items.
+    get_error: Callable[[], TaskError | None] = lambda: None
     # Set this event to wake the task immediately, whether it's between steps or sleeping.
     wanted: asyncio.Event = field(default_factory=asyncio.Event)
 
@@ -83,6 +87,7 @@ class MaintenanceScheduler:
         tasks: Mapping[str, MaintenanceTask],
         activity: ActivityMonitor,
         leases: Leases,
+        recorder: TaskErrorRecorder,
         *,
         round_s: float,
         paused: Callable[[], Awaitable[bool]],
@@ -90,6 +95,7 @@ class MaintenanceScheduler:
         self._tasks = {"activity": periodic(self._wake_tasks, activity.interval_s), **tasks}
         self._activity = activity
         self._leases = leases
+        self._recorder = recorder
         self._round_s = round_s
         self._paused = paused
         self._locks = {name: asyncio.Lock() for name in self._tasks}
@@ -112,7 +118,7 @@ class MaintenanceScheduler:
         left behind by a stopped gateway would silently prevent the step from running.
         """
         async with self._locks[name]:
-            await self._run_unless_paused(self._tasks[name])
+            await self._run_and_record(name, self._tasks[name])
 
     @property
     def busy_tasks(self) -> list[str]:
@@ -168,7 +174,7 @@ class MaintenanceScheduler:
         try:
             async with self._locks[name]:
                 if task.lease is None or await self._leases.holds(task.lease):
-                    has_more = await self._run_unless_paused(task)
+                    has_more = await self._run_and_record(name, task)
         except CloudError as error:
             if self._failures.get(name) != error.code:
                 log.warning("maintenance (%s): %s", name, error)
@@ -180,10 +186,19 @@ class MaintenanceScheduler:
             self._failures.pop(name, None)
         return has_more
 
-    async def _run_unless_paused(self, task: MaintenanceTask) -> bool:
-        if task.is_pausable and await self._paused():
-            return False
-        return bool(await task.step())
+    async def _run_and_record(self, name: str, task: MaintenanceTask) -> bool:
+        """Run one step unless the task is paused, and record the outcome for the admin."""
+        try:
+            is_paused = task.is_pausable and await self._paused()
+            has_more = not is_paused and bool(await task.step())
+        except Exception as error:
+            await self._recorder.record_failure(name, task, TaskError.from_exception(error))
+            raise
+        if not is_paused and (caught_error := task.get_error()):
+            await self._recorder.record_failure(name, task, caught_error)
+        else:
+            await self._recorder.record_run(name, task, was_paused=is_paused)
+        return has_more
 
 
 async def _wait_for(wanted: asyncio.Event, seconds: float) -> None:

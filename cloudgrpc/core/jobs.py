@@ -95,6 +95,10 @@ DELETION = JobKind("deletion", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
 # The kinds for which every failed attempt costs a download. Delayed emails and SMS messages have their own warnings.
 DOWNLOADING_KINDS = (PREVIEW, VIDEO_COPY, DIGEST)
 
+# The kinds that only change the database. They have no warning of their own, so a task that runs them counts as failing
+# until its failed jobs have succeeded.
+DATABASE_KINDS = (REWIND, MASS_CHANGE, CONTINUATION, COPY)
+
 KINDS = {
     kind.name: kind
     for kind in (PREVIEW, VIDEO_COPY, DIGEST, SIDECAR, EMAIL, SMS, REWIND, MASS_CHANGE, CONTINUATION, COPY, DELETION)

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 3550c253175a2637a6973800fa0804c47bd2c2956299530b995d16ceb27ae4ec
+# sha256 of the proto: 8d9b225026b4663b3d8269e55ee8d05a14f57ba9bdadb52a928a2f71a227573d

@@ -17049,6 +17049,7 @@ class SystemStatusResponse(_message.Message):
     HAS_NO_SALES_FIELD_NUMBER: _builtins.int
     ACCEPTED_RISK_FIELD_NUMBER: _builtins.int
     HAS_SHARED_SPACE_FIELD_NUMBER: _builtins.int
+    TASK_ERRORS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     global_capacity_bytes: _builtins.int
     """total across all nodes"""
@@ -17146,6 +17147,10 @@ class SystemStatusResponse(_message.Message):
     def day(self) -> _containers.RepeatedCompositeFieldContainer[Global___TrafficSpan]:
         """the last 48 half-hour periods on this gateway, ending with the current one"""
 
+    @_builtins.property
+    def task_errors(self) -> _containers.RepeatedCompositeFieldContainer[Global___TaskErrors]:
+        """maintenance tasks that are failing, or recovered in the last 24 hours"""
+
     def __init__(
         self,
         *,
@@ -17194,16 +17199,62 @@ class SystemStatusResponse(_message.Message):
         has_no_sales: _builtins.bool = ...,
         accepted_risk: _builtins.str = ...,
         has_shared_space: _builtins.bool = ...,
+        task_errors: _abc.Iterable[Global___TaskErrors] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes", "chunks", b"chunks", "disk", b"disk", "zone_safe_bytes", b"zone_safe_bytes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes", "accepted_risk", b"accepted_risk", "asked_at", b"asked_at", "backup_lag_s", b"backup_lag_s", "backup_made_at", b"backup_made_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "concerns", b"concerns", "currency", b"currency", "database", b"database", "day", b"day", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "has_no_sales", b"has_no_sales", "has_shared_space", b"has_shared_space", "is_backup_elsewhere", b"is_backup_elsewhere", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today", b"revenue_today", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings", "zone_safe_bytes", b"zone_safe_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes", "accepted_risk", b"accepted_risk", "asked_at", b"asked_at", "backup_lag_s", b"backup_lag_s", "backup_made_at", b"backup_made_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "concerns", b"concerns", "currency", b"currency", "database", b"database", "day", b"day", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "has_no_sales", b"has_no_sales", "has_shared_space", b"has_shared_space", "is_backup_elsewhere", b"is_backup_elsewhere", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today", b"revenue_today", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "task_errors", b"task_errors", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings", "zone_safe_bytes", b"zone_safe_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__zone_safe_bytes: _TypeAlias = _typing.Literal["zone_safe_bytes"]  # noqa: Y015
     _WhichOneofArgType__zone_safe_bytes: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType__zone_safe_bytes) -> _WhichOneofReturnType__zone_safe_bytes | None: ...
 
 Global___SystemStatusResponse: _TypeAlias = SystemStatusResponse  # noqa: Y015
+
+@_typing.final
+class TaskErrors(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TASK_FIELD_NUMBER: _builtins.int
+    GATEWAY_FIELD_NUMBER: _builtins.int
+    ERROR_COUNT_FIELD_NUMBER: _builtins.int
+    CONSECUTIVE_ERRORS_FIELD_NUMBER: _builtins.int
+    FAILING_SINCE_FIELD_NUMBER: _builtins.int
+    LAST_ERROR_FIELD_NUMBER: _builtins.int
+    LAST_ERROR_CODE_FIELD_NUMBER: _builtins.int
+    LAST_ERROR_AT_FIELD_NUMBER: _builtins.int
+    task: _builtins.str
+    gateway: _builtins.str
+    """where the last error happened"""
+    error_count: _builtins.int
+    consecutive_errors: _builtins.int
+    """0 if the task has recovered"""
+    failing_since: _builtins.str
+    """"" if the task has recovered"""
+    last_error: _builtins.str
+    """in English; the gateway's log has the details"""
+    last_error_code: _builtins.str
+    """an error code, or the name of an unexpected exception"""
+    last_error_at: _builtins.str
+    def __init__(
+        self,
+        *,
+        task: _builtins.str = ...,
+        gateway: _builtins.str = ...,
+        error_count: _builtins.int = ...,
+        consecutive_errors: _builtins.int = ...,
+        failing_since: _builtins.str = ...,
+        last_error: _builtins.str = ...,
+        last_error_code: _builtins.str = ...,
+        last_error_at: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["consecutive_errors", b"consecutive_errors", "error_count", b"error_count", "failing_since", b"failing_since", "gateway", b"gateway", "last_error", b"last_error", "last_error_at", b"last_error_at", "last_error_code", b"last_error_code", "task", b"task"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TaskErrors: _TypeAlias = TaskErrors  # noqa: Y015
 
 @_typing.final
 class Concern(_message.Message):

@@ -18,6 +18,7 @@ from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import rejected
 from support.cluster import LocalCluster
 from support.database_snapshot import DatabaseSnapshot
+from support.faults.failing_tasks import allow_updates, fail_for_minutes, reject_updates
 from support.program import free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.settings import IDLE
@@ -62,6 +63,25 @@ def test_bulk_invite_sends_valid_entries_and_keeps_ambiguous_one_for_correction(
 def test_overview_shows_compression_savings(two_nodes, console):
     two_nodes.enroll("alice@example.org").upload("zeros", bytes(3 << 20))
     console(two_nodes).sees("Compression is saving 6 MB on the nodes.")
+
+
+def test_overview_shows_failing_task_until_it_recovers(movable_cluster, console):
+    cluster = movable_cluster
+    alice = cluster.enroll("alice@example.org")
+    alice.delete(alice.upload("old.txt", b"old").file_id)
+    reject_updates(cluster, "entry", "purged_at")
+    cluster.pass_time(31 * 86_400)
+    fail_for_minutes(cluster, "old trash")
+    tab = console(cluster)
+    expect(tab.page.get_by_text("The maintenance task “old trash” keeps failing")).to_be_visible()
+    row = tab.page.get_by_role("row").filter(has_text="old trash")
+    expect(row).to_contain_text("Failing since")
+    expect(row).to_contain_text("IntegrityError")
+
+    allow_updates(cluster, "entry")
+    cluster.run_round("old trash")
+    expect(row).to_contain_text("Recovered")
+    expect(tab.page.get_by_text("keeps failing")).to_have_count(0)
 
 
 def test_console_restores_outdated_database_from_nodes(make_cluster, console):

@@ -12,6 +12,7 @@ import pytest
 from cloudgrpc.actions.activity import ActivityMonitor
 from cloudgrpc.actions.leases import MAINTENANCE_LEASE, Leases
 from cloudgrpc.actions.maintenance import SLEEP_INTERVALS, MaintenanceScheduler, MaintenanceTask, periodic
+from cloudgrpc.actions.monitoring.task_errors import TaskErrorRecorder
 from cloudgrpc.core import jobs
 from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta.clock import liveness
@@ -43,7 +44,14 @@ class Gateway:
         }
         leases = Leases(database.database, [MAINTENANCE_LEASE], ROUND_S, self._activity.wake)
         never = partial(asyncio.sleep, 0, result=False)
-        self._upkeep = MaintenanceScheduler(tasks, self._activity, leases, round_s=ROUND_S, paused=never)
+        self._upkeep = MaintenanceScheduler(
+            tasks,
+            self._activity,
+            leases,
+            TaskErrorRecorder(database.database, "gateway"),
+            round_s=ROUND_S,
+            paused=never,
+        )
         self.running = asyncio.create_task(self._upkeep.run())
 
     async def advance(self, rounds: int) -> Counter[str]:

@@ -19,6 +19,7 @@ from cloudgrpc.chunks.base import require_checksum
 from cloudgrpc.chunks.replicated import ReplicatedStore, get_first_intact
 from cloudgrpc.chunks.sealed_store import build_chunk
 from cloudgrpc.core.encryption.sealing import ContentCipher
+from cloudgrpc.core.monitoring.task_errors import TaskError
 from cloudgrpc.core.nodes.health import LOW_SPACE_FRACTION
 from cloudgrpc.core.replication import placement
 from cloudgrpc.errors import CloudError, CopiesUnreachable, DatabaseUnavailable, QuorumMissed
@@ -72,12 +73,17 @@ class BackgroundEncryptor:
         # Errors from the current run.
         self._failures: list[CloudError] = []
 
+    def get_error(self) -> TaskError | None:
+        """Return the last error from the latest attempt to encrypt data."""
+        return TaskError.from_exception(self._failures[-1]) if self._failures else None
+
     async def round(self) -> None:
         """Spend up to `MAX_RUN_S` encrypting any remaining unencrypted data."""
         if not sealing.is_encryption_enabled():
             return
         progress = await self._db.read(plain_data.read_progress)
         if not progress.is_left:
+            self._failures.clear()
             if progress.is_begun and await self._db.run(plain_data.record_completion):
                 log.info("all stored data is now encrypted")
             return

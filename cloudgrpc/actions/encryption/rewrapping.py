@@ -5,6 +5,8 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.monitoring.task_errors import TaskError
+from cloudgrpc.errors import KeyDamaged
 from cloudgrpc.meta.encryption import master_keys, sealing
 from cloudgrpc.system import clock
 
@@ -27,6 +29,11 @@ class KeyRewrapper:
         # The ID of the master key that was current at the last scan.
         self._last_key = ""
         self._rest_until = 0.0
+        self._error: TaskError | None = None
+
+    def get_error(self) -> TaskError | None:
+        """Return why the last scan couldn't rewrap every key."""
+        return self._error
 
     async def round(self) -> None:
         """Rewrap every account key that still uses an older master key.
@@ -46,11 +53,14 @@ class KeyRewrapper:
             total_failed = total_failed + failed
         if not total_failed:
             await self._db.run(sealing.record_rotation, current)
+            self._error = None
         else:
-            log.error(
-                "keys for %d accounts are damaged or wrapped with a master key that this gateway doesn't have",
-                total_failed,
+            message = (
+                f"keys for {total_failed} accounts are damaged or wrapped with a master key that this gateway doesn't "
+                "have"
             )
+            log.error("maintenance (key rewrapping): %s", message)
+            self._error = TaskError(KeyDamaged.code, message)
         if total_rewrapped:
             log.info("rewrapped keys for %d accounts with master key %s", total_rewrapped, current)
         self._last_key = current

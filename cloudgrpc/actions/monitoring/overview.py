@@ -14,12 +14,12 @@ from cloudgrpc.core.replication.placement import promised_copies
 from cloudgrpc.meta import connection
 from cloudgrpc.meta.accounts import overcommit, site
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.monitoring import overview
+from cloudgrpc.meta.monitoring import overview, task_errors
 from cloudgrpc.system import clock
 from cloudgrpc.system.machine_clocks import clock_id
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
+    from collections.abc import Awaitable, Callable, Sequence
 
     from cloudgrpc import config
     from cloudgrpc.actions.monitoring.cluster_totals import ClusterTotalsReader
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
+    from cloudgrpc.core.monitoring.task_errors import TaskErrors
     from cloudgrpc.core.nodes.health import NodeHealth
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
     from cloudgrpc.meta.db import Database
@@ -97,6 +98,7 @@ class ClusterStatus:
     encrypts: bool
     health: float
     warnings: list[AdminWarning]
+    task_errors: Sequence[TaskErrors]
     database: str
     disk_used_bytes: int
     copies_promised: int
@@ -193,6 +195,7 @@ class StatusCollector:
             copies_accepted=self._overcommit_policy.accepted_copies,
             sells=site_settings.sells,
             has_shared_quotas=self._overcommit_policy.has_shared_quotas,
+            task_errors=await self._db.read(task_errors.list_current),
         )
         # Nodes are expected to leave a stopped server, so don't report that as a node problem.
         stopped_warning = ServerReplaced() if totals.is_replaced else ServerMoveInProgress()
@@ -212,6 +215,7 @@ class StatusCollector:
             encrypts=sealing.is_encryption_enabled(),
             health=cluster_health.compute_score(facts),
             warnings=[stopped_warning] if totals.is_stopped else cluster_health.list_warnings(facts),
+            task_errors=facts.task_errors,
             disk_used_bytes=facts.used_bytes,
             copies_promised=facts.copies_promised,
             accepted_risk=cluster_health.get_accepted_risk(facts),

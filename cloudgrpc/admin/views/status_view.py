@@ -100,6 +100,7 @@ def _format_lines(status: pb.SystemStatusResponse, address: str, now: datetime) 
         yield "Accepted risk", RISK_MESSAGES[status.accepted_risk], ""
     yield "Repair", status_text.describe_repair(status.chunks), ""
     yield "Backup", _describe_backup(status, now), ""
+    yield from _format_task_errors(status)
     yield "Encrypted", status_text.describe_encryption(status), ""
     span = status_text.describe_speed_period(status)
     for label, now_bytes_s, values in (
@@ -126,6 +127,17 @@ def _describe_backup(status: pb.SystemStatusResponse, now: datetime) -> str:
     return f"nodes are up to date as of {render.local_time(status.backup_made_at)}"
 
 
+def _format_task_errors(status: pb.SystemStatusResponse) -> Iterator[tuple[str, str, str]]:
+    for number, record in enumerate(status.task_errors):
+        yield "" if number else "Task errors", _describe_task_errors(record), YELLOW if record.failing_since else ""
+
+
+def _describe_task_errors(record: pb.TaskErrors) -> str:
+    state = f"failing since {render.local_time(record.failing_since)}" if record.failing_since else "recovered"
+    count = "1 error" if record.error_count == 1 else f"{record.error_count:,} errors"
+    return render.printable(f"{record.task}: {state}, {count}, last on {record.gateway}: {record.last_error}")
+
+
 def _format_usage_bar(part: int, whole: int) -> str:
     bar = charts.draw_meter(part, whole, BAR_WIDTH)
     return f"{bar}  {charts.format_usage(part, whole)}, {format_percent(part, whole)}"
@@ -139,6 +151,7 @@ def to_json(status: pb.SystemStatusResponse) -> dict[str, object]:
     mode: "open", "moving", or "restored" while the gateway is read-only after a restore.
     accepted_risk: the smallest failure that a single-machine server wouldn't survive: "disk", "machine" or null.
     warning_codes: a stable code for each warning.
+    task_errors: the maintenance tasks that are failing, or recovered in the last 24 hours.
     backup_made_at: the nodes have every change up to this time.
     backup_lag_s: how long a later change has been waiting to be backed up.
     pool: used_bytes here is what counts towards quotas.
@@ -157,6 +170,19 @@ def to_json(status: pb.SystemStatusResponse) -> dict[str, object]:
         "can_write": status.can_write,
         "warnings": list(status.warnings),
         "warning_codes": [warning.coded.code or warning.kind for warning in status.concerns],
+        "task_errors": [
+            {
+                "task": record.task,
+                "gateway": record.gateway,
+                "error_count": record.error_count,
+                "consecutive_errors": record.consecutive_errors,
+                "failing_since": record.failing_since or None,
+                "last_error": record.last_error,
+                "last_error_code": record.last_error_code,
+                "last_error_at": record.last_error_at,
+            }
+            for record in status.task_errors
+        ],
         "accepted_risk": status.accepted_risk or None,
         "backup_made_at": status.backup_made_at or None,
         "backup_lag_s": status.backup_lag_s,

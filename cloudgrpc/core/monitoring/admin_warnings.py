@@ -33,8 +33,13 @@ class AdminWarning(Entry):
 
     @property
     def kind(self) -> str:
-        """The part of the code before the dot. Warnings with the same kind and node form a single alert."""
+        """The part of the code before the dot. Warnings with the same kind and subject form a single alert."""
         return self.code.partition(".")[0]
+
+    @property
+    def subject(self) -> str:
+        """What the warning is about, if several warnings of its kind can apply at the same time."""
+        return self.node_id
 
     @property
     def message(self) -> str:
@@ -455,6 +460,20 @@ class JobsFailing(AdminWarning):
     hint = "To look for a node with an unstable connection, run: cloudgrpc admin --nodes"
     count: int
     details: str
+
+
+class TaskFailing(AdminWarning):
+    # The text leaves out the error count, because an alert is saved again whenever its text changes.
+    code = "task_failing"
+    words = "The maintenance task “{task}” keeps failing."
+    hint = "Last error: {error}. For details, check the gateway's log on {gateway}."
+    task: str
+    gateway: str
+    error: str
+
+    @property
+    def subject(self) -> str:
+        return f"task:{self.task}"
 
 
 class EmailFailing(AdminWarning):

@@ -79,7 +79,7 @@ class Alert(Struct, frozen=True):
 
 
 class AlertState(Struct, frozen=True):
-    """The alerts, keyed by kind and node, and when messages were last sent.
+    """The alerts, keyed by kind and subject, and when messages were last sent.
 
     `told_at` is the time of the last alert message, and `reported_at` is the time of the last weekly report.
     """
@@ -172,7 +172,7 @@ def observe(state: AlertState, warnings: Collection[AdminWarning], now: int, res
     # Heartbeats can't be recorded while the database is failing, so new warnings about nodes would be false.
     is_database_down = any(isinstance(warning, DatabaseFailing) for warning in warnings)
     for warning in warnings:
-        key = f"{warning.kind} {warning.node_id}"
+        key = f"{warning.kind} {warning.subject}"
         if is_database_down and key not in alerts and (warning.node_id or warning.kind in NODE_DOWN_EFFECTS):
             continue
         in_grace_period = resumed_at > 0 and now < resumed_at + CLOCK_GRACE_PERIOD_US

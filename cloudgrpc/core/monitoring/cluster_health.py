@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.monitoring import admin_warnings
+from cloudgrpc.core.monitoring import admin_warnings, task_errors
 from cloudgrpc.core.nodes import problems
 from cloudgrpc.core.replication.pool import PoolUsage, outgrown_node_ids
 from cloudgrpc.core.units import format_percent
@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
+    from cloudgrpc.core.monitoring.task_errors import TaskErrors
     from cloudgrpc.core.nodes.certificate_expiry import ExpiringCertificate
     from cloudgrpc.core.nodes.problems import NodeProblem
 
@@ -125,6 +126,7 @@ class ClusterHealthInputs:
     # Whether accounts share the cluster's space, in which case the sum of their quotas is unlimited.
     has_shared_quotas: bool = False
     has_other_gateways: bool = False
+    task_errors: Sequence[TaskErrors] = ()
 
     @property
     def used_bytes(self) -> int:
@@ -166,7 +168,9 @@ def get_accepted_risk(facts: ClusterHealthInputs) -> AcceptedRisk | None:
 
 def list_warnings(facts: ClusterHealthInputs) -> list[AdminWarning]:
     """Return all warnings about the cluster, most severe first."""
-    return sorted(_iter_warnings(facts), key=_rank)
+    warnings = list(_iter_warnings(facts))
+    warnings += task_errors.list_warnings(facts.task_errors, warnings)
+    return sorted(warnings, key=_rank)
 
 
 def _rank(warning: AdminWarning) -> int:

@@ -23,7 +23,7 @@ from cloudgrpc.meta.jobs.models import Job
 from cloudgrpc.meta.models import first_rows, new_id
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from cloudgrpc.core.jobs import JobKind
 
@@ -283,6 +283,12 @@ def count_failing() -> Any:
     has_failed_often = Job.failed_attempts >= SQL(str(jobs.WARNING_ATTEMPTS))
     is_downloading = Job.kind.in_([kind.name for kind in jobs.DOWNLOADING_KINDS])
     return _select_failure_counts(has_failed_often & is_downloading & Job.given_up_at.is_null())
+
+
+def has_failed_jobs(kinds: Sequence[JobKind]) -> bool:
+    """Return whether a job of one of these kinds has failed and will be retried."""
+    has_kind = Job.kind.in_([kind.name for kind in kinds])
+    return Job.select().where(has_kind, Job.failed_attempts > 0, Job.given_up_at.is_null()).exists()
 
 
 # Jobs that were given up

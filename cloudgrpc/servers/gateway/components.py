@@ -675,9 +675,9 @@ class DatabaseComponents:
         nodes = gateway.cluster.nodes
         self.master_keys = MasterKeys(database)
         rewrapper = KeyRewrapper(database)
-        registry.add({"key rewrapping": MaintenanceTask(rewrapper.round)})
+        registry.add({"key rewrapping": MaintenanceTask(rewrapper.round, get_error=rewrapper.get_error)})
         encryptor = BackgroundEncryptor(database, nodes, config, gateway.get_transfer_load)
-        registry.add({"sealing": MaintenanceTask(encryptor.round)})
+        registry.add({"sealing": MaintenanceTask(encryptor.round, get_error=encryptor.get_error)})
         registry.add({"upgrade backups": MaintenanceTask(partial(upgrade_backups.delete_expired, database, config))})
         self.backups = Backups(database, config.data_folder, nodes, gateway.restore_mode)
         keys = self_backup.sealing_keys(config)

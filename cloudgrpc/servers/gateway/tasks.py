@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import socket
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.leases import MAINTENANCE_LEASE, Leases
 from cloudgrpc.actions.maintenance import MaintenanceScheduler, periodic
+from cloudgrpc.actions.monitoring.task_errors import TaskErrorRecorder
 from cloudgrpc.actions.nodes.failure_detector import FailureDetector
 from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.monitoring.alerts import AlertSender
+    from cloudgrpc.config import Config
     from cloudgrpc.servers.gateway.components import GatewayComponents
 
 
@@ -28,9 +31,15 @@ def build_maintenance(components: GatewayComponents) -> MaintenanceScheduler:
     database = components.dependencies.database
     registry = components.registry
     round_s = config.upkeep.round_s
+    recorder = TaskErrorRecorder(database, _name_process(config))
+
+    def on_lease_gained() -> None:
+        components.activity.wake()
+        recorder.reload()
+
     # Every gateway takes the leases in the same order, so that two of them can't deadlock.
     lease_names = dict.fromkeys([MAINTENANCE_LEASE, *(task.lease for task in registry.tasks.values() if task.lease)])
-    leases = Leases(database, list(lease_names), round_s, on_gain=components.activity.wake)
+    leases = Leases(database, list(lease_names), round_s, on_gain=on_lease_gained)
     node_watch = periodic(FailureDetector(database, components.cluster.nodes, leases, round_s).run_once)
 
     tasks = dict(registry.process_tasks)
@@ -42,8 +51,14 @@ def build_maintenance(components: GatewayComponents) -> MaintenanceScheduler:
         tasks["alerts"] = periodic(partial(_run_alerts, components.monitoring.alerts, leases))
         tasks |= registry.tasks
     return MaintenanceScheduler(
-        tasks, components.activity, leases, round_s=round_s, paused=components.database.is_paused
+        tasks, components.activity, leases, recorder, round_s=round_s, paused=components.database.is_paused
     )
+
+
+def _name_process(config: Config) -> str:
+    """Return a name that tells the admin which gateway's log to read, and that stays the same after a restart."""
+    address = f"{socket.gethostname()}:{config.gateway.port}"
+    return address if config.gateway.number == 1 else f"{address} (process {config.gateway.number})"
 
 
 async def _run_alerts(alerts: AlertSender, leases: Leases) -> None:

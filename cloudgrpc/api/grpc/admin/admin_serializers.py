@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.monitoring.overview import ClusterStatus, NodeView
     from cloudgrpc.actions.monitoring.speeds import SpeedMonitor, TransferSpeed
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
+    from cloudgrpc.core.monitoring.task_errors import TaskErrors
     from cloudgrpc.meta.accounts.sessions import ActiveSession
     from cloudgrpc.meta.accounts.users import UserDetails, UserSummary
 
@@ -59,6 +60,7 @@ def status(overview: ClusterStatus, speeds: SpeedMonitor, started_at: int) -> pb
         payments_attention=figures.payments_attention,
         warnings=[warning.message for warning in overview.warnings],
         concerns=map(_warning_message, overview.warnings),
+        task_errors=map(_task_errors_message, overview.task_errors),
         day=[
             pb.TrafficSpan(began_at=rfc3339(start_s * 1_000_000), up_bytes=up, down_bytes=down)
             for start_s, (up, down) in speeds.day.items()
@@ -79,6 +81,19 @@ def status(overview: ClusterStatus, speeds: SpeedMonitor, started_at: int) -> pb
         backup_lag_s=figures.backups.lag_us / 1e6,
         is_backup_elsewhere=figures.backups.is_elsewhere,
         disk=pb.DiskSpace(used_bytes=overview.disk_used_bytes, saved_bytes=overview.count.saved_bytes, **overview.disk),
+    )
+
+
+def _task_errors_message(record: TaskErrors) -> pb.TaskErrors:
+    return pb.TaskErrors(
+        task=record.task,
+        gateway=record.gateway,
+        error_count=record.error_count,
+        consecutive_errors=record.consecutive_errors,
+        failing_since=rfc3339(record.failing_since if record.consecutive_errors else None),
+        last_error=record.last_error.message,
+        last_error_code=record.last_error.code,
+        last_error_at=rfc3339(record.last_error_at),
     )
 
 

@@ -2060,6 +2060,7 @@ export interface SystemStatusResponse {
   hasNoSales?: boolean;
   acceptedRisk?: string;
   hasSharedSpace?: boolean;
+  taskErrors?: TaskErrors[];
 }
 
 export interface ChunkCounts {
@@ -2111,6 +2112,17 @@ export interface TrafficSpan {
   beganAt?: string;
   upBytes?: string;
   downBytes?: string;
+}
+
+export interface TaskErrors {
+  task?: string;
+  gateway?: string;
+  errorCount?: string;
+  consecutiveErrors?: string;
+  failingSince?: string;
+  lastError?: string;
+  lastErrorCode?: string;
+  lastErrorAt?: string;
 }
 
 export interface StreamEventsRequest {
@@ -3795,6 +3807,7 @@ export interface Concerns {
   "sms_waiting": { node_id: string; hours: number };
   "jobs_given_up": { node_id: string; count: number; details: string };
   "jobs_failing": { node_id: string; count: number; details: string };
+  "task_failing": { node_id: string; task: string; gateway: string; error: string };
   "mail": { node_id: string; error: string };
   "campay": { node_id: string; error: string };
   "proxy.untrusted": { node_id: string; host: string; error: string };

@@ -47,7 +47,12 @@ const FIX_BUTTONS: { [Code in keyof Catalogue]?: () => JSX.Element } = {
 export function Warnings(): JSX.Element {
   return (
     <ul class="items">
-      {cluster.value.concerns?.map((warning) => <Warning key={`${warning.kind} ${warning.nodeId}`} {...warning} />)}
+      {cluster.value.concerns?.map((warning) => (
+        <Warning
+          key={`${warning.kind} ${warning.nodeId} ${warning.kind === "task_failing" ? warning.title : ""}`}
+          {...warning}
+        />
+      ))}
     </ul>
   );
 }

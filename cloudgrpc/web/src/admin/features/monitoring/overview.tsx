@@ -13,6 +13,7 @@ import { NodeTable } from "../nodes/index.ts";
 import { Warnings } from "./admin_warnings.tsx";
 import { healthText, riskText } from "./health.ts";
 import { StoragePool } from "./pool.tsx";
+import { TaskErrorList } from "./task_errors.tsx";
 
 export function OverviewPage(): JSX.Element {
   const status = cluster.value;
@@ -47,6 +48,7 @@ export function OverviewPage(): JSX.Element {
           />
         </div>
       </section>
+      <TaskErrorList />
       <StoragePool />
       <Section isPart title={t("Nodes")}>
         <NodeTable />
