@@ -22,7 +22,7 @@ from cloudgrpc.terminal.language import tr, translate, trn
 from cloudgrpc.text import numbers
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
 
 PATH = HOME / "config.toml"
 MAX_LISTED_CHANGES = 5
@@ -54,22 +54,26 @@ class SettingsFile:
         for key, value in values.items():
             before = _parse_values(self.text)
             expected = before | {(section, key): value}
-            if expected == before:
-                continue
-            # Only accept an edit if the parser that the services use sees exactly this one change.
+            if expected != before:
+                text = self.text if (section, key) in before else _uncomment_default(self.text, section, key)
+                self.text = self._edit(text, section, key, expected)
+
+    def _edit(self, text: str, section: str, key: str, expected: dict[config.Key, object]) -> str:
+        """Return `text` with the key set to its value in `expected`. Raises: SettingsWrong."""
+        for start, end in _find_editable_spans(text, section):
             with suppress(SettingsWrong, TOMLKitError, TypeError):
-                text = _with_value(self.text, section, key, value)
-                if _parse_values(text) == expected:
-                    self.text = text
-                    continue
-            raise SettingsWrong(
-                faults=tr(
-                    "{path}: [{section}] {key}: can't be changed automatically; edit it in the file",
-                    path=self.path,
-                    section=section,
-                    key=key,
-                )
+                edited = text[:start] + _with_value(text[start:end], section, key, expected[section, key]) + text[end:]
+                # Only accept an edit if the parser that the services use sees exactly this one change.
+                if _parse_values(edited) == expected:
+                    return edited
+        raise SettingsWrong(
+            faults=tr(
+                "{path}: [{section}] {key}: can't be changed automatically; edit it in the file",
+                path=self.path,
+                section=section,
+                key=key,
             )
+        )
 
     def put_missing(self, section: str, **values: object) -> None:
         self.put(section, **{key: value for key, value in values.items() if not self.has(section, key)})
@@ -138,8 +142,18 @@ def _parse_values(text: str, path: Path = PATH) -> dict[config.Key, object]:
     }
 
 
+def _find_editable_spans(text: str, section: str) -> Iterator[tuple[int, int]]:
+    """Yield the span of the section, and then of the whole text, in case the section is written in an unusual way.
+
+    tomlkit is too slow to parse the whole file for every key.
+    """
+    if match := re.search(rf"(?ms)^\[{section}\].*?(?=^\[|\Z)", text):
+        yield match.span()
+    yield 0, len(text)
+
+
 def _with_value(text: str, section: str, key: str, value: object) -> str:
-    document = tomlkit.parse(_uncomment_default(text, section, key))
+    document = tomlkit.parse(text)
     if section not in document:
         document[section] = tomlkit.table()
     document.get(section, {})[key] = _to_toml_item(value)
@@ -148,8 +162,6 @@ def _with_value(text: str, section: str, key: str, value: object) -> str:
 
 def _uncomment_default(text: str, section: str, key: str) -> str:
     """Uncomment the default of an unset key, so that its value ends up below its explanation."""
-    if (section, key) in _parse_values(text):
-        return text
     # Several sections may have a key of this name.
     for match in re.finditer(rf"(?m)^# (?={key} = )", text):
         uncommented = text[: match.start()] + text[match.end() :]
