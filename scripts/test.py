@@ -1,8 +1,8 @@
 """Set everything up, then run the checks and tests.
 
-With no arguments, this runs the checks, the quick tests on SQLite, and one scenario per topic against a real cluster.
-That takes five to ten minutes on two cores. With topics, paths or other pytest arguments such as -k WORD, it runs only
-the selected tests, including slow ones, and skips the checks.
+With no arguments, this runs ruff, the quick tests on SQLite, and one scenario per topic against a real cluster. That
+takes under five minutes on two cores. With topics, paths or other pytest arguments such as -k WORD, it runs only the
+selected tests, including slow ones, and skips the checks.
 
 Tests that need a program such as Chromium or rclone are skipped if it's missing, unless the CI variable is set. A
 check's output is only shown if it fails. The last line is `N passed, N failed`, counting both checks and tests, and the
@@ -58,6 +58,9 @@ PARALLEL_ARGS = ["-n", str(WORKERS), "--dist", "loadfile", "--no-loadscope-reord
 # Each slow `setup` test takes minutes and has its own machines, so keeping a file together would leave workers idle.
 SETUP_PARALLEL_ARGS = ["-n", str(WORKERS), "--dist", "worksteal"]
 
+# The checks in the default run. `--rest` runs the others.
+FAST_CHECKS = ("ruff format", "ruff check", "test collection")
+
 SLOWEST_TESTS = 20
 SLOWEST_FILES = 10
 MAX_MODULE_LINES = 600  # longer modules are reported, as they may be doing two jobs
@@ -93,12 +96,22 @@ def list_checks() -> dict[str, list[str]]:
     }
 
 
-def run_checks() -> Counter[str]:
-    print(f"Running {len(list_checks())} checks …", flush=True)
+def select_checks(flags: list[str]) -> dict[str, list[str]]:
+    """Return the checks for these tier flags. The default run and `--rest` run each check once between them."""
+    checks = list_checks()
+    if not flags:
+        return {name: checks[name] for name in FAST_CHECKS}
+    if flags == ["--rest"]:
+        return {name: command for name, command in checks.items() if name not in FAST_CHECKS}
+    return checks
+
+
+def run_checks(checks: dict[str, list[str]]) -> Counter[str]:
+    print(f"Running {len(checks)} checks …", flush=True)
     results: Counter[str] = Counter()
     # Run two checks at the same time, because most of them use only one core.
     with ThreadPoolExecutor(2) as pool:
-        running = [pool.submit(run_check, name, command) for name, command in list_checks().items()]
+        running = [pool.submit(run_check, name, command) for name, command in checks.items()]
         for check in as_completed(running):
             passed, output = check.result()
             results["passed" if passed else "failed"] += 1
@@ -160,7 +173,7 @@ def run_pytest(words: list[str], folder: Path) -> Counter[str]:
     cases = read_report(report)
     if cases:
         print(format_file_times(cases))
-        print(format_topic_times(cases, topics.CI_BUDGETS_S if "--rest" in words else {}), flush=True)
+        print(format_topic_times(cases), flush=True)
     results = Counter(case.outcome for case in cases)
     # A non-zero exit code with no failed tests is still a failure: pytest found no tests, got a bad argument, or
     # crashed.
@@ -183,11 +196,11 @@ def _wait(process: subprocess.Popen[bytes]) -> int:
 
 @dataclass(frozen=True)
 class CaseResult:
-    """The result of one test. Its time includes setting up any fixtures that it was the first to use."""
+    """The result of one test. The last test of each file has the CPU time of the whole file and its processes."""
 
     module: str  # such as "payments.shop.test_plans"
     outcome: str
-    seconds: float
+    cpu_s: float
 
     @property
     def topic(self) -> str:
@@ -200,11 +213,15 @@ def read_report(report: Path) -> list[CaseResult]:
         return []
     # The file was written by pytest, so it is safe to parse.
     elements = ET.parse(report).iter("testcase")  # noqa: S314
-    return [CaseResult(_module(element), _outcome(element), float(element.get("time", 0))) for element in elements]
+    return [CaseResult(_module(element), _outcome(element), _read_cpu_s(element)) for element in elements]
 
 
 def _module(case: ET.Element) -> str:
     return case.get("classname", "").removeprefix("tests.")
+
+
+def _read_cpu_s(case: ET.Element) -> float:
+    return sum(float(item.attrib["value"]) for item in case.iter("property") if item.get("name") == "cpu_s")
 
 
 def _outcome(case: ET.Element) -> str:
@@ -215,22 +232,19 @@ def _outcome(case: ET.Element) -> str:
 
 
 def format_file_times(cases: list[CaseResult]) -> str:
-    """Return a table of the slowest test files."""
-    seconds = _total_seconds((case.module, case.seconds) for case in cases)
+    """Return a table of the test files that used the most CPU time."""
+    seconds = _total_seconds((case.module, case.cpu_s) for case in cases)
     rows = [f"{module:56} {total:8.1f}" for module, total in list(seconds.items())[:SLOWEST_FILES]]
-    return "\n".join([f"{'file':56} {'seconds':>8}", *rows])
+    return "\n".join([f"{'file':56} {'CPU s':>8}", *rows])
 
 
-def format_topic_times(cases: list[CaseResult], budgets_s: dict[str, int]) -> str:
-    """Return a table of topics, slowest first. Workers run in parallel, so the sum exceeds the elapsed time."""
+def format_topic_times(cases: list[CaseResult]) -> str:
+    """Return a table of each topic's CPU time, largest first, and the total."""
     counts = Counter(case.topic for case in cases)
-    rows = [f"{'topic':16} {'tests':>6} {'seconds':>8}" + (f" {'budget':>7}" if budgets_s else "")]
-    for topic, total in _total_seconds((case.topic, case.seconds) for case in cases).items():
-        row = f"{topic:16} {counts[topic]:6} {total:8.1f}"
-        if topic in budgets_s:
-            row += f" {budgets_s[topic]:7}" + ("  over budget" if total > budgets_s[topic] else "")
-        rows.append(row)
-    return "\n".join(rows)
+    seconds = _total_seconds((case.topic, case.cpu_s) for case in cases)
+    rows = [f"{topic:16} {counts[topic]:6} {total:8.1f}" for topic, total in seconds.items()]
+    total_row = f"{'total':16} {len(cases):6} {sum(seconds.values()):8.1f}"
+    return "\n".join([f"{'topic':16} {'tests':>6} {'CPU s':>8}", *rows, total_row])
 
 
 def _total_seconds(times: Iterable[tuple[str, float]]) -> dict[str, float]:
@@ -296,17 +310,14 @@ def main(words: list[str]) -> int:
     minutes, seconds = divmod(round(time.perf_counter() - started), 60)
     print(f"The run took {minutes} min {seconds} s.")
     if not words:
-        print("For more tests, on both databases, run: python3 scripts/test.py --full")
+        print("For the type checks and more tests, on both databases, run: python3 scripts/test.py --full")
     print(format_summary(results))
     return 1 if results["failed"] else 0
 
 
 def run_tiers(flags: list[str], folder: Path) -> Counter[str]:
     """Run the checks and all tests of the tiers with these flags. Without flags, run the default tier."""
-    results: Counter[str] = Counter()
-    # `--rest` comes after the default run, which has already run the checks.
-    if flags != ["--rest"]:
-        results += run_checks()
+    results = run_checks(select_checks(flags))
     if "--release" in flags:
         results += build_executable()
     return results + run_tests([*flags, *PARALLEL_ARGS], folder)
@@ -328,7 +339,7 @@ def run_changed(words: list[str], folder: Path) -> Counter[str]:
     touched = topics.affected_topics(paths)
     shared = [path for path in paths if not topics.topics_for_path(path)]
     print(f"Changed topics: {', '.join(touched) or 'none'}.", flush=True)
-    results = run_checks()
+    results = run_checks(list_checks())
     if shared:
         print(f"All topics share {shared[0]}, so the default tests run too.", flush=True)
         others = [f"--ignore=tests/{topic}" for topic in touched]

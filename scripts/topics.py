@@ -65,52 +65,6 @@ RELEASE_PARTS = {
     "benchmarks": ["benchmarks"],
 }
 
-# Each topic's time budget in `scripts/test.py --rest` on two idle cores, summed over the four workers. The total is
-# what `.ci/run` can fit into 35 minutes, divided in proportion to each topic's CPU time.
-CI_BUDGETS_S = {
-    "access": 560,
-    "accounts": 180,
-    "admin": 10,
-    "api": 80,
-    "apps": 110,
-    "backups": 1220,
-    "benchmarks": 10,
-    "chunks": 40,
-    "cli": 10,
-    "client": 10,
-    "database": 300,
-    "downloads": 50,
-    "drive_model": 950,
-    "encryption": 60,
-    "events": 20,
-    "export": 170,
-    "files": 160,
-    "jobs": 10,
-    "library": 10,
-    "links": 250,
-    "monitoring": 30,
-    "network": 10,
-    "nodes": 140,
-    "page": 450,
-    "payments": 350,
-    "photos": 120,
-    "quota": 70,
-    "replication": 140,
-    "repository": 70,
-    "serve": 10,
-    "servers": 70,
-    "setup": 110,
-    "sharing": 100,
-    "shell": 10,
-    "transfers": 40,
-    "translations": 10,
-    "trash": 270,
-    "trust": 40,
-    "upgrades": 20,
-    "uploads": 130,
-    "webdav": 20,
-}
-
 
 def all_topics() -> list[str]:
     tests = ROOT / "tests"

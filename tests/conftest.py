@@ -16,9 +16,10 @@ from typing import TYPE_CHECKING
 import hypothesis
 import pytest
 from hypothesis.internal.conjecture import providers
+from xdist.scheduler import LoadFileScheduling
 
 from cloudgrpc.system import clock as program_clock
-from support import migrated_database, row_limit, tiers
+from support import cpu_time, migrated_database, row_limit, tiers
 from support.clients.file_transfers import new_user
 from support.cluster import LocalCluster
 from support.moved_clock import MovedClock
@@ -34,6 +35,8 @@ from support.shared_clusters import SharedCluster
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator
 
+    from xdist.remote import Producer
+
     from support.clients.grpc_user import GrpcUser
     from support.servers.postgres import Database
 
@@ -43,6 +46,7 @@ CLUSTERS = pytest.StashKey[list[LocalCluster]]()
 SHARED_CLUSTERS = pytest.StashKey[dict[LocalCluster, SharedCluster]]()
 CONFIG_HOME = pytest.StashKey[Path]()
 REAPER = pytest.StashKey[Reaper]()
+CPU_METER = pytest.StashKey[cpu_time.CpuMeter]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -71,6 +75,7 @@ def pytest_configure(config: pytest.Config) -> None:
         del os.environ[name]
     os.environ["LANGUAGE"] = clean_environment()["LANGUAGE"]
     config.stash[REAPER] = Reaper()
+    config.stash[CPU_METER] = cpu_time.CpuMeter()
     # Also isolate the tests from the developer's own files, such as the list of gateways that use TLS.
     config.stash[CONFIG_HOME] = config.stash[REAPER].new_folder("cloudgrpc-test-config-")
     os.environ["XDG_CONFIG_HOME"] = str(config.stash[CONFIG_HOME])
@@ -100,7 +105,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     levels = get_selected_levels(config)
     selected = {item: level for item, level in assign_levels(items) if level in levels}
     config.hook.pytest_deselected(items=list(set(items) - set(selected)))
-    # Start tests that take half an hour early, so that the other workers aren't left waiting at the end.
+    # Start the longest tests early, so that the other workers aren't left waiting at the end.
     long_files = {
         item.path
         for item, level in selected.items()
@@ -141,9 +146,31 @@ def needs_postgres(item: pytest.Item) -> bool:
     return is_engine or "postgres" in getattr(item, "fixturenames", [])
 
 
-def pytest_collection_finish() -> None:
+def pytest_collection_finish(session: pytest.Session) -> None:
     gc.collect()
     gc.freeze()  # otherwise every full garbage collection would traverse all modules and thousands of tests
+    session.config.stash[CPU_METER].take_seconds()  # collection belongs to no topic
+
+
+class FileScheduling(LoadFileScheduling):
+    """Keeps a file's tests on one worker, except for the model test's histories, which share no cluster."""
+
+    def _split_scope(self, nodeid: str) -> str:
+        return nodeid if nodeid.startswith(tiers.MODEL_TEST_PATH) else super()._split_scope(nodeid)
+
+
+def pytest_xdist_make_scheduler(config: pytest.Config, log: Producer) -> FileScheduling | None:
+    return FileScheduling(config, log) if config.getoption("dist") == "loadfile" else None
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> Generator[None]:
+    """Report a file's CPU time with its last test. Measuring it after every test would take too long."""
+    try:
+        yield
+    finally:
+        if nextitem is None or nextitem.path != item.path:
+            item.user_properties.append((cpu_time.PROPERTY, item.config.stash[CPU_METER].take_seconds()))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -218,6 +245,7 @@ def postgres(pytestconfig: pytest.Config) -> Iterator[Postgres]:
     if pytestconfig.getoption("--quick"):
         pytest.fail('a quick test needs PostgreSQL: take the fixture `postgres`, or name the parameter "postgres"')
     server = Postgres(pytestconfig.stash[REAPER])
+    pytestconfig.stash[CPU_METER].include_daemon(server.pid)
     yield server
     server.stop()
 

@@ -31,11 +31,20 @@ STEPS_PER_HISTORY = 150
 HISTORIES_PER_CLUSTER = 20
 
 
+def list_topic_names() -> list[str]:
+    return sorted(module.name for module in pkgutil.iter_modules(steps.__path__))
+
+
+def choose_focus(seed: int) -> str:
+    names = list_topic_names()
+    return names[seed % len(names)]
+
+
 def find_topics() -> dict[str, list[ModelStep]]:
     topics = {}
-    for module_info in pkgutil.iter_modules(steps.__path__):
-        module = importlib.import_module(f"{steps.__name__}.{module_info.name}")
-        topics[module_info.name] = [value for value in vars(module).values() if isinstance(value, ModelStep)]
+    for name in list_topic_names():
+        module = importlib.import_module(f"{steps.__name__}.{name}")
+        topics[name] = [value for value in vars(module).values() if isinstance(value, ModelStep)]
     return topics
 
 
@@ -71,7 +80,7 @@ class ModelTestRunner:
         print(f"Files that others were allowed to read, by route: {dict(self.deliveries)}")
 
     def _run_history(self, drive: Drive, seed: int, first_seed: int) -> None:
-        focus = sorted(self.topics)[seed % len(self.topics)]
+        focus = choose_focus(seed)
         history = ModelHistory(drive, seed)
         try:
             self._take_steps(history, focus)
@@ -80,7 +89,7 @@ class ModelTestRunner:
             lines = [
                 f"{error}",
                 f"found after {self.step_count + len(history.said)} steps from SEED={first_seed}",
-                f"SEED={seed} STEPS=1 repeats only the last history, which focuses on {focus}:",
+                f"SEED={seed} with -k 'history[{focus}]' repeats only the last history:",
                 *(f"{number:4}  {description}" for number, description in enumerate(history.said, 1)),
                 f"The logs are in {drive.cluster.logs}.",
             ]

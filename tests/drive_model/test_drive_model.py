@@ -1,37 +1,42 @@
 """Run random histories against a whole cluster, and compare the results with the model.
 
-Environment variables: SEED is the first history's seed, STEPS is the minimum number of steps, and CHECKOUT is the
-folder of a different release to test.
+Environment variables: SEED is the first history's seed, STEPS is the minimum number of steps in a long run, and
+CHECKOUT is the folder of a different release to test.
 """
 
 from __future__ import annotations
 
+import itertools
 import os
 import secrets
 from pathlib import Path
 
 import pytest
 
-from drive_model.runner import STEPS_PER_HISTORY, ModelTestRunner, find_topics
+from drive_model.runner import ModelTestRunner, choose_focus, list_topic_names
 from support.program import ROOT
 
 SOAK_STEPS = 100_000
 
 
-def run_histories(folder: Path, default_step_count: int) -> None:
+def make_runner(folder: Path) -> ModelTestRunner:
+    return ModelTestRunner(folder, Path(os.environ.get("CHECKOUT") or ROOT))
+
+
+def choose_first_seed() -> int:
     seed = int(os.environ.get("SEED") or secrets.randbits(32))
-    step_count = int(os.environ.get("STEPS") or default_step_count)
     print(f"SEED={seed}")
-    ModelTestRunner(folder, Path(os.environ.get("CHECKOUT") or ROOT)).run(seed, step_count)
+    return seed
 
 
-# This test runs a history for every topic, which can exceed the usual timeout on a busy machine.
-@pytest.mark.timeout(3600)
-def test_invariants_hold_for_one_history_per_topic(tmp_path: Path) -> None:
-    run_histories(tmp_path, len(find_topics()) * STEPS_PER_HISTORY)
+@pytest.mark.timeout(1800)  # several recoveries can exceed the usual timeout on a busy machine
+@pytest.mark.parametrize("topic", list_topic_names())
+def test_invariants_hold_for_history(tmp_path: Path, topic: str) -> None:
+    seed = next(seed for seed in itertools.count(choose_first_seed()) if choose_focus(seed) == topic)
+    make_runner(tmp_path).run(seed, step_count=1)
 
 
 @pytest.mark.soak
 @pytest.mark.timeout(0)
 def test_invariants_hold_for_many_histories(tmp_path: Path) -> None:
-    run_histories(tmp_path, SOAK_STEPS)
+    make_runner(tmp_path).run(choose_first_seed(), int(os.environ.get("STEPS") or SOAK_STEPS))

@@ -103,9 +103,9 @@ class LocalCluster:
             move_postgres_clock(self, 0)
 
     def start(self) -> LocalCluster:
-        # Scenarios and start-up tests let the gateway create its own database. Other tests use an already migrated one
-        # to save time.
-        creates_database = self.is_production or self.is_as_deployed or self.checkout != ROOT
+        # Start-up tests let the gateway create its own database, as `serve` and the demo cluster do in their tests.
+        # Other tests use an already migrated one to save time.
+        creates_database = self.is_as_deployed or self.checkout != ROOT
         if self.database is None and not creates_database:
             migrated_database.copy_into(self.data)
         self.start_gateway()

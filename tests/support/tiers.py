@@ -26,7 +26,7 @@ class SuiteTier:
     description: str
 
 
-# The model test, which is the longest single test in CI.
+# The model test, whose histories are the longest tests in CI.
 MODEL_TEST_PATH = "tests/drive_model/"
 
 # A bug in these areas can cost users their files, privacy or money, so CI runs their slow tests too.
@@ -70,9 +70,9 @@ SELECTED_BY_KEYWORD = {*FULL, SuiteLevel.SLOW, SuiteLevel.RELEASE}
 SELECTED_BY_PATH = {*SELECTED_BY_KEYWORD, SuiteLevel.EXECUTABLE}
 
 TIERS = {
-    "quick": SuiteTier({SuiteLevel.QUICK}, "the checks, and the tests that need no cluster and no PostgreSQL"),
+    "quick": SuiteTier({SuiteLevel.QUICK}, "all the checks, and the tests that need no cluster and no PostgreSQL"),
     "full": SuiteTier(FULL, "all the checks and tests that CI runs"),
-    "rest": SuiteTier(FULL - DEFAULT, "what CI runs after the default run"),
+    "rest": SuiteTier(FULL - DEFAULT, "the slower checks and tests, which CI runs after the default run"),
     "release": SuiteTier(SELECTED_BY_PATH - FULL, "the tests that CI leaves out, which must pass before a release"),
     "soak": SuiteTier({*SELECTED_BY_KEYWORD, SuiteLevel.SOAK}, "the slow tests and the long runs too"),
 }

@@ -21,6 +21,7 @@ import signal
 import socket
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -50,8 +51,7 @@ def import_role(role: str) -> None:
 def serve() -> dict[str, Any]:
     """Fork for each request. Return the request, but only in the process that will run the program."""
     requests = socket.socket(fileno=os.dup(0))
-    # Let the kernel reap waiters that have exited.
-    signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+    signal.signal(signal.SIGCHLD, reap_waiters)
     while True:
         message, files, _, _ = socket.recv_fds(requests, 1, FDS_PER_REQUEST)
         if not message:
@@ -64,6 +64,13 @@ def serve() -> dict[str, Any]:
             return fork_and_wait(files)
         for file in files:
             os.close(file)
+
+
+def reap_waiters(*_: object) -> None:
+    """Wait for the waiters that have exited. If the kernel reaped them, their programs' CPU time would be lost."""
+    with suppress(ChildProcessError):
+        while os.waitpid(-1, os.WNOHANG)[0]:
+            pass
 
 
 def fork_and_wait(files: list[int]) -> dict[str, Any]:

@@ -96,6 +96,14 @@ class Postgres:
             self.stop()
             raise
 
+    @property
+    def pid(self) -> int:
+        return int(self._pid_file.read_text().split()[0])
+
+    @property
+    def _pid_file(self) -> Path:
+        return self.folder / "data" / "postmaster.pid"
+
     def fresh_database(self, template: Database | None = None) -> Database:
         """Create an empty database, or a copy of `template`."""
         name = next(self._names)
@@ -112,7 +120,7 @@ class Postgres:
         self._sql(f"DROP DATABASE IF EXISTS {database.name} WITH (FORCE)")
 
     def stop(self) -> None:
-        if (self.folder / "data" / "postmaster.pid").exists():
+        if self._pid_file.exists():
             self._run("pg_ctl", "stop", "-D", self.folder / "data", "-m", "immediate", "-w")
         shutil.rmtree(self.folder, ignore_errors=True)
 
@@ -130,12 +138,11 @@ class Postgres:
 
     def kill(self) -> None:
         """Kill all of the server's processes with SIGKILL."""
-        pid_file = self.folder / "data" / "postmaster.pid"
         children = [pid for (pid,) in self._sql("SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid()")]
-        for pid in (int(pid_file.read_text().split()[0]), *children):
+        for pid in (self.pid, *children):
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
-        pid_file.unlink()
+        self._pid_file.unlink()
 
     def _set_synchronous_standbys(self, names: str) -> None:
         self._sql(f"ALTER SYSTEM SET synchronous_standby_names = '{names}'")
