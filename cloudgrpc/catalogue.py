@@ -57,7 +57,7 @@ class Entry:
     words: ClassVar[str]
     # If the wording depends on a number, `counted_by` is the name of that fact and `words` is the plural form.
     counted_by: ClassVar[str] = ""
-    words_for_one: ClassVar[str] = ""
+    singular_words: ClassVar[str] = ""
     # Optional sentences appended to `words`.
     more: ClassVar[tuple[str, ...]] = ()
     hint: ClassVar[str] = ""
@@ -85,7 +85,7 @@ class Entry:
 
     def __str__(self) -> str:
         is_one = getattr(self, self.counted_by, None) == 1
-        template = self.words_for_one if is_one else self.words
+        template = self.singular_words if is_one else self.words
         return self.fill(template + "".join(self.more))
 
     def __repr__(self) -> str:

@@ -103,7 +103,7 @@ def main(argv: Sequence[str] | None = None) -> NoReturn:
     # Disable garbage collection during imports. It would find nothing, and accounts for a seventh of import time.
     gc.disable()
     try:
-        executable.settle_in()
+        executable.prepare_process()
         # Run the preview decoder before reading any settings, so that its process never holds the secrets in them.
         if sys.argv[1:] == [DECODER]:
             _resume_gc()
@@ -135,8 +135,8 @@ def _run_with_streams(argv: Sequence[str]) -> int:
 
 def run(argv: Sequence[str]) -> int:
     """Run the role given in the arguments and return the exit code."""
-    language.select(language.of_command(argv))
-    args = parsed(argv)
+    language.select(language.detect_command_language(argv))
+    args = parse_arguments(argv)
     try:
         if sys.platform == "win32" and args.module not in WINDOWS_MODULES:
             raise SystemUnsupported(role=" ".join([args.role, *getattr(args, "words", [])[:1]]))
@@ -193,7 +193,7 @@ def _resume_gc() -> None:
         gc.enable()
 
 
-def parsed(argv: Sequence[str]) -> argparse.Namespace:
+def parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
     """Parse the arguments and set `module` to the role's module.
 
     Exits the process after --help or if the arguments are invalid.
@@ -220,10 +220,10 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
     flags, others = flags_among(words)
     # Move role flags that were typed after the subcommand, as in `shell ls --tls`, in front of it.
     if flags and "--" not in argv:
-        return parsed([*argv[: -len(words)], *flags, *others])
+        return parse_arguments([*argv[: -len(words)], *flags, *others])
     # Reparse `admin status` as `admin --status`.
     if args.role == "admin" and _is_view_command(words) and "--" not in argv:
-        return parsed([*argv[: -len(words)], f"--{words[0]}", *words[1:]])
+        return parse_arguments([*argv[: -len(words)], f"--{words[0]}", *words[1:]])
     if args.role == "pay":
         # Without a subcommand, `pay` prints its help.
         args.words = ["pay", *args.words] if args.words else _exit_with_help(parser, "pay")

@@ -247,7 +247,7 @@ def commands() -> str:
     from cloudgrpc import cli
     from cloudgrpc.about.command_tree import build_tree
 
-    args = cli.parsed(["man"])
+    args = cli.parse_arguments(["man"])
     roles = build_tree(args.parser, args.further).words
     common = [item for item in roles[0].options if sum(item in role.options for role in roles) > len(roles) / 2]
 

@@ -101,14 +101,14 @@ def entry_translations(base: type[Entry], code: str, shown_in: Shown) -> dict[st
     translations = languages.load(code)
     by_code = {}
     for entry_code, entry in base.entries().items():
-        templates = entry.page_words or [entry.words_for_one or entry.words]
+        templates = entry.page_words or [entry.singular_words or entry.words]
         is_translated = all(map(translations.forms, filter(_has_text, templates)))
         if not entry.shown_in & shown_in or not is_translated:
             continue
         more = "".join(map(translations.text, entry.more))
         texts: dict[str, Any] = {"words": "".join(map(translations.text, templates)) + more}
         if entry.counted_by:
-            texts["words"] = [form + more for form in translations.forms(entry.words_for_one)]
+            texts["words"] = [form + more for form in translations.forms(entry.singular_words)]
             texts["counted_by"] = entry.counted_by
         if hints := entry.hints_in(shown_in):
             texts["hint"] = " ".join(map(translations.text, hints))
@@ -139,7 +139,7 @@ def _extract_from_entry(entry: type[Entry]) -> Iterator[MessageOccurrence]:
     audience = CUSTOMERS if Shown.PAGE in entry.shown_in else ADMINS
     source = partial(MessageOccurrence, comment=entry.note_for_translators(), may_omit_facts=entry.may_omit_facts)
     if entry.counted_by:
-        yield source(entry.words_for_one, path, audience, plural=entry.words)
+        yield source(entry.singular_words, path, audience, plural=entry.words)
     for template in filter(_has_text, entry.templates()):
         yield source(template, path, audience)
     for hint in filter(_has_text, entry.hints_in(entry.shown_in)):

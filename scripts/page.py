@@ -83,7 +83,11 @@ def _write_translations(target: Path) -> None:
 
 def _collect_licences() -> str:
     """Return the licences of the web app and its libraries, since the bundler strips their own notices."""
-    command = [str(environment.PYTHON), "-c", "from cloudgrpc.about import licences; print(licences.of_the_page())"]
+    command = [
+        str(environment.PYTHON),
+        "-c",
+        "from cloudgrpc.about import licences; print(licences.collect_web_app_licences())",
+    ]
     env = {**environment.tool_environment(), "PYTHONUTF8": "1"}
     return subprocess.run(command, env=env, capture_output=True, encoding="utf-8", check=True).stdout
 

@@ -86,7 +86,7 @@ def gather() -> list[Licence]:
     return licences
 
 
-def of_the_page() -> str:
+def collect_web_app_licences() -> str:
     """Return the full licences for the web app and its bundled libraries as a single text."""
     parts = [f"CloudGrpc (MIT)\n\n{_own_licence().text}"]
     parts += [f"{name} ({licence})\n\n{_read_text(TEXTS / f'{name}.txt')}" for name, licence in sorted(SCRIPTS.items())]

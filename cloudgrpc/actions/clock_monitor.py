@@ -127,7 +127,7 @@ def _max_deadline_spans(config: Config) -> MaxDurations:
     poll_s = max(config.payments.look_s, config.campay.timeout_s * TIMEOUTS_PER_COLLECTION)
     return MaxDurations(
         lease_us=lease_us(config.upkeep.round_s),
-        look_us=max(SLOW_POLL_US, int(poll_s * SECOND_US)),
+        poll_us=max(SLOW_POLL_US, int(poll_s * SECOND_US)),
         invite_us=CODE_LIFETIME_S * SECOND_US,
         grace_us=int(config.upkeep.grace_s * SECOND_US),
         session_us=SESSION_US,

@@ -20,15 +20,17 @@ MAINTENANCE_LEASE = "upkeep"
 
 
 class Leases:
-    """Acquires and renews the named leases together. `on_gain` is called when this gateway takes one over."""
+    """Acquires and renews the named leases together. `on_acquired` is called when this gateway takes one over."""
 
-    def __init__(self, database: Database, names: Sequence[str], round_s: float, on_gain: Callable[[], None]) -> None:
+    def __init__(
+        self, database: Database, names: Sequence[str], round_s: float, on_acquired: Callable[[], None]
+    ) -> None:
         # The monotonic time of the last database failure.
         self.failed_s = -math.inf
         self._db = database
         self._names = names
         self._round_s = round_s
-        self._on_gain = on_gain
+        self._on_acquired = on_acquired
         self._holder = secrets.token_hex(8)
         self._lock = asyncio.Lock()
         self._held: set[str] = set()
@@ -66,7 +68,7 @@ class Leases:
             self.failed_s = clock.monotonic()
             raise
         if held - self._held:
-            self._on_gain()
+            self._on_acquired()
         self._held = held
 
 

@@ -52,7 +52,7 @@ class MaintenanceTask:
     interval_s: float | None = None
     begins_with_pause: bool = False
     # Whether the task sleeps while the cluster is idle, none of its `jobs` are due, and `has_work` returns False.
-    may_rest: bool = True
+    may_sleep: bool = True
     jobs: tuple[JobKind, ...] = ()
     has_work: Callable[[], bool] = lambda: False
     # Why the last step left work undone, for a task that catches its own errors so that it can process other items.
@@ -64,7 +64,7 @@ class MaintenanceTask:
 def periodic(step: Step, interval_s: float | None = None, *, begins_with_pause: bool = False) -> MaintenanceTask:
     """Return a task that runs on every gateway, regardless of the cluster's state."""
     return MaintenanceTask(
-        step, lease=None, is_pausable=False, interval_s=interval_s, begins_with_pause=begins_with_pause, may_rest=False
+        step, lease=None, is_pausable=False, interval_s=interval_s, begins_with_pause=begins_with_pause, may_sleep=False
     )
 
 
@@ -155,7 +155,7 @@ class MaintenanceScheduler:
             # Don't sleep if the cluster has changed since the step began. After a long step, the cluster may be idle
             # again even though that change left work for this task.
             is_up_to_date = self._activity.wakes == wakes_before and name not in self._failures
-            if task.may_rest and is_up_to_date and not self._has_work(task):
+            if task.may_sleep and is_up_to_date and not self._has_work(task):
                 self._resting.add(task)
                 await _wait_for(task.wanted, sleep_until_s - clock.monotonic())
                 self._resting.remove(task)

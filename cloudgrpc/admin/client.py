@@ -233,8 +233,8 @@ class AdminClient:
             if not (token := page.next_page_token):
                 return
 
-    def reconcile_cluster(self, is_to_open: bool = False, force: bool = False) -> pb.ReconcileClusterResponse:
-        request = pb.ReconcileClusterRequest(admin_key=self._key, open=is_to_open, force=force)
+    def reconcile_cluster(self, should_open: bool = False, force: bool = False) -> pb.ReconcileClusterResponse:
+        request = pb.ReconcileClusterRequest(admin_key=self._key, open=should_open, force=force)
         return self._gateway.call(self._admin.ReconcileCluster, request, COUNT_TIMEOUT_S)
 
     def restore_newer_state(self) -> pb.RestoreMetadataResponse:

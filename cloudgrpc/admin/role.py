@@ -66,7 +66,7 @@ def _run_subcommand(config: Config, args: argparse.Namespace) -> int:
         raise UsageWrong(
             reason="you can't combine a subcommand with a view; put the subcommand's options after its name"
         )
-    options = parsed(args.words)
+    options = parse_subcommand(args.words)
     options.settings = config
     options.invocation = args.invocation
     with connect_to_gateway(config, args) as gateway:
@@ -75,7 +75,7 @@ def _run_subcommand(config: Config, args: argparse.Namespace) -> int:
         return options.handler(AdminClient(gateway, key), options) or Exit.OK
 
 
-def parsed(words: Sequence[str]) -> argparse.Namespace:
+def parse_subcommand(words: Sequence[str]) -> argparse.Namespace:
     """Parse a subcommand's arguments.
 
     To run the subcommand, call `options.handler(client, options)` on the result. The handler may return an exit code.
@@ -86,10 +86,10 @@ def parsed(words: Sequence[str]) -> argparse.Namespace:
         known = ", ".join({**selection.VIEWS, **SUBCOMMANDS})
         raise UsageWrong(reason=f"unknown subcommand {words[0]!r}; choose from: {known}")
     module = importlib.import_module(SUBCOMMANDS[words[0]])
-    # A module defines its own `parsed` function if it needs validation that its parser can't do.
-    has_checks = hasattr(module, "parsed")
+    # A module defines its own `parse_arguments` function if it needs validation that its parser can't do.
+    has_checks = hasattr(module, "parse_arguments")
     options: argparse.Namespace = (
-        module.parsed(words) if has_checks else module.parser_of(words[0]).parse_args(words[1:])
+        module.parse_arguments(words) if has_checks else module.parser_of(words[0]).parse_args(words[1:])
     )
     return options
 

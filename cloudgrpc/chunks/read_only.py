@@ -45,7 +45,7 @@ class ReadOnlyTracker:
         self._reserve_bytes = reserve_bytes
         self._clock = clock
         self._trouble: WriteFailure | None = None
-        self._is_trying = False
+        self._is_testing_write = False
 
     def record_failure(self, error: OSError) -> None:
         self._trouble = WriteFailure(self._clock(), error.errno in FULL_ERRNOS, error.strerror or str(error))
@@ -86,9 +86,14 @@ class ReadOnlyTracker:
         The function may block for a long time on a failing disk.
         """
         failure = self._trouble
-        if failure is None or failure.is_disk_full or self._is_trying or self._clock() < failure.at + MIN_READ_ONLY_S:
+        if (
+            failure is None
+            or failure.is_disk_full
+            or self._is_testing_write
+            or self._clock() < failure.at + MIN_READ_ONLY_S
+        ):
             return None
-        self._is_trying = True
+        self._is_testing_write = True
         return self._run_write_test
 
     def _run_write_test(self) -> None:
@@ -103,7 +108,7 @@ class ReadOnlyTracker:
             self._trouble = None
             log.info("%s is writable again", self._folder.path)
         finally:
-            self._is_trying = False
+            self._is_testing_write = False
 
     def _get_write_problem(self) -> problems.NodeProblem | None:
         """Return the problem from the last failed write, if it's still keeping the node read-only.

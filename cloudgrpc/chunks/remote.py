@@ -360,4 +360,4 @@ def _is_from_node(failure: grpc.aio.AioRpcError) -> bool:
 
 
 def _error_from_outcome(outcome: pb.StoreOutcome) -> CloudError | None:
-    return CATALOGUE.get(outcome.error_code, Internal).told(outcome.message) if outcome.error_code else None
+    return CATALOGUE.get(outcome.error_code, Internal).with_message(outcome.message) if outcome.error_code else None

@@ -35,7 +35,7 @@ LAG_CHECK_INTERVAL_S = 0.5
 class ReplicatedStore:
     """Stores each chunk in `wanted` of the `stores`, which are listed in order of preference.
 
-    A chunk counts as stored once `quorum` stores have it. `on_trouble` is called for every store that fails, even if
+    A chunk counts as stored once `quorum` stores have it. `on_node_error` is called for every store that fails, even if
     another store takes its place. The chunk ID passed to it is "" if the failure wasn't specific to one chunk.
     """
 
@@ -44,12 +44,12 @@ class ReplicatedStore:
         stores: Sequence[ChunkStore],
         wanted: int,
         quorum: int,
-        on_trouble: ErrorCallback,
+        on_node_error: ErrorCallback,
     ) -> None:
         self._stores = stores
         self._wanted = wanted
         self._quorum = quorum
-        self._on_trouble = on_trouble
+        self._on_node_error = on_node_error
 
     @property
     def name(self) -> str:
@@ -80,7 +80,7 @@ class ReplicatedStore:
                 # The data we sent is invalid, so no other store would accept it either.
                 raise
             except CloudError as error:
-                self._on_trouble(store.name, chunk.chunk_id, error)
+                self._on_node_error(store.name, chunk.chunk_id, error)
         return ()
 
     async def get(self, chunk_id: str) -> ChunkData:
@@ -89,7 +89,7 @@ class ReplicatedStore:
         Raises: ChunkCorrupt or ChunkMissing if every store responded and none has an intact copy; otherwise
         NodeUnavailable.
         """
-        return await get_first_intact(self._stores, chunk_id, lambda store: store.get(chunk_id), self._on_trouble)
+        return await get_first_intact(self._stores, chunk_id, lambda store: store.get(chunk_id), self._on_node_error)
 
     async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
         """Delete chunks from all stores and return the IDs of any that may remain.
@@ -108,7 +108,7 @@ class ReplicatedStore:
         try:
             return await store.delete(chunk_ids)
         except CloudError as error:
-            self._on_trouble(store.name, "", error)
+            self._on_node_error(store.name, "", error)
             return chunk_ids
 
     async def page(self, after: str, limit: int) -> list[str]:
@@ -125,7 +125,7 @@ async def get_first_intact(
     stores: Iterable[Store],
     chunk_id: str,
     get: Callable[[Store], Awaitable[Answer]],
-    on_trouble: ErrorCallback,
+    on_node_error: ErrorCallback,
     lags: Callable[[Store, Store], bool] = lambda _asked, _next: False,
 ) -> Answer:
     """Return the first successful result of calling `get` on the stores.
@@ -149,7 +149,7 @@ async def get_first_intact(
                 try:
                     return future.result()
                 except CloudError as error:
-                    on_trouble(store.name, chunk_id, error)
+                    on_node_error(store.name, chunk_id, error)
                     failures.append(_as_unavailable(store.name, error))
     finally:
         await _cancel(pending)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.base import ChunkData
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, ZSTD
-from cloudgrpc.core.transfers.compression import compressed, decompress
+from cloudgrpc.core.transfers.compression import compress_if_worthwhile, decompress
 from cloudgrpc.errors import ChunkCorrupt
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ def build_chunk(
     """
     if seal is None:
         return ChunkData.from_parts(chunk_id, parts)
-    frame = compressed(parts) if compress else None
+    frame = compress_if_worthwhile(parts) if compress else None
     parts = [frame] if frame else parts
     sealed = memoryview(bytearray(sum(map(len, parts)) + TAG_BYTES))
     seal.close(chunk_id, position, parts, sealed, ZSTD if frame else b"")
@@ -49,7 +49,9 @@ def saved_bytes(seal: ContentCipher | None, chunk: ChunkData, length: int) -> in
     return length + TAG_BYTES - len(chunk.data) if seal else 0
 
 
-def opened(seal: ContentCipher, position: int, chunk: ChunkData, length: int, piece_bytes: int) -> Sequence[memoryview]:
+def decrypt_chunk(
+    seal: ContentCipher, position: int, chunk: ChunkData, length: int, piece_bytes: int
+) -> Sequence[memoryview]:
     """Decrypt and verify a chunk whose content is `length` bytes long.
 
     Each returned piece is allocated separately, so a stalled client doesn't keep the whole chunk in memory.
@@ -72,7 +74,7 @@ def opened(seal: ContentCipher, position: int, chunk: ChunkData, length: int, pi
 async def decrypt_chunk_async(
     seal: ContentCipher, position: int, chunk: ChunkData, length: int, piece_bytes: int
 ) -> Sequence[memoryview]:
-    """Call `opened`, in a thread if the chunk is large. Decryption and decompression release the GIL."""
+    """Call `decrypt_chunk`, in a thread if the chunk is large. Decryption and decompression release the GIL."""
     if length < INLINE_BYTES:
-        return opened(seal, position, chunk, length, piece_bytes)
-    return await asyncio.to_thread(opened, seal, position, chunk, length, piece_bytes)
+        return decrypt_chunk(seal, position, chunk, length, piece_bytes)
+    return await asyncio.to_thread(decrypt_chunk, seal, position, chunk, length, piece_bytes)

@@ -41,7 +41,7 @@ def make_folder(places: Places, path: str) -> RemotePlace:
     return RemotePlace(created.folder_id, name, child_path(folder, name), permission=folder.permission)
 
 
-def make_folders(places: Places, path: str, on_made: Callable[[RemotePlace], None] = lambda _: None) -> RemotePlace:
+def make_folders(places: Places, path: str, on_created: Callable[[RemotePlace], None] = lambda _: None) -> RemotePlace:
     """Return a folder, creating it and any missing parents if necessary.
 
     Raises: the errors of `Places.new`; UsageWrong if a path component is a file.
@@ -51,13 +51,13 @@ def make_folders(places: Places, path: str, on_made: Callable[[RemotePlace], Non
     except Missing:
         parent = path.rstrip("/").rpartition("/")[0]
     if parent:
-        make_folders(places, parent, on_made)
+        make_folders(places, parent, on_created)
     try:
         created = make_folder(places, path)
     except NameTaken:
         # This succeeds if another client has just created the folder.
         return places.folder(path)
-    on_made(created)
+    on_created(created)
     return created
 
 

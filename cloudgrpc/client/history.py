@@ -66,11 +66,13 @@ def trash_pages(session: Session, size: int = 0) -> Iterator[Sequence[pb.TrashEn
         yield page.entries
 
 
-def restore(session: Session, entry_id: str, folder: RemotePlace | None, name: str, is_anyway: bool = False) -> str:
+def restore(
+    session: Session, entry_id: str, folder: RemotePlace | None, name: str, ignores_warnings: bool = False
+) -> str:
     """Restore an item from the trash and return its new path.
 
-    `folder`, `name`: pass None and "" to use the original folder and name. `is_anyway`: instead of failing, use the
-    root folder if the original folder no longer exists, and add a number if the name is taken.
+    `folder`, `name`: pass None and "" to use the original folder and name. `ignores_warnings`: instead of failing, use
+    the root folder if the original folder no longer exists, and add a number if the name is taken.
 
     Raises: NameTaken, PlaceGone.
     """
@@ -79,7 +81,7 @@ def restore(session: Session, entry_id: str, folder: RemotePlace | None, name: s
         file_id=entry_id,
         target_folder_id=folder.entry_id if folder else None,
         new_name=name,
-        make_room=is_anyway,
+        make_room=ignores_warnings,
     )
     return session.call(session.gateway.history.RestoreFile, request, TREE_TIMEOUT_S).path
 
@@ -115,7 +117,7 @@ def refresh_rewind_preview(session: Session, preview: pb.PreviewRewindResponse) 
 
 
 def rewind(
-    session: Session, preview: pb.PreviewRewindResponse, on_left: Callable[[int], object] = int, if_match: str = ""
+    session: Session, preview: pb.PreviewRewindResponse, on_remaining: Callable[[int], object] = int, if_match: str = ""
 ) -> int:
     """Carry out a rewind, and return how many of its changes could not be made. Raises: PreconditionFailed."""
     request = pb.RewindRequest(
@@ -128,7 +130,7 @@ def rewind(
     )
     while not (response := session.call(session.gateway.history.Rewind, request, TREE_TIMEOUT_S)).is_finished:
         request.rewind_id = response.rewind_id
-        on_left(response.left)
+        on_remaining(response.left)
     return response.left
 
 

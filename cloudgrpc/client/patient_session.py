@@ -36,7 +36,7 @@ class RetryingSession(Session):
         that the caller can handle the change being received twice. `STOP` contains the event that a cancelled transfer
         sets to interrupt this thread's wait.
         """
-        return Calls(outages=self.outages, stop=STOP.get(None)).persistently(
+        return Calls(outages=self.outages, stop=STOP.get(None)).call_with_retries(
             lambda: self.gateway.call(method, request, timeout_s),
             faults=(),
             may_repeat=lambda error: is_repeatable or _is_safe_to_retry(request, error),

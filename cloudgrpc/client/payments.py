@@ -52,7 +52,7 @@ class PaymentClient:
         if id_prefix is None:
             newest = next(iter(next(self.pages(1))), None)
             if newest is None:
-                raise PaymentUnknown.told("You don't have any payments yet.")
+                raise PaymentUnknown.with_message("You don't have any payments yet.")
             return newest.payment_id
         # Full IDs are validated by the gateway.
         return id_prefix if len(id_prefix) >= FULL_ID_DIGITS else find_by_prefix(id_prefix, self.all()).payment_id
@@ -61,7 +61,7 @@ class PaymentClient:
         """Return the pending payments. Raises: PaymentUnknown if there are none."""
         pending = [payment for payment in self.all() if payment.status in OPEN]
         if not pending:
-            raise PaymentUnknown.told("You don't have any pending payments.")
+            raise PaymentUnknown.with_message("You don't have any pending payments.")
         return pending
 
     def newest_unused_gift(self) -> pb.PaymentRecord:
@@ -69,7 +69,7 @@ class PaymentClient:
         for payment in self.all():
             if payment.is_gift and payment.status == PaymentState.COMPLETED and not payment.is_gift_used:
                 return payment
-        raise PaymentUnknown.told("You don't have any paid gifts waiting to be redeemed.")
+        raise PaymentUnknown.with_message("You don't have any paid gifts waiting to be redeemed.")
 
     def check(self, payment_id: str) -> pb.CheckPaymentStatusResponse:
         """Return the current status of a payment. Raises: PaymentUnknown, and other gateway errors."""
@@ -149,7 +149,7 @@ def find_by_prefix(id_prefix: str, payments: Iterable[pb.PaymentRecord]) -> pb.P
         )
     matches = list(islice((payment for payment in payments if payment.payment_id.startswith(start)), 2))
     if not matches:
-        raise PaymentUnknown.told(f"Payment {start} wasn't found.")
+        raise PaymentUnknown.with_message(f"Payment {start} wasn't found.")
     if len(matches) > 1:
         raise UsageWrong(reason=f"more than one payment ID starts with {start}; enter more characters")
     return matches[0]

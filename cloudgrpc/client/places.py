@@ -108,7 +108,7 @@ class Places:
     session: Session
     working: WorkingFolder
     # Whether to also match names that differ only in space characters or direction marks.
-    is_loose: bool = True
+    matches_loosely: bool = True
     # Cached shares, keyed by consent state.
     _shares: dict[str, Shares] = field(default_factory=dict, init=False)
     # A listing request to send along with the next lookup.
@@ -313,7 +313,11 @@ class Places:
         listing = self._listing
         self._listing = None
         request = pb.ResolvePathRequest(
-            session_token=self.session.token, path=path, folder_id=start_id, loosely=self.is_loose, listing=listing
+            session_token=self.session.token,
+            path=path,
+            folder_id=start_id,
+            loosely=self.matches_loosely,
+            listing=listing,
         )
         reply = self.session.call(self.session.gateway.files.ResolvePath, request)
         if listing is not None and reply.HasField("listing"):
@@ -337,7 +341,7 @@ class Places:
             # Nothing has this literal name, or the pattern isn't a valid name.
             matches = self._find_matches(address, patterns[0])
         if not matches:
-            raise Missing.told(f"No files or folders match {word}.")
+            raise Missing.with_message(f"No files or folders match {word}.")
         return matches
 
     def _find_matches(self, address: Address, first: int) -> list[RemotePlace]:
@@ -358,7 +362,7 @@ class Places:
         if not is_pattern(name):
             return []
         is_match = matcher(name)
-        matches = (place for place in self.children(folder, sure_start(name)) if is_match(place.name))
+        matches = (place for place in self.children(folder, get_literal_prefix(name)) if is_match(place.name))
         return sorted(matches, key=natural_key)
 
     def _shared_list(self, address: Address) -> RemotePlace:
@@ -386,7 +390,7 @@ class Places:
         owner, top, *_ = address.names
         shares = self._shared_by(owner)
         similar = [share for name, share in shares.items() if loose_key(name) == loose_key(top)]
-        share = similar[0] if self.is_loose and len(similar) == 1 else shares.get(name_key(top))
+        share = similar[0] if self.matches_loosely and len(similar) == 1 else shares.get(name_key(top))
         if share is None:
             raise Missing(what=str(address))
         return share
@@ -431,7 +435,7 @@ def check_word(word: str) -> None:
         raise InvalidField(field="path", reason=f"{word} isn't valid UTF-8") from error
 
 
-def sure_start(pattern: str) -> str:
+def get_literal_prefix(pattern: str) -> str:
     """Return a listing prefix that won't exclude any match for the pattern.
 
     The prefix avoids spaces, which have many Unicode variants, and writing systems that use direction marks.

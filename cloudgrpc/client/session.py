@@ -72,7 +72,7 @@ class Gateway:
 
     `tls`: the certificates to present and to trust. None means plaintext.
 
-    `on_met`: called once, after the gateway's first response.
+    `on_first_response`: called once, after the gateway's first response.
 
     `way_out`: the advice to include in the error if the gateway doesn't use TLS, or "" for the default advice.
 
@@ -86,14 +86,14 @@ class Gateway:
         address: str,
         tls: rpc.Tls | None = None,
         *,
-        on_met: Callable[[], object] = lambda: None,
+        on_first_response: Callable[[], object] = lambda: None,
         way_out: str = "",
     ) -> None:
         self.address = address
         # A counter that increases as the gateway responds to requests.
         self.answers = 0
         self._tls = tls
-        self._on_met: Callable[[], object] | None = on_met
+        self._on_first_response: Callable[[], object] | None = on_first_response
         self._way_out = way_out
         self._failover = _failover_channel(address, tls) if "," in address else None
         self._channel = cast("grpc.Channel", self._failover) if self._failover else _open_channel(address, tls)
@@ -236,12 +236,12 @@ class Gateway:
         return self.call(self.direct.ListDirectNodes, pb.ListDirectNodesRequest(session_token=token))
 
     def _record_response(self) -> None:
-        """Count a response and call `on_met` after the first. With TLS, the gateway is authenticated by then."""
+        """Count a response, and report the first one. With TLS, the gateway is authenticated by then."""
         self.answers += 1
-        on_met = self._on_met
-        self._on_met = None
-        if on_met:
-            on_met()
+        on_first_response = self._on_first_response
+        self._on_first_response = None
+        if on_first_response:
+            on_first_response()
 
     def _diagnose(self, details: str) -> CloudError | None:
         """Diagnose a TLS failure or a TLS/plaintext mismatch with the gateway. Return None if there is neither."""

@@ -68,7 +68,7 @@ def unshare(session: Session, place: RemotePlace, email: str) -> None:
     try:
         session.call(session.gateway.sharing.UnshareFile, request)
     except ShareUnknown as error:
-        raise ShareUnknown.told(f"{place.path} isn't shared with {email}.") from error
+        raise ShareUnknown.with_message(f"{place.path} isn't shared with {email}.") from error
 
 
 def unshare_by_token(session: Session, token: str) -> None:

@@ -126,7 +126,7 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
     return Gateway(
         address,
         Tls(b"", b"", trusted_roots.encode()),
-        on_met=remember_gateway if remembers else lambda: None,
+        on_first_response=remember_gateway if remembers else lambda: None,
         way_out=hint,
     )
 

@@ -619,14 +619,14 @@ class ClockConfirmed(ClusterEvent):
 class KeysRewrapped(ClusterEvent):
     code = "master_key.rewrapped"
     words = "the keys for {accounts} accounts were re-encrypted with master key {key_id}"
-    words_for_one = "the key for {accounts} account was re-encrypted with master key {key_id}"
+    singular_words = "the key for {accounts} account was re-encrypted with master key {key_id}"
     counted_by = "accounts"
     key_id: str
     accounts: int
 class KeysRepaired(ClusterEvent):
     code = "keys.repaired"
     words = "{count} damaged encryption keys were replaced with good copies"
-    words_for_one = "{count} damaged encryption key was replaced with a good copy"
+    singular_words = "{count} damaged encryption key was replaced with a good copy"
     counted_by = "count"
     gravity = "warning"
     count: int

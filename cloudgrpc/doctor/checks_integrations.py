@@ -103,7 +103,7 @@ def email_advice(fault: str) -> str:
 def check_campay(config: Config) -> Iterator[DoctorFinding]:
     """Request a Campay token to test the credentials without moving any money, and check for clock skew.
 
-    `campay.mode` is "" if payments aren't configured. A local sandbox (`is_here`) shares our clock, so the skew check
+    `campay.mode` is "" if payments aren't configured. A local sandbox (`is_local`) shares our clock, so the skew check
     is skipped for it.
     """
     campay = config.campay

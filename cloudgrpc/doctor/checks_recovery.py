@@ -15,7 +15,7 @@ from cloudgrpc.doctor.checks_ports import connect_to_gateway
 from cloudgrpc.doctor.findings import DoctorFinding, decode_warning, note, ok, wrong
 from cloudgrpc.meta.backups import inspection
 from cloudgrpc.terminal.language import format_name_list, size_words, tr, translate, translate_advice, trn
-from cloudgrpc.trust.secret_files import kept
+from cloudgrpc.trust.secret_files import list_statuses
 from cloudgrpc.trust.secrets import SECRET_NAMES, is_generated
 from cloudgrpc.trust.secrets_backup import read_last_backup, saved_fingerprints, sealed_fingerprints
 
@@ -38,7 +38,7 @@ def check_keys(config: Config) -> Iterator[DoctorFinding]:
     """
     backup = read_last_backup(config)
     generated_names = {name for key, name in SECRET_NAMES.items() if is_generated(config, key)}
-    generated = [secret for secret in kept(config) if secret.name in generated_names and secret.fingerprints]
+    generated = [secret for secret in list_statuses(config) if secret.name in generated_names and secret.fingerprints]
     saved = saved_fingerprints(config)
     unsaved_names = [secret.name for secret in generated if not saved.issuperset(secret.fingerprints)]
 

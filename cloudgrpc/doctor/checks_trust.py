@@ -22,7 +22,7 @@ from cloudgrpc.trust.ca_bundle import find_issuer, parse_bundle
 from cloudgrpc.trust.certificate_authority import DAY_S, KEY_FILE
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, RESERVED_NODE_IDS, node_identity
-from cloudgrpc.trust.secret_files import kept
+from cloudgrpc.trust.secret_files import list_statuses
 from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, is_generated, secrets_folder
 from cloudgrpc.trust.secrets_backup import saved_fingerprints
 
@@ -44,15 +44,15 @@ EXPIRY_WARNING_DAYS = 14
 def check_secrets(config: Config) -> Iterator[DoctorFinding]:
     """Check that the gateway's secrets aren't placeholders, are private, and that the master key is backed up.
 
-    `kept` reads the secrets without creating any, and raises if one is corrupt or readable by other users. Findings
-    only show fingerprints.
+    `list_statuses` reads the secrets without creating any, and raises if one is corrupt or readable by other users.
+    Findings only show fingerprints.
     """
     yield from _check_placeholders(config)
     if owner_finding := _check_folder_owner(SECRETS, secrets_folder(config)):
         yield owner_finding
         return
     try:
-        secrets = kept(config)
+        secrets = list_statuses(config)
         saved = saved_fingerprints(config)
     except CloudError as error:
         yield failed(SECRETS, error)

@@ -71,7 +71,7 @@ class CloudError(Entry, Exception):
 
     def __reduce__(self) -> tuple[object, ...]:
         """Support pickling errors in worker processes. The default would call the constructor incorrectly."""
-        return type(self).told, (str(self),), vars(self) | {"is_told": self.is_told}
+        return type(self).with_message, (str(self),), vars(self) | {"is_told": self.is_told}
 
     @property
     def facts(self) -> dict[str, Any]:
@@ -84,7 +84,7 @@ class CloudError(Entry, Exception):
         return {name: fact if isinstance(fact, int | float) else str(fact) for name, fact in values.items()} | coded
 
     @classmethod
-    def told(cls, message: str, facts: dict[str, object] | None = None) -> Self:
+    def with_message(cls, message: str, facts: dict[str, object] | None = None) -> Self:
         """Create this error with a custom message, such as one reported by another process."""
         error = cls.__new__(cls, message)
         vars(error).update({name: fact for name, fact in (facts or {}).items() if name in cls.fact_names}, is_told=True)
@@ -124,11 +124,11 @@ class Limit(CloudError):
     is_of_quota: ClassVar[bool] = False
     # The drive's owner, if that isn't the caller.
     owner: str | None = None
-    # Both set by `refer_to_operator`.
+    # Both set by `suggest_asking_admin`.
     has_no_shop: bool | None = None
     contact: str | None = None
 
-    def refer_to_operator(self, contact: str) -> None:
+    def suggest_asking_admin(self, contact: str) -> None:
         """Suggest asking the admin instead of buying storage. `contact` is the admin's contact details, or "".
 
         The advice is added to the message, because older shells and most WebDAV clients never show the gateway's hint.

@@ -153,7 +153,7 @@ class MetadataLoader:
             return snapshot
         # Rename files that have the same name, or one would overwrite the other.
         self._open_snapshot.close()
-        with spool.opened(self._reader.folder) as renamed:
+        with spool.open_spool(self._reader.folder) as renamed:
             await spool.receive(renamed, rename_duplicates(self._file))
             return self._open_snapshot.enter_context(open_backup(renamed))
 

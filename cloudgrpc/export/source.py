@@ -32,7 +32,7 @@ class ChunkRequest:
         """Return the plaintext of a stored chunk. Raises: ChunkCorrupt."""
         if self.seal is None or not self.extent.is_sealed:
             return [memoryview(chunk.data)]
-        return sealed_store.opened(self.seal, self.extent.position, chunk, self.extent.length, PIECE_BYTES)
+        return sealed_store.decrypt_chunk(self.seal, self.extent.position, chunk, self.extent.length, PIECE_BYTES)
 
 
 @dataclass(frozen=True)

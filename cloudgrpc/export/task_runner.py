@@ -110,7 +110,7 @@ def _write_account_file(target: ExportTarget, path: str, content: bytes) -> None
             part.write(memoryview(content))
             target.set_owner(part.handle)
             target.archive(path)
-            part.become(existing)
+            part.rename_to(existing)
 
 
 def _write_files(snapshot: ExportSnapshot, index: ExportIndex, writer: BatchWriter, outcome: ExportResult) -> None:

@@ -64,7 +64,7 @@ class EmailSender:
         self._settings = settings
         self._connections = SmtpConnectionPool(settings, _create_tls_context(settings.ca_file), _domain(settings))
         self._share_s = min(share_s, settings.timeout_s / 4)
-        self._in_line = asyncio.Lock()
+        self._send_lock = asyncio.Lock()
         self._slots = asyncio.Semaphore(MAX_CONNECTIONS)
         self._under_way: set[EmailDelivery] = set()
         self._is_closed = False
@@ -164,7 +164,7 @@ class EmailSender:
         async with contextlib.AsyncExitStack() as turn:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(self._share_s):
-                    await turn.enter_async_context(self._in_line)
+                    await turn.enter_async_context(self._send_lock)
             yield
 
 

@@ -21,7 +21,7 @@ from cloudgrpc.library import records
 from cloudgrpc.library.connecting import open_session
 from cloudgrpc.library.file_objects import FileReader, FileWriter, TextWriter
 from cloudgrpc.library.operation import Progress, TransferOperation
-from cloudgrpc.library.paths import ExactPathResolver, StrPath, parsed
+from cloudgrpc.library.paths import ExactPathResolver, StrPath, parse_path
 from cloudgrpc.library.records import (
     Entry,
     Event,
@@ -126,7 +126,7 @@ class Drive:
         `name`: a pattern or part of a name to search for, ignoring accents.
         """
         request = pb.SearchFilesRequest(name=name, newer_than=_format_time(newer_than))
-        pages = search(self._session, self._paths.places.folder(str(parsed(path))), request)
+        pages = search(self._session, self._paths.places.folder(str(parse_path(path))), request)
         return (records.entry_of(place) for page in pages for place in page)
 
     def favourites(self) -> Iterator[Entry]:
@@ -161,7 +161,7 @@ class Drive:
         from cloudgrpc.client.transfers.file_source import source_of
 
         with source_of(_local_path(local)) as source:
-            address = parsed(target, source.name)
+            address = parse_path(target, source.name)
             return self._store(
                 source, address, self._paths.resolve_upload_target(address, if_version), if_version, progress
             )
@@ -216,7 +216,7 @@ class Drive:
 
         with self._new_operation(progress, may_grow=True) as operation:
             return sync_folder(
-                self._paths, operation, _local_path(local), parsed(path), exclude, is_up=True, delete=delete
+                self._paths, operation, _local_path(local), parse_path(path), exclude, is_up=True, delete=delete
             )
 
     def download_folder(
@@ -236,7 +236,7 @@ class Drive:
 
         with self._new_operation(progress) as operation:
             return sync_folder(
-                self._paths, operation, _local_path(local), parsed(path), exclude, is_up=False, delete=delete
+                self._paths, operation, _local_path(local), parse_path(path), exclude, is_up=False, delete=delete
             )
 
     def read_bytes(self, path: StrPath, *, version: int = 0) -> bytes:
@@ -263,7 +263,7 @@ class Drive:
         """Write a file from bytes, an iterable of bytes, or a binary file object (from its current position)."""
         from cloudgrpc.client.transfers.file_source import Spool
 
-        address = parsed(path)
+        address = parse_path(path)
         pieces = _iter_pieces(data)
         place = self._paths.resolve_upload_target(address, if_version)
         import tempfile
@@ -317,20 +317,20 @@ class Drive:
         if "r" in mode:
             reader = self._open_reader(path, version)
             return reader if "b" in mode else io.TextIOWrapper(reader, encoding, errors, newline)
-        writer = self._open_writer(parsed(path), mode, if_version)
+        writer = self._open_writer(parse_path(path), mode, if_version)
         return writer if "b" in mode else TextWriter(writer, encoding, errors, newline)
 
     def mkdir(self, path: StrPath, *, exist_ok: bool = True) -> None:
         """Create a folder and any missing parent folders. Raises: NameTaken, unless `exist_ok` is set."""
         created: list[RemotePlace] = []
-        folder = changes.make_folders(self._paths.places, str(parsed(path)), created.append)
+        folder = changes.make_folders(self._paths.places, str(parse_path(path)), created.append)
         if not exist_ok and folder not in created:
             raise NameTaken(name=folder.path)
 
     def move(self, path: StrPath, target: StrPath, *, if_version: int | None = None) -> None:
         """Move or rename a file or folder, keeping its versions and shares. Raises: NameTaken."""
         source = self._find_modifiable(path, if_version)
-        changes.move(self._session, source, self._paths.prepare_target(parsed(target, source.name)), if_version)
+        changes.move(self._session, source, self._paths.prepare_target(parse_path(target, source.name)), if_version)
 
     def copy(self, path: StrPath, target: StrPath, *, replace: bool = False) -> None:
         """Copy a file or folder on the server, without transferring its content.
@@ -338,7 +338,7 @@ class Drive:
         `replace`: if the target file exists, save the copy as a new version of it. Raises: NameTaken.
         """
         source = self._find_modifiable(path, None)
-        changes.copy(self._session, source, self._paths.prepare_target(parsed(target, source.name)), replace)
+        changes.copy(self._session, source, self._paths.prepare_target(parse_path(target, source.name)), replace)
 
     def remove(
         self,
@@ -369,7 +369,7 @@ class Drive:
         counted = losses.preview_entries(self._session, [changes.require_editable_id(place)])
         if not counted:
             raise Missing(what=place.path) if place.permission == "own" else OwnerOnly(name=place.path)
-        return records.loss_of(counted[0])
+        return records.calculate_loss_of(counted[0])
 
     def versions(self, path: StrPath) -> Iterator[Version]:
         """Yield the versions of a file, newest first."""
@@ -392,7 +392,7 @@ class Drive:
 
     def preview_remove_older_versions(self, path: StrPath = "/") -> Loss:
         """Count what `remove_older_versions` would destroy."""
-        return records.loss_of(losses.preview_previous_versions(self._session, self._paths.find(path)))
+        return records.calculate_loss_of(losses.preview_previous_versions(self._session, self._paths.find(path)))
 
     def trash(self) -> Iterator[TrashItem]:
         """Yield the items in the trash, newest first."""
@@ -405,7 +405,7 @@ class Drive:
         """
         if target is None:
             return history.restore(self._session, item.id, None, "")
-        destination = self._paths.prepare_target(parsed(target, parsed(item.path).name))
+        destination = self._paths.prepare_target(parse_path(target, parse_path(item.path).name))
         return history.restore(self._session, item.id, destination.folder, destination.name)
 
     def restore_since(self, since: datetime) -> int:
@@ -448,7 +448,7 @@ class Drive:
 
     def preview_empty_trash(self) -> Loss:
         """Count what `empty_trash` would destroy."""
-        return records.loss_of(losses.preview_trash(self._session))
+        return records.calculate_loss_of(losses.preview_trash(self._session))
 
     def share(
         self, path: StrPath, email: str, *, write: bool = False, until: datetime | None = None, notify: bool = False

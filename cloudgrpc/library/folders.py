@@ -75,7 +75,7 @@ def raise_first(failures: Sequence[CloudError]) -> None:
 def _run(way: sync.Up | sync.Down, operation: TransferOperation, delete: bool) -> Synced:
     comparison = sync.compared(way, UNWATCHED, sync.doubts(way, is_trusting_times=True), is_deleting=delete)
     operation.check()
-    result = sync.carry_out(way, comparison, lambda _title, size, _files: operation.begin(size))
+    result = sync.run_sync(way, comparison, lambda _title, size, _files: operation.begin(size))
     raise_first(result.failures)
     if comparison.clashes:
         raise SyncClash(count=f"{comparison.clashes:,}")

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 StrPath = str | os.PathLike[str]
 
 
-def parsed(path: StrPath, name: str = "") -> Address:
+def parse_path(path: StrPath, name: str = "") -> Address:
     """Validate and parse a path, appending `name` if it ends with a slash. Raises: InvalidField."""
     text = path.as_posix() if isinstance(path, PurePath) else os.fspath(path)
     check_word(text)
@@ -32,10 +32,10 @@ class ExactPathResolver:
     """Resolves the paths for a single operation."""
 
     def __init__(self, session: Session) -> None:
-        self.places = Places(session, WorkingFolder(), is_loose=False)
+        self.places = Places(session, WorkingFolder(), matches_loosely=False)
 
     def find(self, path: StrPath) -> RemotePlace:
-        return self.places.at(parsed(path))
+        return self.places.at(parse_path(path))
 
     def file(self, path: StrPath) -> RemotePlace:
         entry = self.find(path)

@@ -221,7 +221,7 @@ def version_of(entry: pb.VersionEntry) -> Version:
     )
 
 
-def loss_of(loss: pb.Loss) -> Loss:
+def calculate_loss_of(loss: pb.Loss) -> Loss:
     return Loss(loss.files, loss.folders, loss.versions, loss.bytes, loss.change_token)
 
 

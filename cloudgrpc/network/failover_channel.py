@@ -68,7 +68,7 @@ class FailoverChannel:
 
     def record_failure(self, failure: grpc.Call) -> None:
         """Make the next call choose a gateway again, if this failure may be specific to the current one."""
-        if rpc.status_seen(failure) in UNREACHABLE_CODES:
+        if rpc.get_effective_status(failure) in UNREACHABLE_CODES:
             self._has_failed = True
 
     def close(self) -> None:
@@ -136,7 +136,7 @@ class _UnaryMethod(_Method):
 def can_retry(failure: grpc.Call, request: object) -> bool:
     """Return whether a call can be retried: it got no response, and it's read-only or was never sent."""
     is_unsent = (failure.details() or "").startswith(tls_diagnosis.NEVER_CONNECTED)
-    return rpc.status_seen(failure) in UNREACHABLE_CODES and (is_unsent or rpc_rules.is_read_only(request))
+    return rpc.get_effective_status(failure) in UNREACHABLE_CODES and (is_unsent or rpc_rules.is_read_only(request))
 
 
 def _probe(channel: grpc.Channel) -> GatewayProbeResult:
@@ -149,7 +149,7 @@ def _probe(channel: grpc.Channel) -> GatewayProbeResult:
         failure = cast("grpc.Call", error)
         if failure.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
             return GatewayProbeResult.SLOW
-        has_responded = rpc.status_seen(failure) not in UNREACHABLE_CODES or tls_diagnosis.is_diagnosable(
+        has_responded = rpc.get_effective_status(failure) not in UNREACHABLE_CODES or tls_diagnosis.is_diagnosable(
             failure.details() or ""
         )
         return GatewayProbeResult.ANSWERING if has_responded else GatewayProbeResult.ABSENT

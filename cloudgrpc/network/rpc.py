@@ -329,10 +329,10 @@ def status_of(error: CloudError) -> grpc.StatusCode:
 
 def trailers_of(error: CloudError) -> tuple[tuple[str, str], ...]:
     retry_after = ((WAIT_KEY, str(error.facts["seconds"])),) if isinstance(error, TooMany | Overloaded) else ()
-    return ((ERROR_KEY, error.code), (FACTS_KEY, facts_of(error)), *retry_after)
+    return ((ERROR_KEY, error.code), (FACTS_KEY, encode_facts(error)), *retry_after)
 
 
-def facts_of(error: CloudError) -> str:
+def encode_facts(error: CloudError) -> str:
     """Encode an error's facts as JSON for the trailing metadata.
 
     Long strings are truncated, and other long values are dropped.
@@ -359,7 +359,7 @@ def short(message: str) -> str:
 HTTP_STATUS_PATTERN = re.compile(r"Received http2 header with status: ([0-9]{3})")
 
 
-def status_seen(failure: grpc.Call | grpc.aio.AioRpcError) -> grpc.StatusCode:
+def get_effective_status(failure: grpc.Call | grpc.aio.AioRpcError) -> grpc.StatusCode:
     """Return a failed call's status, mapping a server shutdown or corrupt TLS record to UNAVAILABLE."""
     status = failure.code()
     details = failure.details() or ""
@@ -374,7 +374,7 @@ def error_of(failure: grpc.Call | grpc.aio.AioRpcError, peer: str) -> CloudError
 
     If the server didn't send one, fall back to GatewayUnreachable or CallTooSlow, which refer to the server as `peer`.
     """
-    status = status_seen(failure)
+    status = get_effective_status(failure)
     details: str = failure.details() or ""
     trailers = {key: str(value) for key, value in failure.trailing_metadata() or ()}
     code = trailers.get(ERROR_KEY, "")
@@ -395,12 +395,14 @@ def reported_error(code: str, status: str, message: str, peer: str, facts: str =
     """
     if code in CATALOGUE:
         with contextlib.suppress(ValueError, AttributeError):
-            return CATALOGUE[code].told(message, json.loads(facts) if facts else _parse_legacy_facts(code, message))
-        return CATALOGUE[code].told(message)
+            return CATALOGUE[code].with_message(
+                message, json.loads(facts) if facts else _parse_legacy_facts(code, message)
+            )
+        return CATALOGUE[code].with_message(message)
     for error_class in CATALOGUE.values():
         if error_class.status == status:
-            return error_class.told(message)
-    return Internal.told(f"{peer} returned {status}: {message}")
+            return error_class.with_message(message)
+    return Internal.with_message(f"{peer} returned {status}: {message}")
 
 
 def _parse_legacy_facts(code: str, message: str) -> dict[str, object]:

@@ -84,7 +84,7 @@ class FileTest:
 
         try:
             self._remove_leftover_accounts()
-            has_space = smoke_test.check_files(self._config, is_on_trial=False)
+            has_space = smoke_test.check_files(self._config, is_testing_upgrade=False)
         except CloudError as error:
             reason = error.reason if isinstance(error, SetupFailed) else translate(error).rstrip(".")
             return tr("The file test failed: {reason}.", reason=reason)

@@ -142,7 +142,7 @@ class Server:
         nodes = LocalNodes(config, self._supervisor, self._environment)
         file_test = health.FileTest(config)
         self._export = nightly_export.NightlyExport(self._folder, self._environment)
-        is_welcomed = False
+        has_printed_welcome = False
         self._problem_since = time.monotonic()
         self._forget_removed_disks(config)
         while not self._stopping.is_set():
@@ -161,9 +161,9 @@ class Server:
                     self._set_problem(_describe_unfinished_recovery())
                 elif not nodes.are_joining:
                     file_test.update(nodes.change_count + self._gateway_start_count)
-                    if not (file_test.problem or is_welcomed):
+                    if not (file_test.problem or has_printed_welcome):
                         welcome.show(home_address.with_current_address(config), self._export.describe())
-                        is_welcomed = True
+                        has_printed_welcome = True
                     self._set_problem(file_test.problem)
                     if not file_test.problem:
                         self._export.update()

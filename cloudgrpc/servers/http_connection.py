@@ -86,7 +86,7 @@ class _Exchange:
         # Whether the request's length is known, in which case all the bytes after its head are content.
         self._has_length = False
         # The number of content bytes still to be received.
-        self._coming_bytes = 0
+        self._expected_body_bytes = 0
         self._events = 0
         self._method = ""
         self._path = ""
@@ -124,7 +124,7 @@ class _Exchange:
 
     async def _skip_body(self) -> None:
         """Discard the unread request body, since many clients won't read a response until they've sent it all."""
-        if self._http.their_state is h11.SEND_BODY and self._has_length and not self._coming_bytes:
+        if self._http.their_state is h11.SEND_BODY and self._has_length and not self._expected_body_bytes:
             # The whole body has been received, so h11 reports the end of the request immediately.
             self._http.next_event()
         if self._http.their_state is not h11.SEND_BODY:
@@ -162,7 +162,7 @@ class _Exchange:
             raise h11.RemoteProtocolError("not a valid HTTP/1 request")
         self._step_bytes = int(header_map.get(b"content-length", LARGE_STEP_BYTES))
         self._has_length = not is_chunked
-        self._coming_bytes = int(header_map.get(b"content-length", 0))
+        self._expected_body_bytes = int(header_map.get(b"content-length", 0))
         return {
             "type": "http",
             "asgi": {"version": "3.0", "spec_version": "2.3"},
@@ -210,7 +210,7 @@ class _Exchange:
         while (event := self._http.next_event()) is h11.NEED_DATA:
             if lines > MAX_HEAD_LINES:
                 raise h11.RemoteProtocolError("too many headers")
-            data = await self._client.read(self._step_bytes, self._coming_bytes)
+            data = await self._client.read(self._step_bytes, self._expected_body_bytes)
             step_lines = 0 if self._has_length else data.count(b"\n")
             if step_lines > MAX_STEP_LINES:
                 # These lines could all be trailers, which h11 would parse in one go, so reread the bytes in smaller
@@ -221,7 +221,7 @@ class _Exchange:
                 self._http.receive_data(data)
                 lines += step_lines
         if isinstance(event, h11.Data):
-            self._coming_bytes -= len(event.data)
+            self._expected_body_bytes -= len(event.data)
         return event
 
     async def _receive(self) -> Message:
@@ -269,7 +269,8 @@ class _Exchange:
                 self._agent, self._method, self._path, status, has_condition=self._has_condition
             )
             self._is_cut = (
-                self._coming_bytes > MAX_ANDROID_SKIP_BYTES and phones.detect_phone(self._agent) == phones.ANDROID
+                self._expected_body_bytes > MAX_ANDROID_SKIP_BYTES
+                and phones.detect_phone(self._agent) == phones.ANDROID
             )
         # The rest of the request body may never arrive, so the connection can't be reused (RFC 9110, 10.1.1).
         if self._is_cut or self._http.they_are_waiting_for_100_continue:

@@ -190,7 +190,7 @@ class AddressQuestions:
         if sells or not is_new:
             return self._flag("tunnel", "yes" if was_tunnel else "no") == "yes"
         question = tr("Is this hostname served over HTTPS by your own tunnel or VPN? (yes, no)")
-        return is_yes(self._answer("tunnel", question, yes_no.answer_word(is_yes=is_likely)), "--tunnel")
+        return is_yes(self._answer("tunnel", question, yes_no.get_answer_word(is_yes=is_likely)), "--tunnel")
 
     def _save_plain(self, url: str) -> None:
         host = urlsplit(url).hostname or ""

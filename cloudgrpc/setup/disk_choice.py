@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, cast
 
-from cloudgrpc.actions.backups.disk_ownership import DiskClaim, DiskOwnership, examine
+from cloudgrpc.actions.backups.disk_ownership import DiskClaim, DiskOwnership, identify_owner
 from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.terminal.language import tr
 
@@ -46,6 +46,6 @@ def choose_own_folders(folders: Sequence[Path], secrets: RecoveryKitSecrets, not
 
 
 def _examine(reader: FolderReader, secrets: RecoveryKitSecrets) -> DiskClaim:
-    # The cast is safe because `examine` never calls the write methods.
+    # The cast is safe because `identify_owner` never calls the write methods.
     store = cast("ChunkStore", reader)
-    return asyncio.run(examine(store, secrets.backup_keys)) or DiskClaim(DiskOwnership.UNKNOWN)
+    return asyncio.run(identify_owner(store, secrets.backup_keys)) or DiskClaim(DiskOwnership.UNKNOWN)

@@ -24,7 +24,7 @@ RELEASE_FILE = "release"
 
 def add_steps(plan: machine.SetupPlan, new_nodes: Sequence[local_nodes.NewNode]) -> None:
     """Add a copy step for each mounted disk that doesn't have this release."""
-    stores = filter(None, map(node.get_disk, local_nodes.installed()))
+    stores = filter(None, map(node.get_disk, local_nodes.read_installed()))
     folders = {store.parent for store in stores} | {new.disk.folder for new in new_nodes if not new.disk.is_system}
     for folder in sorted(folders):
         release = machine.RELEASES.folder_for(machine.running_release())

@@ -97,7 +97,7 @@ def _count_working(statuses: dict[str, str]) -> int:
 
     Local nodes are checked directly, because the gateway takes a few seconds to notice a change.
     """
-    local_ids = local_nodes.installed().keys()
+    local_ids = local_nodes.read_installed().keys()
     remote_ids = [node_id for node_id, status in statuses.items() if node_id not in local_ids and status != "offline"]
     return len(remote_ids) + len(local_nodes.working_ids())
 
@@ -174,7 +174,7 @@ def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> 
             "Next: replace the damaged disk. Unmount {folder}, mount a new disk there, and run:  sudo cloudgrpc setup",
             folder=outcome.damaged_folders[0],
         )
-    destination = nightly_export.installed()
+    destination = nightly_export.read_installed()
     if destination and outcome.has_new_export and not outcome.is_recovery:
         return tr("Next: start the first export by running:  {command}", command=nightly_export.command(destination))
     if config.cluster.gateway_host not in {"", outcome.before.cluster.gateway_host, address.get_host(config)}:

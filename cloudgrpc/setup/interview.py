@@ -109,7 +109,7 @@ class SetupWizard:
             return set(SetupTopic) - {SetupTopic.DISKS, *([] if disks.candidate_mounts() else [SetupTopic.EXPORT])}
         # `setup` tells admins with one disk to mount a second and rerun it, so skip the menu for them. On other
         # servers, an empty disk may have another purpose.
-        if len(local_nodes.installed()) <= 1 and local_nodes.empty_disks(nightly_export.mount_point()):
+        if len(local_nodes.read_installed()) <= 1 and local_nodes.empty_disks(nightly_export.mount_point()):
             self._asked = {SetupTopic.DISKS}
             self._run_topic(SetupTopic.DISKS, self._ask_disks)
         return set() if self.new_nodes else topics.from_menu()
@@ -224,7 +224,7 @@ class SetupWizard:
         mail = self._load_config().mail
         server = self._ask_mail_server()
         if not server:
-            self._turn_mail_off()
+            self._turn_off_email()
             return
         parts = re.fullmatch(r"([\w.-]+)(?::([0-9]{1,5}))?", server)
         if not parts or int(parts[2] or 0) > 65535:
@@ -272,7 +272,7 @@ class SetupWizard:
         has_mail = config.mail.is_enabled or self._answers.has_any(*MAIL_FLAGS)
         return self._answer("mail_server", question, current if has_mail else "")
 
-    def _turn_mail_off(self) -> None:
+    def _turn_off_email(self) -> None:
         """Turn off email, so users sign in with links. The gateway mustn't print codes, because its log is kept."""
         self._settings.put("mail", **{key: "" for key in ("user", "sender") if self._settings.has("mail", key)})
         self._settings.put_missing("mail", print_codes=False)
@@ -386,12 +386,13 @@ class SetupWizard:
             config = self._check("[campay]")
             with self._warn_if_unchanged("[campay]"):
                 _check_findings(checks_integrations.check_campay(config))
-        if not self._settings.has("payments", "tiers") and (self._flags["photo_prices"] or (user and not earlier)):
+        should_offer_plans = self._flags["photo_prices"] or (user and not earlier)
+        if should_offer_plans and not self._settings.has("payments", "tiers"):
             question = tr(
                 "Add monthly and yearly plans for 10, 50 and 200 GB? They come with example prices that you can "
                 "change. (yes, no)"
             )
-            if yes_no.read(self._answer("photo_prices", question, yes_no.answer_word(is_yes=False))):
+            if yes_no.read(self._answer("photo_prices", question, yes_no.get_answer_word(is_yes=False))):
                 tiers = [*self._load_config().payments.tiers, *EXAMPLE_TIERS]
                 self._settings.put("payments", tiers=msgspec.to_builtins(tiers))
 
@@ -426,11 +427,9 @@ class SetupWizard:
             self._settings.put("database", host=url.host, port=url.port, name=url.name, **options)
         now = self._load_config().database
         before = self._before.database
-        if (
-            (has_data or before.host)
-            and not self._flags["recover"]
-            and (now.host, now.name) != (before.host, before.name)
-        ):
+        has_database = has_data or before.host
+        is_other_database = (now.host, now.name) != (before.host, before.name)
+        if has_database and is_other_database and not self._flags["recover"]:
             raise SetupFailed(
                 reason=tr(
                     "this server already has a database; to migrate it, run: sudo cloudgrpc admin migrate-database"

@@ -71,20 +71,20 @@ class NewNode:
         return f"{float(self.disk.capacity_gb) + self.stored_bytes / GIB:.1f}"
 
 
-def installed() -> dict[str, dict[str, str]]:
+def read_installed() -> dict[str, dict[str, str]]:
     """Return the service environment variables of each local node, by node ID."""
-    return {node_id: values for node_id, values in node.installed().items() if IS_LOCAL_ENV_VAR in values}
+    return {node_id: values for node_id, values in node.read_installed().items() if IS_LOCAL_ENV_VAR in values}
 
 
 def are_unfinished(config: Config) -> bool:
     """Return whether a family server's first run was interrupted between saving settings and adding nodes."""
-    is_lacking = len(node.installed()) < config.cluster.accepted_copies
+    is_lacking = len(node.read_installed()) < config.cluster.accepted_copies
     return is_lacking and has_shared_quotas(config) and not gateways.has_run()
 
 
 def working_ids() -> list[str]:
     """Return the IDs of the local nodes that are running and whose disks are readable."""
-    running_ids = [node_id for node_id, values in installed().items() if listening_program(int(values["PORT"]))]
+    running_ids = [node_id for node_id, values in read_installed().items() if listening_program(int(values["PORT"]))]
     with as_user():
         return [
             node_id for node_id in running_ids if FolderReader(node.DATA / f"{node.STORE_PREFIX}{node_id}").identity()
@@ -93,7 +93,7 @@ def working_ids() -> list[str]:
 
 def folders_if_all_working() -> list[Path]:
     """Return the folder of each added storage disk, or [] if any local node isn't working."""
-    node_ids = installed().keys()
+    node_ids = read_installed().keys()
     if node_ids != set(working_ids()):
         return []
     return [_disk_folder(node_id) for node_id in node_ids if node.get_disk(node_id)]
@@ -101,13 +101,13 @@ def folders_if_all_working() -> list[Path]:
 
 def missing_disks() -> list[Path]:
     """Return the mount points where a local node is waiting for its disk."""
-    stores = [node.get_disk(node_id) for node_id in installed()]
+    stores = [node.get_disk(node_id) for node_id in read_installed()]
     return [point for store in stores if store and (point := node.missing_mount(store.parent))]
 
 
 def replaced_disks() -> dict[str, Path]:
     """Return the folder of each node that has a replacement disk it hasn't used yet, by node ID."""
-    stores = {node_id: node.get_disk(node_id) for node_id in installed() if node.has_run(node_id)}
+    stores = {node_id: node.get_disk(node_id) for node_id in read_installed() if node.has_run(node_id)}
     return {
         node_id: store.parent
         for node_id, store in stores.items()
@@ -180,7 +180,7 @@ def find_previous(kit: dict[str, bytes]) -> list[NewNode]:
     stores = [store for parent in search_folders for store in sorted(parent.glob(f"{node.STORE_PREFIX}*"))]
     stores = [store for store in stores if not os.path.islink(store)]  # noqa: PTH114 - never raises
     own_stores = choose_own_folders(stores, read_secrets(kit), note=lambda line: print(render.printable(line)))
-    return read_previous(own_stores, node.installed().keys(), HOME)
+    return read_previous(own_stores, node.read_installed().keys(), HOME)
 
 
 def read_previous(stores: Iterable[Path], known_ids: Container[str], home: Path) -> list[NewNode]:
@@ -211,7 +211,7 @@ def read_previous(stores: Iterable[Path], known_ids: Container[str], home: Path)
 
 def set_accepted_copies(settings: SettingsFile, new: Sequence[NewNode], *, is_new_drive: bool) -> None:
     if new:
-        raise_accepted_copies(settings, len(installed()) + len(new), is_new_drive=is_new_drive)
+        raise_accepted_copies(settings, len(read_installed()) + len(new), is_new_drive=is_new_drive)
 
 
 def raise_accepted_copies(settings: SettingsFile, node_count: int, *, is_new_drive: bool) -> None:
@@ -229,11 +229,11 @@ def raise_accepted_copies(settings: SettingsFile, node_count: int, *, is_new_dri
 
 def add_steps(plan: machine.SetupPlan, new: Sequence[NewNode]) -> None:
     """Plan the folders and services for the new nodes, and update those of the existing nodes."""
-    known = node.installed()
+    known = node.read_installed()
     check_not_swapped([store for store in map(node.get_disk, known) if store])
     replaced_folders = replaced_disks()
     _announce_disks(plan, new, list(replaced_folders.values()))
-    for node_id in installed():
+    for node_id in read_installed():
         if node_id in replaced_folders:
             _plan_replaced_disk(plan, node_id)
         else:
@@ -261,7 +261,7 @@ def add_steps(plan: machine.SetupPlan, new: Sequence[NewNode]) -> None:
         else:
             _plan_test(plan, new_node.node_id, new_node.disk.folder)
         node.plan_env_file(plan, new_node.node_id, known[new_node.node_id])
-    if new or installed():
+    if new or read_installed():
         plan.add_unit(node.UNIT)
 
 
@@ -272,7 +272,7 @@ def start(config: Config, new: Sequence[NewNode], *, only_earlier: bool = False)
     because they must not join the empty database during a recovery.
     """
     cluster_ids = {new_node.node_id: new_node.cluster_id for new_node in new}
-    known = installed()
+    known = read_installed()
     # Nodes that the admin disabled stay disabled, unless all of them are, as after `uninstall`.
     has_enabled = any(map(node.is_enabled, known.keys() - cluster_ids.keys()))
     for node_id, values in known.items():
@@ -308,11 +308,11 @@ def run_smoke_test(config: Config, *, is_recovery: bool) -> bool:
     if is_recovery and config.cluster.accepted_copies:
         # A family may have recovered from their only surviving disk, and must be able to store files on it.
         needed_count = 1
-    if len(installed()) < needed_count:
+    if len(read_installed()) < needed_count:
         return False
     status = recovery.status()
     try:
-        is_working = status.get("mode") == "open" and smoke_test.check_files(config, is_on_trial=False)
+        is_working = status.get("mode") == "open" and smoke_test.check_files(config, is_testing_upgrade=False)
     except SetupFailed as error:
         print(render.printable(str(error.reason)))
         is_working = False
@@ -348,7 +348,7 @@ def _disk_folder(node_id: str) -> Path:
 
 def _disk_folders(earlier: Sequence[NewNode]) -> dict[str, Path]:
     """Return the disk folder of each node that this machine has or is adopting, by node ID."""
-    folders = {node_id: _disk_folder(node_id) for node_id in node.installed()}
+    folders = {node_id: _disk_folder(node_id) for node_id in node.read_installed()}
     return folders | {new_node.node_id: new_node.disk.folder for new_node in earlier}
 
 
@@ -484,7 +484,7 @@ def _describe_replacement(folder: Path, *, has_other_disk: bool) -> str:
 
 
 def _announce_disks(plan: machine.SetupPlan, new: Sequence[NewNode], replaced_folders: Sequence[Path]) -> None:
-    has_other_disk = len(installed()) > len(replaced_folders)
+    has_other_disk = len(read_installed()) > len(replaced_folders)
     for folder in replaced_folders:
         plan.announce(
             tr("use the new disk at {folder} in place of the old one", folder=folder),

@@ -59,7 +59,7 @@ def _test_disk(node_id: str, port: int) -> str:
     # Paths in the settings are relative to this folder.
     os.chdir(HOME)
     try:
-        config = settings_file.installed()
+        config = settings_file.load_installed()
         with as_user():
             asyncio.run(_store_and_read(config, node_id, port))
     except CloudError as error:

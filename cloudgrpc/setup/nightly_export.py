@@ -53,13 +53,13 @@ class ExportDestination(NamedTuple):
     mount_point: Path
 
 
-def installed() -> ExportDestination | None:
+def read_installed() -> ExportDestination | None:
     lines = machine.read(RECORD).splitlines()
     return ExportDestination(*map(Path, lines)) if lines else None
 
 
 def mount_point() -> Path | None:
-    destination = installed()
+    destination = read_installed()
     return destination.mount_point if destination else None
 
 
@@ -92,7 +92,7 @@ def find_previous(dotenv: str, new_nodes: Sequence[local_nodes.NewNode]) -> str 
 def warn_if_disabled() -> None:
     """Warn if the server had a nightly export before it was recovered, but doesn't have one now."""
     folder = _read_folder(machine.read(HOME / ".env"))
-    if folder and not installed():
+    if folder and not read_installed():
         warning = tr(
             "Warning: the nightly export to {folder} has been off since the recovery. To turn it back on, mount its "
             "disk and run:\n  sudo cloudgrpc setup --export-to {quoted_folder}\n"
@@ -105,7 +105,7 @@ def warn_if_disabled() -> None:
 
 def ask(answer: Callable[[str, str, str], str], new_nodes: Sequence[local_nodes.NewNode]) -> ExportDestination | None:
     """Ask for the export destination, and return it, or None for no export. Raises: SetupFailed."""
-    current = installed()
+    current = read_installed()
     question = tr("Folder on another disk for a nightly, unencrypted export of all files (- for none)")
     typed = answer("export_to", question, str(current.folder) if current else "")
     if not typed:
@@ -127,7 +127,7 @@ def add_steps(
     """
     _plan_ntfs_driver(plan, config, destination)
     if destination is None:
-        if installed():
+        if read_installed():
             description = tr("turn off the nightly export, but keep the exported files")
             plan.add(description, _remove)
             plan.announce(
@@ -135,7 +135,7 @@ def add_steps(
             )
         return
     folder, point = destination
-    is_new = destination != installed()
+    is_new = destination != read_installed()
     owner = _choose_owner(is_new=is_new)
     owner_ids = (owner.pw_uid, owner.pw_gid)
     mount = disks.find_mount(folder)
@@ -158,7 +158,7 @@ def add_steps(
 
 def start(config: Config) -> None:
     """Start the timer if an export is configured, and tell the gateway whether to expect exports."""
-    destination = installed()
+    destination = read_installed()
     data_folder = HOME / config.data.folder
     with as_user():
         expected = schedule.read(data_folder)
@@ -195,7 +195,7 @@ def _check_folder(folder: Path, new_nodes: Sequence[local_nodes.NewNode]) -> Non
             )
         )
     mount = disks.find_mount(folder)
-    stores = filter(None, map(node.get_disk, node.installed()))
+    stores = filter(None, map(node.get_disk, node.read_installed()))
     occupied = [disks.ROOT, HOME, *stores, *(new.disk.folder for new in new_nodes)]
     if mount.number in {disks.find_mount(path).number for path in occupied} or mount.kind in disks.MEMORY_TYPES:
         raise SetupFailed(

@@ -58,7 +58,7 @@ def set_up(args: argparse.Namespace) -> None:
     joining node, or to the only node. If a join code was given, only that node's failure to start is an error. Raises:
     SetupFailed, JoinCodeUnreadable.
     """
-    node_envs = installed()
+    node_envs = read_installed()
     code = _read_join_code(args, len(node_envs))
     settings = SettingsFile(machine.read(settings_file.PATH), machine.read(HOME / ".env"))
     settings.put_assignments(args.set)
@@ -117,7 +117,7 @@ def _start_all(config: Config, nodes: dict[str, dict[str, str]]) -> dict[str, st
     return errors
 
 
-def installed() -> dict[str, dict[str, str]]:
+def read_installed() -> dict[str, dict[str, str]]:
     """Return the environment variables of each node's service, by node ID."""
     return {
         path.stem: {key: value or "" for key, value in dotenv_values(path, interpolate=False).items()}
@@ -236,7 +236,7 @@ def add_units(plan: machine.SetupPlan) -> None:
 
 def drop_ins() -> dict[Path, str]:
     """Return this release's drop-in text for each node that has its own disk, by file path."""
-    return {_drop_in_path(node_id): drop_in_text(disk) for node_id in installed() if (disk := get_disk(node_id))}
+    return {_drop_in_path(node_id): drop_in_text(disk) for node_id in read_installed() if (disk := get_disk(node_id))}
 
 
 def missing_mount(folder: Path) -> Path | None:
@@ -376,7 +376,8 @@ def _choose_disk(args: argparse.Namespace, store: Path, previous: Path | None) -
     already has a storage location can't change it, because its chunks would be left behind. Raises: SetupFailed.
     """
     folder = args.folder
-    if folder is None and not (args.yes or previous or store.exists()) and terminal.can_ask():
+    is_decided = folder is not None or args.yes or previous or store.exists()
+    if not is_decided and terminal.can_ask():
         folder = terminal.ask(tr("Disk folder to store chunks in, such as /mnt/disk [system disk]: "))
     if not folder:
         return previous

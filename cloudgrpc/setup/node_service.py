@@ -69,7 +69,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
     # This import is slow, and isn't needed if the process executes another release.
     from cloudgrpc.servers.node import role
 
-    stage = _initial_stage(is_allowed=is_allowed, is_on_trial=bool(test_folder), has_failed=bool(failure))
+    stage = _initial_stage(is_allowed=is_allowed, is_testing_upgrade=bool(test_folder), has_failed=bool(failure))
     upgrader = NodeUpgrader(releases, UpgradeReport(stage=stage, reason=failure), Path(test_folder))
     role.run(config, args, upgrader)
 
@@ -88,8 +88,8 @@ def _exec_kept_release(releases: Releases, failure: str) -> None:
             _exec_program(kept / NAME, {KEPT_VARIABLE: "yes", FAILURE_VARIABLE: failure})
 
 
-def _initial_stage(*, is_allowed: bool, is_on_trial: bool, has_failed: bool) -> str:
-    if is_on_trial:
+def _initial_stage(*, is_allowed: bool, is_testing_upgrade: bool, has_failed: bool) -> str:
+    if is_testing_upgrade:
         return rules.TRYING
     if has_failed:
         return rules.FAILED
@@ -111,9 +111,9 @@ class NodeUpgrader:
         self._order = UpgradeInstruction(step="", version="", command="")
         self._heard = asyncio.Event()
         self._fetched_version = ""
-        self._is_tidy = False
+        self._is_cleaned_up = False
 
-    def hear(self, order: UpgradeInstruction) -> None:
+    def receive_order(self, order: UpgradeInstruction) -> None:
         self._order = order
         self._heard.set()
 
@@ -142,7 +142,7 @@ class NodeUpgrader:
         This only sets `may_switch`; the test run starts after the node has stopped. Nothing happens if the node's
         upgrade has failed or its owner doesn't allow upgrades.
         """
-        self._is_tidy = False
+        self._is_cleaned_up = False
         stage = self.report.stage
         if stage in {rules.ALLOWED, rules.READY} and order.version != self._fetched_version:
             # Heartbeats continue during the download, and mustn't report the node as ready.
@@ -158,9 +158,9 @@ class NodeUpgrader:
         is_refused = self.report.stage == rules.REFUSED
         self.report = UpgradeReport(stage=rules.REFUSED if is_refused else rules.ALLOWED)
         self._fetched_version = ""
-        if not self._is_tidy:
+        if not self._is_cleaned_up:
             await asyncio.to_thread(self._clean_up)
-            self._is_tidy = True
+            self._is_cleaned_up = True
 
     async def _fetch(self, command: str) -> UpgradeReport:
         """Download and install a release without running it, and return a report of the result.

@@ -51,7 +51,7 @@ class MissingNodes:
         awaited_ids = set(node_ids) - self.lost_ids
         return any(node_id in self._local_ids or not LOCAL_NODE_ID.fullmatch(node_id) for node_id in awaited_ids)
 
-    def are_lost(self, node_ids: Iterable[str], made_at: str) -> bool:
+    def confirm_lost(self, node_ids: Iterable[str], made_at: str) -> bool:
         """Return whether all these nodes are permanently lost, asking if necessary. `made_at` is the backup time."""
         for node_id in sorted(set(node_ids) - self.lost_ids):
             if not self.is_asking:
@@ -132,7 +132,7 @@ def _restore_latest(missing: MissingNodes) -> None:
             print(node_backups.format_gap(backup["made_at"], backup["gap_until"]))
     for node_id in listing.get("nodes_suspect", ()):
         print(translate(BackupForged(node_id=node_id)))
-    if backups and not missing.are_lost(listing["nodes_missing"], backups[0]["made_at"]):
+    if backups and not missing.confirm_lost(listing["nodes_missing"], backups[0]["made_at"]):
         raise SetupFailed(
             reason=tr(
                 "there may be newer files on {nodes}; connect and mount the missing disks or, if they're permanently "
@@ -219,7 +219,9 @@ def _allow_writes(move_backup: str | None, missing: MissingNodes) -> None:
 def _is_blocked_by_lost_nodes(report: dict[str, Any], missing: MissingNodes) -> bool:
     """Return whether only lost nodes are keeping the server read-only. `report` is `admin reconcile` output."""
     unchecked_ids = report.get("nodes_waiting")
-    if not unchecked_ids or not missing.are_lost(set(unchecked_ids) & _offline_node_ids(), report["backup_made_at"]):
+    if not unchecked_ids or not missing.confirm_lost(
+        set(unchecked_ids) & _offline_node_ids(), report["backup_made_at"]
+    ):
         return False
 
     def is_rest_checked() -> bool:

@@ -32,7 +32,7 @@ def offer_code(config: Config, *, is_asking: bool) -> None:
         return
     if (
         create_interactively(_with_service_data_folder(config), Invocation(as_service=as_user))
-        and local_nodes.installed()
+        and local_nodes.read_installed()
     ):
         message = tr("Saving the encrypted recovery kit to the disks…")
         machine.wait_for(message, lambda: is_key_saved(config), SAVE_TIMEOUT_S)

@@ -88,7 +88,7 @@ class UpgradeBaseline:
     running_nodes: list[str]
 
 
-def perform(switch: ReleaseSwitch) -> None:
+def switch_release(switch: ReleaseSwitch) -> None:
     """Switch to the target release, or roll back to the previous one on failure. Raises: UpgradeUndone.
 
     This first records what currently works, because that's all the smoke test requires. If the gateway is running, it
@@ -102,7 +102,7 @@ def perform(switch: ReleaseSwitch) -> None:
 
     takes_files = False
     if switch.has_gateway and recovery.status():
-        takes_files = smoke_test.can_store_files(settings_file.installed())
+        takes_files = smoke_test.can_store_files(settings_file.load_installed())
         with as_user():
             BACKUPS.mkdir(mode=0o700, exist_ok=True)
         machine.run_cli("admin", "backup", "--force", str(switch.new_backup))
@@ -143,7 +143,7 @@ def _prepare(switch: ReleaseSwitch) -> None:
     the current and previous releases, so that both symlinks can be restored.
     """
     if switch.has_gateway:
-        smoke_test.close(settings_file.installed())
+        smoke_test.close(settings_file.load_installed())
         gateways.stop_all()
         _save_snapshot()
     _reserve_space(has_gateway=switch.has_gateway)
@@ -173,7 +173,7 @@ def _save_snapshot() -> None:
 def _reserve_space(*, has_gateway: bool) -> None:
     """Reserve space for a rollback, and check that enough is left for the migration. Raises: SetupFailed."""
     snapshot_bytes = _snapshot_bytes() if has_gateway else 0
-    has_postgres = has_gateway and bool(settings_file.installed().database.host)
+    has_postgres = has_gateway and bool(settings_file.load_installed().database.host)
     rollback_bytes = POSTGRES_GROWTH * snapshot_bytes if has_postgres else 0
     # A migration may rewrite a table, and the database log then contains another copy of it.
     needed_bytes = rollback_bytes + 2 * snapshot_bytes + len(rollback_space.FOLDERS) * rollback_space.BASE_BYTES
@@ -199,7 +199,7 @@ def _test_target(switch: ReleaseSwitch, baseline: UpgradeBaseline) -> None:
     RELEASES.switch(switch.target, previous=switch.earlier)
     units = machine.SetupPlan()
     if switch.has_gateway:
-        gateways.add_units(units, settings_file.installed())
+        gateways.add_units(units, settings_file.load_installed())
     if machine.node_ports():
         node.add_units(units)
     units.apply()
@@ -212,7 +212,7 @@ def _test_target(switch: ReleaseSwitch, baseline: UpgradeBaseline) -> None:
     elif switch.has_gateway:
         _start_gateways()
         if baseline.takes_files:
-            smoke_test.check_files(settings_file.installed())
+            smoke_test.check_files(settings_file.load_installed())
         else:
             print(
                 tr("The server wasn't accepting files before switching releases, so only the web app will be checked.")
@@ -229,7 +229,7 @@ def _test_target(switch: ReleaseSwitch, baseline: UpgradeBaseline) -> None:
 
 def _start_gateways() -> None:
     migration_s = _snapshot_bytes() / MIGRATION_BYTES_PER_S
-    smoke_test.start_gateways(settings_file.installed(), gateways.START_TIMEOUT_S + migration_s)
+    smoke_test.start_gateways(settings_file.load_installed(), gateways.START_TIMEOUT_S + migration_s)
 
 
 def _start_gateways_from(backup: Path) -> None:
@@ -307,10 +307,10 @@ def _roll_back(*, has_gateway: bool) -> None:
 
 
 def _restore_database() -> None:
-    config = settings_file.installed()
+    config = settings_file.load_installed()
     with as_user(), lock_data_folder(config.data_folder):
         if config.database.host:
-            with database_reset.opened(config.database, config.data_folder):
+            with database_reset.connect(config.database, config.data_folder):
                 snapshots.restore_postgres(SNAPSHOT)
         else:
             snapshots.restore_sqlite(SNAPSHOT, config.data_folder)
@@ -319,7 +319,7 @@ def _restore_database() -> None:
 
 def _bring_online() -> None:
     """End the smoke test and start the gateways on their real ports, so that customers can reach them again."""
-    config = settings_file.installed()
+    config = settings_file.load_installed()
     smoke_test.use_normal_ports(config)
     os.sync()
     machine.run("systemctl", "daemon-reload")
@@ -350,8 +350,8 @@ def backup_path(schema_step: str) -> Path:
 @contextmanager
 def open_database() -> Iterator[Config]:
     """Connect this process to the server's database as the service user."""
-    config = settings_file.installed()
-    with as_user(), database_reset.opened(config.database, config.data_folder):
+    config = settings_file.load_installed()
+    with as_user(), database_reset.connect(config.database, config.data_folder):
         yield config
 
 

@@ -44,9 +44,9 @@ def _start(args: argparse.Namespace) -> None:
     if not (args.yes or terminal.confirm_change(tr("Make this server read-only until the new server takes over?"))):
         return
     server_setup.write_kit()
-    config = settings_file.installed()
+    config = settings_file.load_installed()
     moved = json.loads(machine.run_cli("admin", "move", "--yes", "--json"))
-    if local_nodes.installed():
+    if local_nodes.read_installed():
         print(*_steps_with_disks(config, moved["backup"]), sep="\n")
     else:
         print(*_next_steps(server_setup.host_names(config), moved["backup"]), sep="\n")
@@ -58,7 +58,7 @@ def _steps_with_disks(config: Config, backup: str) -> list[str]:
     Those nodes can only reach a gateway on their own machine, so their disks must move too.
     """
     # `cloudgrpc` isn't installed on the new machine yet, but each data disk has a copy.
-    stores = [store for store in map(node.get_disk, local_nodes.installed()) if store]
+    stores = [store for store in map(node.get_disk, local_nodes.read_installed()) if store]
     copies = [store.parent / disk_readme.PROGRAM_FOLDER / NAME for store in stores]
     program = next(filter(os.path.isfile, copies), NAME)
     command = f"sudo {program} setup --recover {KIT.name} --moved {backup}"
@@ -69,7 +69,7 @@ def _steps_with_disks(config: Config, backup: str) -> list[str]:
         tr("  2. On this machine, run:  sudo cloudgrpc uninstall"),
         tr("  3. Move the disks to the new machine and mount them under /mnt."),
     ]
-    for node_id in local_nodes.installed():
+    for node_id in local_nodes.read_installed():
         if node.get_disk(node_id) is None:
             store = node.DATA / f"{node.STORE_PREFIX}{node_id}"
             lines.append(

@@ -82,7 +82,7 @@ def set_up(args: argparse.Namespace) -> None:
         before=settings.saved().load([]),
         is_first_run=is_first_run or PENDING_ACCOUNT_FILE.exists(),
         is_recovery=bool(args.recover),
-        has_new_export=answers.export_destination not in {None, nightly_export.installed()},
+        has_new_export=answers.export_destination not in {None, nightly_export.read_installed()},
         damaged_folders=[new_node.disk.folder for new_node in new_nodes if new_node.is_damaged],
     )
     site = _build_site(settings.load(), args.acme_url)
@@ -226,7 +226,8 @@ def _collect_settings(
     domain = address.get_host(config)
     is_public = address.get_reach(config) is ServerAccessMode.PUBLIC
     was_public = address.get_reach(before) is ServerAccessMode.PUBLIC
-    if old_domain not in {"", domain} and is_public and was_public and (gateways.has_run() or args.recover):
+    has_new_public_domain = is_public and was_public and old_domain not in {"", domain}
+    if has_new_public_domain and (gateways.has_run() or args.recover):
         settings.put("web", former_hosts=sorted({old_domain, *config.web.former_hosts} - {domain}))
     # Only set the number of gateway processes on a new server. One that has run before has its firewall open for a
     # single gateway, so leave the choice to the admin.

@@ -106,7 +106,7 @@ class SettingsFile:
             try:
                 return config.load(None, {}, None, folder, tolerated)
             except SettingsWrong as error:
-                raise SettingsWrong.told(translate(error).replace(name, str(self.path.parent))) from None
+                raise SettingsWrong.with_message(translate(error).replace(name, str(self.path.parent))) from None
 
     def changes(self) -> list[str]:
         """Return a line for each changed setting, without secrets."""
@@ -126,7 +126,7 @@ class SettingsFile:
         return [tr("set {setting}", setting=line) for line in changes]
 
 
-def installed() -> config.Config:
+def load_installed() -> config.Config:
     """Return the settings of this machine's services."""
     with as_user():
         return config.load(None, {}, None, HOME)

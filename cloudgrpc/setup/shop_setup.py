@@ -26,7 +26,7 @@ def ask(answers: SetupAnswers, settings: SettingsFile, *, is_new: bool) -> None:
     was_selling = settings.load([]).site.sells
     has_selling_flag = answers.has_any("campay_user") or answers.flags["photo_prices"] == "yes"
     is_undecided = is_new and answers.is_asking and not settings.has("site", "sells")
-    default = yes_no.answer_word(is_yes=has_selling_flag if is_undecided else was_selling)
+    default = yes_no.get_answer_word(is_yes=has_selling_flag if is_undecided else was_selling)
     question = tr("Do you want to sell storage? (yes, no)")
     sells = is_yes(answers.get("sells", question, default), "--sells")
     if has_selling_flag and not sells:

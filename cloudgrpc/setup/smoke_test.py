@@ -128,13 +128,14 @@ def start_gateways(config: Config, timeout_s: float) -> None:
             )
 
 
-def check_files(config: Config, *, is_on_trial: bool = True) -> bool:
+def check_files(config: Config, *, is_testing_upgrade: bool = True) -> bool:
     """Upload a file through each gateway using a temporary account, and read it back. Raises: SetupFailed.
 
-    Return False if the nodes are full. If `is_on_trial` is false, the gateways are expected on their usual ports.
+    Return False if the nodes are full. If `is_testing_upgrade` is false, the gateways are expected on their usual
+    ports.
     """
-    run_admin = admin if is_on_trial else partial(machine.run_cli, "admin")
-    port = WEB_PORT if is_on_trial else config.web.port
+    run_admin = admin if is_testing_upgrade else partial(machine.run_cli, "admin")
+    port = WEB_PORT if is_testing_upgrade else config.web.port
     email = f"check-{secrets.token_hex(4)}@{smoke_test_account.DOMAIN}"
     run_admin("user", "add", email, "Server check", "--quota", "1MB", "--no-mail", "--yes")
     try:

@@ -92,11 +92,11 @@ def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
     else:
         # Validate the settings: this program is the target, and may reject a setting that the previous release ignored.
         if not args.back:
-            settings_file.installed()
+            settings_file.load_installed()
         switch = ReleaseSwitch(earlier, target, is_back=args.back, has_gateway=False)
     if repairs.confirm(args, upgrade_messages.describe_switch(switch)):
         repairs.apply()
-        release_switch.perform(switch)
+        release_switch.switch_release(switch)
         _finish(switch)
         # `setup` passes --revive-gateway, and offers a recovery code itself.
         if switch.has_gateway and not (switch.is_back or args.revive_gateway):
@@ -114,7 +114,7 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Release
     if "fault" in facts:
         reason = facts["fault"].rstrip(".")
         raise SetupFailed(reason=tr("the selected release can't run on this machine: {reason}", reason=reason))
-    config = settings_file.installed()
+    config = settings_file.load_installed()
     if not (config.data_folder / "certs").is_dir():
         raise SetupFailed(
             reason=tr("this server's nodes don't have certificates yet; first run: sudo cloudgrpc certs init")
@@ -180,7 +180,7 @@ def _finish(switch: ReleaseSwitch) -> None:
 
 
 def _offer_recovery_code(*, is_asking: bool) -> None:
-    config = settings_file.installed()
+    config = settings_file.load_installed()
     if recovery_sheet.has_code(config):
         return
     question = tr(

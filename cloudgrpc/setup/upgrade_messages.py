@@ -46,7 +46,7 @@ def describe_switch(switch: ReleaseSwitch) -> list[str]:
             lines += _describe_restore_losses(switch.backup_to_restore)
         else:
             lines.append(tr("keep all files, accounts and keys"))
-        lines += nightly_export.switch_warnings(switch.target / NAME, nightly_export.installed())
+        lines += nightly_export.switch_warnings(switch.target / NAME, nightly_export.read_installed())
 
     if switch.earlier == switch.target:
         lines.append(tr("be irreversible, because the previous release was removed by pip or uninstall"))
@@ -116,7 +116,7 @@ def next_steps(switch: ReleaseSwitch) -> list[str]:
     """Return the hints shown after a switch: how to roll back, or recover changes discarded by a restore."""
     if not switch.has_gateway:
         return [] if switch.is_back else [tr("To roll back:  sudo cloudgrpc upgrade --back")]
-    config = settings_file.installed()
+    config = settings_file.load_installed()
     if switch.backup_to_restore:
         return [
             trn(

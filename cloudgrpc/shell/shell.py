@@ -98,15 +98,15 @@ class Shell:
         path = self._working_folder(saved.email).path if saved else ""
         return render.printable(path if len(path) <= MAX_PROMPT_PATH_LENGTH else f"...{path[-MAX_PROMPT_PATH_LENGTH:]}")
 
-    def places(self, *, is_patient: bool = True) -> Places:
+    def places(self, *, waits_for_connection: bool = True) -> Places:
         """Return the signed-in user's drive, with relative paths resolved against the current folder.
 
-        If `is_patient` is set, requests wait for a dropped connection to come back. Raises: SessionEnded.
+        If `waits_for_connection` is set, requests wait for a dropped connection to come back. Raises: SessionEnded.
         """
         from cloudgrpc.client.places import Places
 
         sign_in = self._require_sign_in()
-        session = self._session() if is_patient else Session(self.gateway, sign_in.session_token)
+        session = self._session() if waits_for_connection else Session(self.gateway, sign_in.session_token)
         return Places(session, self._working_folder(sign_in.email))
 
     def _retry_s(self) -> float | None:
@@ -220,7 +220,7 @@ class Shell:
             raise
         except SessionEnded as error:
             if self._key:
-                raise SessionEnded.told("This gateway is too old to support access keys.") from error
+                raise SessionEnded.with_message("This gateway is too old to support access keys.") from error
             saved = self._store.known(self.gateway.address)
             if saved is None:
                 self._check_gateway()

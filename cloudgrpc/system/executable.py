@@ -53,7 +53,7 @@ SAME_S = 0.5
 LOADER_POLL_S = 0.5
 
 
-def settle_in() -> None:
+def prepare_process() -> None:
     """Set up signals, library paths and the unpacked folder.
 
     Every process calls this once, before doing anything else.

@@ -84,15 +84,15 @@ class _Waiter(NamedTuple):
 class FairSemaphore:
     """A fair semaphore of size `capacity`, for tasks on a single event loop.
 
-    Each account may hold at most `of_one`, except for the account "", which represents many different callers. A
+    Each account may hold at most `per_account`, except for the account "", which represents many different callers. A
     request larger than a limit would otherwise wait forever, so it is granted once nothing else counts towards that
     limit.
     """
 
-    def __init__(self, capacity: int, of_one: int) -> None:
-        """Create a semaphore of size `capacity`, with a per-account limit of `of_one`."""
+    def __init__(self, capacity: int, per_account: int) -> None:
+        """Create a semaphore of size `capacity`, with a per-account limit of `per_account`."""
         self.capacity = capacity
-        self.of_one = of_one
+        self.per_account = per_account
         self.taken = 0
         # Metrics: how many tasks have had to wait since startup, and their total waiting time.
         self.waits = 0
@@ -202,4 +202,4 @@ class FairSemaphore:
     def _fits_account_limit(self, amount: int, account: str) -> bool:
         if account == "" or account not in self._held:
             return True
-        return self._held[account] + amount <= self.of_one
+        return self._held[account] + amount <= self.per_account

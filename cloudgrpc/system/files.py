@@ -60,7 +60,7 @@ def create(path: str, mode: int) -> int:
 
 
 def create_unnamed(folder: Path, mode: int) -> int | None:
-    """Create a file that disappears when this process exits, unless `link_unnamed` is called (Linux only).
+    """Create a file that disappears when this process exits, unless `link_anonymous_file` is called (Linux only).
 
     Return None if this fails for any reason. The caller then falls back to `create`, which reports any real error.
     """
@@ -73,7 +73,7 @@ def create_unnamed(folder: Path, mode: int) -> int | None:
         return None
 
 
-def link_unnamed(descriptor: int, path: Path) -> None:
+def link_anonymous_file(descriptor: int, path: Path) -> None:
     """Link a file from `create_unnamed` to `path`, which must not already exist."""
     # Python only follows the symlink to the open file if it is given a directory descriptor.
     descriptors = os.open(PROC_FD_FOLDER, os.O_RDONLY)
@@ -97,7 +97,7 @@ def write_private(path: Path, pieces: Iterable[bytes]) -> None:
             file.writelines(pieces)
             file.flush()
             if unnamed is not None:
-                link_unnamed(unnamed, temporary)
+                link_anonymous_file(unnamed, temporary)
             flush(handle)
         replace(temporary, path)
     except BaseException:

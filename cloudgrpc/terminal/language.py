@@ -98,7 +98,7 @@ def child_environment() -> dict[str, str]:
     return {"LANGUAGE": _current_locale.language}
 
 
-def of_command(argv: Sequence[str]) -> str:
+def detect_command_language(argv: Sequence[str]) -> str:
     """Return the language for a command line. This runs before parsing, because --help is translated too."""
     args = argv[1:] if argv and argv[0] == "help" else argv
     # Flags may appear between a role and its subcommand.

@@ -77,7 +77,7 @@ def ask_code(callback: Callable[[str], T]) -> T:
         prompt = tr("Enter the code from your recovery sheet: ")
         typed = terminal.ask(prompt if sys.stdin.isatty() else "")
         try:
-            return callback(recovery_code.parsed(typed))
+            return callback(recovery_code.parse(typed))
         except (RecoveryCodeIncomplete, RecoveryCodeMistyped, RecoveryCodeWrong) as error:
             if not (typed and sys.stdin.isatty()):
                 raise

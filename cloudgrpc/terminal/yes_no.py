@@ -7,19 +7,19 @@ from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.terminal.language import current_locale
 
 
-def answer_word(*, is_yes: bool) -> str:
+def get_answer_word(*, is_yes: bool) -> str:
     yes, no = _translate_answers(current_locale())
     return yes if is_yes else no
 
 
-def answer_letter(*, is_yes: bool) -> str:
-    return answer_word(is_yes=is_yes)[0]
+def get_answer_letter(*, is_yes: bool) -> str:
+    return get_answer_word(is_yes=is_yes)[0]
 
 
 def choices(*, default: bool | None) -> str:
     """Return a hint such as "[y/N]", where the capital letter is the default answer."""
-    yes = answer_letter(is_yes=True)
-    no = answer_letter(is_yes=False)
+    yes = get_answer_letter(is_yes=True)
+    no = get_answer_letter(is_yes=False)
     return f"[{yes.upper() if default else yes}/{no.upper() if default is False else no}]"
 
 

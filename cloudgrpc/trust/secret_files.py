@@ -52,7 +52,7 @@ class SecretStatus:
     changed_at: float | None
 
 
-def kept(config: Config) -> list[SecretStatus]:
+def list_statuses(config: Config) -> list[SecretStatus]:
     """Return the status of every secret, without creating any.
 
     Raises: SettingsWrong if a secret is corrupt or accessible to other users; LocalFile.

@@ -33,7 +33,7 @@ from cloudgrpc.errors import LocalFile, NameTaken, SecretsBackupWrong, SecretsTh
 from cloudgrpc.text.reasons import system_reason
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.sealing_keys import CONFIRMED_FILE, SealingKeys
-from cloudgrpc.trust.secret_files import kept
+from cloudgrpc.trust.secret_files import list_statuses
 from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, is_generated, secret_path, secrets_folder
 from cloudgrpc.trust.watched_file import WatchedFile
 
@@ -111,7 +111,7 @@ def build_kit(config: Config, config_file: Path | None = None, key: SealingKey |
 
     Raises: SettingsWrong if a secret is corrupt or accessible to other users; LocalFile.
     """
-    fingerprints = [fingerprint for secret in kept(config) for fingerprint in secret.fingerprints]
+    fingerprints = [fingerprint for secret in list_statuses(config) for fingerprint in secret.fingerprints]
     files = _read_secret_files(config)
     if not files:
         raise LocalFile(
@@ -183,7 +183,7 @@ def restore(config: Config, kit: dict[str, bytes], path: Path) -> list[str]:
         with private_files.lock_folder(target.parent):
             private_files.write(target, content)
     SealingKeys(secrets_folder(config)).restore(kit.get(SEALING_KEY_FILE, b""))
-    fingerprints = [fingerprint for secret in kept(config) for fingerprint in secret.fingerprints]
+    fingerprints = [fingerprint for secret in list_statuses(config) for fingerprint in secret.fingerprints]
     record_backup(config, path, fingerprints)
     return list(files)
 
@@ -326,4 +326,4 @@ def write_new(path: Path, content: bytes, owner: tuple[int, int] | None = None) 
     try:
         private_files.write_new(path, content, owner)
     except FileExistsError as error:
-        raise NameTaken.told(f"{path} already exists. Backups never overwrite existing files.") from error
+        raise NameTaken.with_message(f"{path} already exists. Backups never overwrite existing files.") from error

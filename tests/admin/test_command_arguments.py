@@ -53,7 +53,7 @@ def test_ambiguous_quota_is_rejected(word: str) -> None:
     ids=str,
 )
 def test_quota_accepts_a_negative_size_and_a_size_in_two_words(words: list[str], told: int) -> None:
-    args = role.parsed(["quota", *words])
+    args = role.parse_subcommand(["quota", *words])
     assert (args.who, args.quota_change.size, args.yes) == ("alice@example.org", told, "--yes" in words)
 
 
@@ -83,7 +83,7 @@ def test_quota_accepts_a_negative_size_and_a_size_in_two_words(words: list[str],
 )
 def test_subcommand_with_invalid_arguments_is_rejected(words: str) -> None:
     with pytest.raises(UsageWrong):
-        role.parsed(words.split())
+        role.parse_subcommand(words.split())
 
 
 def test_confirmation_without_terminal_requires_yes_flag() -> None:

@@ -27,7 +27,7 @@ pytestmark = pytest.mark.quick
     ],
 )
 def test_flags_select_view(words: str, view: str) -> None:
-    assert selection.choose_view(cli.parsed(["admin", *words.split()])) == view
+    assert selection.choose_view(cli.parse_arguments(["admin", *words.split()])) == view
 
 
 @pytest.mark.parametrize(
@@ -48,12 +48,12 @@ def test_flags_select_view(words: str, view: str) -> None:
 )
 def test_conflicting_flags_are_rejected(words: str, hint: str) -> None:
     with pytest.raises(UsageWrong) as error:
-        selection.choose_view(cli.parsed(["admin", *words.split()]))
+        selection.choose_view(cli.parse_arguments(["admin", *words.split()]))
     assert hint in str(error.value)
 
 
 def test_no_view_flags_selects_dashboard() -> None:
-    assert not selection.get_passed_flags(cli.parsed(["admin", "--gateway", "127.0.0.1:1"]))
+    assert not selection.get_passed_flags(cli.parse_arguments(["admin", "--gateway", "127.0.0.1:1"]))
 
 
 def test_since_accepts_event_id_or_timestamp() -> None:

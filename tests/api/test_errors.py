@@ -117,7 +117,7 @@ def test_file_name_resembling_server_message_does_not_change_advice() -> None:
 
 @pytest.mark.parametrize("letter", ["é", "🙂"])
 def test_long_fact_is_truncated_so_web_app_can_still_show_file_name(letter: str) -> None:
-    facts = rpc.facts_of(errors.NameTaken(name=letter * 9000))
+    facts = rpc.encode_facts(errors.NameTaken(name=letter * 9000))
     assert len(facts) < 300
     assert rpc.reported_error("name_taken", "", "", "", facts).facts == {"name": letter * 20 + "…"}
 

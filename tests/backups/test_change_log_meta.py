@@ -39,7 +39,7 @@ def read_tables(file):
 
 
 def fold_segments(segments, base=None):
-    with log_compaction.opened(None) as folder:
+    with log_compaction.open_changes(None) as folder:
         for segment in segments:
             folder.add(read_parts(segment, with_empty=True))
         parts = folder.apply_to(read_parts(base, with_empty=True)) if base else folder.as_segment()

@@ -60,7 +60,7 @@ NO_COMPLETIONS = ["node ", "shell ls ti", "gateway --exit-with-p", "gateway --po
 
 @pytest.fixture(scope="module")
 def command_tree() -> CommandNode:
-    args = cli.parsed(["completion", "bash"])
+    args = cli.parse_arguments(["completion", "bash"])
     return build_tree(args.parser, args.further)
 
 

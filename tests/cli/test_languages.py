@@ -205,7 +205,7 @@ def test_language_flag_overrides_system_and_other_commands_stay_english(
     monkeypatch: pytest.MonkeyPatch, system: str, command: str, expected: str
 ) -> None:
     monkeypatch.setenv("LANGUAGE", system)
-    assert language.of_command(command.split()) == expected
+    assert language.detect_command_language(command.split()) == expected
 
 
 def test_command_run_as_service_user_keeps_language() -> None:
@@ -329,7 +329,7 @@ def test_new_language_folder_is_selectable_and_answers_match_its_prompt(program:
     (folder / "operators.po").write_text(entry.format("yes", "ndiyo") + entry.format("no", no))
     script = """
 from cloudgrpc.terminal import language, yes_no
-language.select(language.of_command(["setup", "--language", "sw"]))
+language.select(language.detect_command_language(["setup", "--language", "sw"]))
 print(yes_no.choices(default=False), *map(yes_no.read, ["n", "h", "yes", "oui"]))
 """
     assert run_script(program, script).strip() == expected

@@ -19,7 +19,7 @@ pytestmark = pytest.mark.quick
 
 @pytest.fixture(scope="module")
 def command_tree() -> CommandNode:
-    args = cli.parsed(["man"])
+    args = cli.parse_arguments(["man"])
     return build_tree(args.parser, args.further)
 
 
@@ -61,7 +61,7 @@ def test_man_page_lists_exit_codes_settings_and_environment_variables(page: str)
 
 
 def test_prose_is_escaped_so_it_is_not_parsed_as_roff_request() -> None:
-    assert list(roff.prose(".env is read.\n'quoted' ~/x a-b \\n")) == [
+    assert list(roff.format_paragraphs(".env is read.\n'quoted' ~/x a-b \\n")) == [
         ".PP",
         r"\&.env is read. \(aqquoted\(aq \(ti/x a\-b \en",
     ]

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.system import executable
-from cloudgrpc.system.executable import LOCK_FILE, MARKER_FILE, debounce_signal, remove_leftovers, settle_in
+from cloudgrpc.system.executable import LOCK_FILE, MARKER_FILE, debounce_signal, prepare_process, remove_leftovers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -28,8 +28,8 @@ HOUR_S = 3600
 PACKAGED_PROGRAM = """
 import sys
 sys.frozen, sys._MEIPASS = True, sys.argv[1]
-from cloudgrpc.system.executable import settle_in
-settle_in()
+from cloudgrpc.system.executable import prepare_process
+prepare_process()
 print("settled in", flush=True)
 input()
 """
@@ -160,7 +160,7 @@ def test_duplicate_signal_forwarded_by_loader_is_ignored(monkeypatch: pytest.Mon
 def test_running_from_source_leaves_signals_and_environment_unchanged(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("LD_LIBRARY_PATH", "/mine")
     handler = signal.getsignal(signal.SIGINT)
-    settle_in()
+    prepare_process()
     assert signal.getsignal(signal.SIGINT) is handler
     assert os.environ["LD_LIBRARY_PATH"] == "/mine"
     assert executable.library_path_env() == {}

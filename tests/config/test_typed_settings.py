@@ -90,7 +90,7 @@ def test_ambiguous_number_is_rejected_from_every_source(tmp_path: Path, key: str
 
 def test_ambiguous_node_capacity_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
-        cli.parsed(["node", "node1", "9001", "2.000"])
+        cli.parse_arguments(["node", "node1", "9001", "2.000"])
     assert "use 2000 or 2" in capsys.readouterr().err
 
 

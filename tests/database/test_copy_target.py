@@ -86,10 +86,10 @@ def read_archived_database(step: str) -> bytes:
 
 @contextmanager
 def start_copy(
-    path: Path, database: Database, *, anew: bool = False
+    path: Path, database: Database, *, should_restart: bool = False
 ) -> Iterator[tuple[SqliteSource, copy_target.DatabaseCopyStart]]:
-    with closing(SqliteSource(path)) as source, copy_target.opened(database_settings(database)):
-        yield source, copy_target.begin(source, TARGET_NAME, anew=anew)
+    with closing(SqliteSource(path)) as source, copy_target.connect(database_settings(database)):
+        yield source, copy_target.begin(source, TARGET_NAME, should_restart=should_restart)
 
 
 def fill(source: SqliteSource) -> int:
@@ -196,15 +196,15 @@ def test_interrupted_copy_resumes_and_is_unusable_until_finished(
         meta.run(schema.migrate)
 
 
-@pytest.mark.parametrize("anew", [False, True], ids=["changed", "restart"])
+@pytest.mark.parametrize("should_restart", [False, True], ids=["changed", "restart"])
 def test_copy_restarts_when_source_changed_or_on_request(
-    latest_db: Path, postgres_database: Database, anew: bool
+    latest_db: Path, postgres_database: Database, should_restart: bool
 ) -> None:
     with start_copy(latest_db, postgres_database) as (source, _):
         fill(source)
-    if not anew:
+    if not should_restart:
         execute_sqlite(latest_db, "UPDATE account SET full_name = 'Somebody Else'")
-    with start_copy(latest_db, postgres_database, anew=anew) as (source, begun):
+    with start_copy(latest_db, postgres_database, should_restart=should_restart) as (source, begun):
         assert begun.is_new
         assert not any(begun.rows.values())
         fill(source)
@@ -231,7 +231,10 @@ def test_unfinished_copy_of_another_cluster_is_not_overwritten(
     with start_copy(latest_db, postgres_database) as (source, _):
         fill(source)
     other = unpack_database(ARCHIVED_STEPS[0], tmp_path / "other")
-    with pytest.raises(DatabaseNotEmpty, match="another server"), start_copy(other, postgres_database, anew=True):
+    with (
+        pytest.raises(DatabaseNotEmpty, match="another server"),
+        start_copy(other, postgres_database, should_restart=True),
+    ):
         pass
     with start_copy(latest_db, postgres_database) as (_, begun):
         assert sum(begun.rows.values()) > 50
@@ -361,6 +364,6 @@ def test_concurrent_copy_to_same_database_is_rejected(
     latest_db: Path, postgres_database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(copy_target, "TURN_WAIT", "0.1s")
-    again = copy_target.opened(database_settings(postgres_database))
+    again = copy_target.connect(database_settings(postgres_database))
     with start_copy(latest_db, postgres_database), pytest.raises(DatabaseInUse, match="another copy"), again:
         pass

@@ -404,8 +404,8 @@ def test_sidecar_matching_searches_by_name(database: Meta, statements: SqlRecord
     alice = database.enroll()
     database.put(alice, "a.jpg", 10)
     for lookup in (
-        partial(sidecar_matching.facts_for, alice.account_id, alice.root_id, "a.jpg", is_motion=False),
-        partial(sidecar_matching.photos_of, alice.root_id, "a.jpg.json"),
+        partial(sidecar_matching.find_sidecar_facts, alice.account_id, alice.root_id, "a.jpg", is_motion=False),
+        partial(sidecar_matching.find_matching_photos, alice.root_id, "a.jpg.json"),
     ):
         assert_no_full_scans(database, statements, lookup)
         if not database.is_postgres:
@@ -537,7 +537,7 @@ def test_node_maintenance_queries_avoid_full_scans(database: Meta, statements: S
         partial(scrubs.list_claims, "pool", "0" * 32, 64),
         partial(scrubs.record_progress, "pool", 1, chunk_id, [(chunk_id, "test")]),
         partial(scrubs.request_pass, "", "key"),
-        partial(node_admin.request_repair, "key", is_now=True),
+        partial(node_admin.request_repair, "key", is_immediate=True),
         partial(scrubs.list_claims, "pool", "", 64),
         sorts=False,
     )

@@ -96,7 +96,7 @@ def test_concurrent_gateway_startups_agree_on_one_master_key(database: Meta) -> 
     database.run(schema.cluster_id)
     ids = [f"{number}" * 8 for number in range(1, 7)]
     results = database.race(
-        [partial(key_agreement.claim_master_key, frozenset({key_id}), key_id, is_beginning=True) for key_id in ids]
+        [partial(key_agreement.claim_master_key, frozenset({key_id}), key_id, is_starting=True) for key_id in ids]
     )
     if database.is_postgres:  # SQLite has only one gateway, which can use any key
         assert [type(result) for result in results].count(type(None)) == 1

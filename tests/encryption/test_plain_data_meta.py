@@ -474,14 +474,14 @@ def test_sweep_releases_chunk_swapped_in_concurrently(
         for file in database.read(folder_lists.list_page, alice, "", with_trash=False, after=None, limit=9).files
     )
     database.run(changes.purge, alice, file_id)
-    let_go = purging._let_go
+    release_extents = purging._release_extents
 
     def after_a_swap(extents: Any, delete: Any) -> None:
         if extents:
             plain_data.swap_chunk(plain_chunk, sealed, TWO_COPIES, HOUR)
-        let_go(extents, delete)
+        release_extents(extents, delete)
 
-    monkeypatch.setattr(purging, "_let_go", after_a_swap)
+    monkeypatch.setattr(purging, "_release_extents", after_a_swap)
     database.sweep()
     assert database.unreferenced_at(sealed.chunk_id) is not None
     database.check_consistency(alice)

@@ -14,7 +14,7 @@ import pytest
 from cloudgrpc.chunks.base import ChunkData, compute_checksum, require_checksum
 from cloudgrpc.chunks.sealed_store import INLINE_BYTES, build_chunk, decrypt_chunk_async
 from cloudgrpc.core.encryption.sealing import KEY_BYTES, TAG_BYTES, ContentCipher
-from cloudgrpc.core.transfers.compression import MIN_BYTES, compressed, decompress
+from cloudgrpc.core.transfers.compression import MIN_BYTES, compress_if_worthwhile, decompress
 from cloudgrpc.errors import ChunkCorrupt
 from support.clients.file_transfers import compressible_content, content
 from support.servers.chunk_stores import make_chunk
@@ -95,11 +95,11 @@ def test_wrong_length_in_database_is_detected_as_corruption() -> None:
         with pytest.raises(ChunkCorrupt):
             opened(packed, length=length)
     with pytest.raises(ChunkCorrupt):  # a file that is itself a zstd frame
-        opened(build_chunk(SEAL, CHUNK_ID, 1, [compressed([data])]), length=len(data))
+        opened(build_chunk(SEAL, CHUNK_ID, 1, [compress_if_worthwhile([data])]), length=len(data))
 
 
 def test_decompression_stops_at_expected_length_and_rejects_bad_frames() -> None:
-    bomb, frame = compressed([bytes(64 << 20)]), compressed([compressible_content(9000)])
+    bomb, frame = compress_if_worthwhile([bytes(64 << 20)]), compress_if_worthwhile([compressible_content(9000)])
     tracemalloc.start()
     try:
         assert decompress(bomb, 9000, PIECE_BYTES) is None

@@ -135,7 +135,7 @@ def test_sync_deletes_nothing_while_source_keeps_changing(
     with drive._new_operation() as operation:
         direction = sync.Down(operation.transfers, side, LocalSide(tmp_path))
         comparison = sync.compared(direction, UNWATCHED, [], is_deleting=True)
-        result = sync.carry_out(direction, comparison, lambda _title, size, _files: operation.begin(size))
+        result = sync.run_sync(direction, comparison, lambda _title, size, _files: operation.begin(size))
     assert [type(failure) for failure in result.failures] == [FolderBusy]
     assert {"kept", "marker"} <= {path.name for path in tmp_path.iterdir()}
 

@@ -139,7 +139,7 @@ def test_warning_is_left_out_only_if_another_explains_that_error(database: Meta,
     [
         ValueError("https://sms.example/?key=secret"),
         errors.CopiesUnreachable(name="secret.pdf"),
-        errors.MailFailed.told("secret@example.org was rejected"),
+        errors.MailFailed.with_message("secret@example.org was rejected"),
         errors.DatabaseUnavailable(reason="deadlock\nDETAIL: email = secret@example.org"),
     ],
 )

@@ -100,7 +100,7 @@ def test_slow_node_still_accepts_chunks() -> None:
 
 
 @pytest.mark.parametrize(
-    ("vitals", "words", "is_unwell"),
+    ("vitals", "words", "is_faulty"),
     [
         ({"heartbeat_age_s": 14, "silence_s": 14, "error_rate": 0.2}, "its last heartbeat was 14 s ago", True),
         ({"error_rate": 0.75, "latency_s": 1}, "75% of recent requests to the node failed", True),
@@ -108,15 +108,15 @@ def test_slow_node_still_accepts_chunks() -> None:
         ({"latency_s": 8, "error_rate": 0.4}, "it takes 8.0 s to respond to a small request", True),
     ],
 )
-def test_reason_describes_lowest_factor(vitals: dict[str, Any], words: str, is_unwell: bool) -> None:
+def test_reason_describes_lowest_factor(vitals: dict[str, Any], words: str, is_faulty: bool) -> None:
     result = health_with(**vitals)
-    assert (result.reason, result.is_unwell) == (words, is_unwell)
+    assert (result.reason, result.is_faulty) == (words, is_faulty)
 
 
 def test_draining_node_is_reported_as_draining_regardless_of_score() -> None:
     for vitals in (HEALTHY, dataclasses.replace(HEALTHY, error_rate=1)):
         result = evaluate(vitals, SETTINGS, problems.DrainInProgress())
-        assert (result.problem.code, result.is_unwell) == ("draining", False)
+        assert (result.problem.code, result.is_faulty) == ("draining", False)
     assert evaluate(HEALTHY, SETTINGS, problems.DrainInProgress()).score == 1
 
 
@@ -228,7 +228,7 @@ def test_awake_time_resets_after_gateway_pause(watch: NodeStats, clock: FakeHeal
     awake_times = []
     for passed_s in (0, 4, 40, 4):
         clock.now += passed_s
-        watch.start_probe_run(asleep_s=15)
+        watch.start_probe_run(max_gap_s=15)
         awake_times.append(watch.awake_s)
     assert awake_times == [0, 4, 0, 4]
 

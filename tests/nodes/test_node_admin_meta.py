@@ -282,9 +282,9 @@ def test_commit_racing_node_removal_keeps_quorum_or_fails(database: Meta, alice:
 def test_repair_now_skips_delay_for_nodes_already_offline(database: Meta, alice: Caller) -> None:
     put(database, alice, "node1", "node2")
     database.set_offline("node2", for_us=SECOND)
-    database.run(node_admin.request_repair, KEY, is_now=False)
+    database.run(node_admin.request_repair, KEY, is_immediate=False)
     assert database.read(meta_database.shortages, 2, HOUR, 10) == []
-    database.run(node_admin.request_repair, KEY, is_now=True)
+    database.run(node_admin.request_repair, KEY, is_immediate=True)
     assert len(database.read(meta_database.shortages, 2, HOUR, 10)) == 1
     database.sql(f"UPDATE node SET offline_since_at = {database.run(now) + 1} WHERE node_id = 'node2'")
     assert database.read(meta_database.shortages, 2, HOUR, 10) == []  # node2 went offline after the request

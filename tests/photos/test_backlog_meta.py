@@ -319,7 +319,7 @@ def test_video_copy_is_claimed_by_one_gateway_and_fails_after_repeated_crashes(d
         database.age("job", "due_at", VIDEO_COPY.lease_us)
     assert not database.run(video_copies.claim, due)
     assert database.read(video_copies.get_status, due.subject) == video_copies.VideoCopyStatus(
-        "none", is_worth_asking=False
+        "none", should_request=False
     )
     assert database.run(backlog.retry) == 1
     assert database.run(video_copies.claim, due)

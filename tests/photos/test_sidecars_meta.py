@@ -164,7 +164,8 @@ def test_sidecar_matching_reads_bounded_number_of_similar_names(database, alice)
     names = [f"{LONG}p{number:03}.jpg" for number in range(sidecar_matching.MAX_NEIGHBOURS + 20)]
     database.run(lambda: [put_file(alice, name, 1) for name in names])
     assert (
-        len(database.read(sidecar_matching.photos_of, alice.root_id, f"{LONG}.json")) == sidecar_matching.MAX_NEIGHBOURS
+        len(database.read(sidecar_matching.find_matching_photos, alice.root_id, f"{LONG}.json"))
+        == sidecar_matching.MAX_NEIGHBOURS
     )
 
     for name in (f"{LONG}.json", f"{names[-1]}.json"):

@@ -111,8 +111,8 @@ class QuotaStateMachine(RuleBasedStateMachine):
             request = getattr(pb, f"{method}Request")(session_token=self.owner.token, **fields)
             getattr(stub, method)(request, timeout=CALL_S)
 
-    def send(self, entrance: str, user: GrpcUser, name: str, data: bytes) -> None:
-        match entrance:
+    def send(self, get_join_endpoint: str, user: GrpcUser, name: str, data: bytes) -> None:
+        match get_join_endpoint:
             case "stream":
                 user.upload(name, data, folder=self.folder)
             case "batch":
@@ -164,12 +164,16 @@ class QuotaStateMachine(RuleBasedStateMachine):
             self.owner.delete(file.file_id, permanent=True)
 
     @rule(
-        entrance=st.sampled_from(UPLOAD_METHODS), is_guest=st.booleans(), name=NAME, size=SIZE, times=st.integers(1, 3)
+        get_join_endpoint=st.sampled_from(UPLOAD_METHODS),
+        is_guest=st.booleans(),
+        name=NAME,
+        size=SIZE,
+        times=st.integers(1, 3),
     )
-    def upload(self, entrance: str, is_guest: bool, name: str, size: int, times: int) -> None:
+    def upload(self, get_join_endpoint: str, is_guest: bool, name: str, size: int, times: int) -> None:
         for turn in range(times):
             with ignore_rejection():
-                self.send(entrance, self.guest if is_guest else self.owner, name, DATA[turn:size])
+                self.send(get_join_endpoint, self.guest if is_guest else self.owner, name, DATA[turn:size])
 
     @rule(is_guest=st.booleans(), name=NAME, way=st.sampled_from(["nothing", "chunks", "tickets", "tail"]))
     def leave_unfinished(self, is_guest: bool, name: str, way: str) -> None:

@@ -25,7 +25,7 @@ OVER_QUOTA = QuotaBalance(quota_bytes=100, used_bytes=150)
         pytest.param(lambda size: BUSY.can_reserve(size, credit_bytes=0), 25, id="an upload"),
         pytest.param(lambda size: BUSY.can_reserve(size, credit_bytes=10), 35, id="an upload with a credit"),
         pytest.param(lambda size: BUSY.can_reserve(size, credit_bytes=60), 80, id="uploads as large as the drive"),
-        pytest.param(lambda size: BUSY.can_replace(size, yielding_bytes=1), 29, id="a new version"),
+        pytest.param(lambda size: BUSY.can_replace(size, evictable_bytes=1), 29, id="a new version"),
         pytest.param(lambda size: BUSY.can_commit(size, freed_bytes=10), 35, id="a commit that frees too little"),
         pytest.param(lambda size: BUSY.shortfall_bytes(size) <= 10, 30, id="a change that empties the trash"),
         pytest.param(

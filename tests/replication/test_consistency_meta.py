@@ -115,7 +115,7 @@ def test_expected_chunks_are_read_range_by_range(database: Meta, alice: Caller) 
             assert all(after < chunk_id and (not part.last or chunk_id <= part.last) for chunk_id in part.chunks)
             assert len(part.chunks) <= limit
             seen += sorted(part.chunks)
-            in_flight |= part.on_the_way
+            in_flight |= part.uploading_ids
             if not part.last:
                 break
             after = part.last

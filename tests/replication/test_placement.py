@@ -166,7 +166,7 @@ def test_failing_node_gets_no_new_chunks_until_it_recovers(
                 assert attempts < 10
             health = await cluster.health("node1")
             assert health.reason == "100% of recent requests to the node failed"
-            assert (health.is_unwell, health.score, health.error_rate) == (True, 0, 1)
+            assert (health.is_faulty, health.score, health.error_rate) == (True, 0, 1)
             before = attempts
             for _ in range(5):
                 assert await cluster.upload(size) == [{"node2", "node3"}]
@@ -197,7 +197,7 @@ def test_unhealthy_node_is_used_if_too_few_others_are_available(meta: Meta, tmp_
                 await cluster.add(node_id)
             for _ in range(3):
                 cluster.components.cluster.nodes._watch.record_request("node1", DiskFailed(node_id="node1", reason="r"))
-            assert (await cluster.health("node1")).is_unwell
+            assert (await cluster.health("node1")).is_faulty
             assert await cluster.upload() == [{"node1", "node2"}]
             assert (await cluster.components.monitoring.status_collector.status()).can_write
 

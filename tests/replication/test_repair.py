@@ -36,8 +36,8 @@ pytestmark = pytest.mark.quick
 PORTS = {"sick": 9001, "well": 9002, "target": 9003}
 EXTRA_CHUNKS = 10
 FAILURES = {
-    "its disk fails at each chunk": DiskFailed.told("the source cannot read it"),
-    "it is out of reach": NodeUnavailable.told("the source does not answer"),
+    "its disk fails at each chunk": DiskFailed.with_message("the source cannot read it"),
+    "it is out of reach": NodeUnavailable.with_message("the source does not answer"),
 }
 
 

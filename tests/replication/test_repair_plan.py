@@ -48,7 +48,7 @@ def cases(draw: st.DrawFn) -> RepairPlanCase:
             length=draw(LENGTHS),
             checksum=f"sum{number}",
             holders=tuple(draw(SOME_NODES)),
-            barred=frozenset(draw(SOME_NODES)),
+            excluded_ids=frozenset(draw(SOME_NODES)),
             missing=draw(st.integers(1, 3)),
         )
         for number in range(draw(st.integers(0, 8)))
@@ -73,7 +73,7 @@ def test_plan_never_targets_node_that_has_chunk_is_barred_or_accepts_no_copies(c
         shortage = case.shortage(order.chunk_id)
         assert order.target in case.takers
         assert order.target not in shortage.holders
-        assert order.target not in shortage.barred
+        assert order.target not in shortage.excluded_ids
 
 
 @FEW_EXAMPLES
@@ -126,7 +126,7 @@ def test_every_readable_chunk_gets_copy_if_eligible_node_has_space(case: RepairP
             continue
         for node in case.takers.values():
             fits = node.free_bytes - used[node.node_id] >= shortage.length
-            assert not fits or node.node_id in {*shortage.holders, *shortage.barred}
+            assert not fits or node.node_id in {*shortage.holders, *shortage.excluded_ids}
 
 
 def make_shortage(

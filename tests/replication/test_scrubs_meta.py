@@ -92,7 +92,7 @@ def test_scrub_records_findings_once_and_never_moves_backwards(database: Meta, a
     bad = [(chunk_id, "damaged")]
     first = database.run(scrubs.record_progress, "node1", began, chunk_id, bad)
     again = database.run(scrubs.record_progress, "node1", began, "0" * 32, bad)
-    assert [(item.bad, item.is_going_on) for item in (first, again)] == [(1, True), (0, True)]
+    assert [(item.bad, item.is_same_pass) for item in (first, again)] == [(1, True), (0, True)]
     assert database.state(chunk_id, "node1") == "bad"
     assert database.events("copy.bad") == 1
     assert (get_node(database).scrub_after, get_node(database).scrub_bad) == (chunk_id, 1)
@@ -119,7 +119,7 @@ def test_requested_scrub_restarts_immediately_and_supersedes_running_pass(databa
     assert (get_node(database).scrub_after, get_node(database).scrub_began_at > began) == ("", True)
     assert not database.run(scrubs.finish_pass, "node1", began)
     result = database.run(scrubs.record_progress, "node1", began, "e" * 32, [(chunk_id, "damaged")])
-    assert (result.bad, result.is_going_on, get_node(database).scrub_after) == (
+    assert (result.bad, result.is_same_pass, get_node(database).scrub_after) == (
         1,
         False,
         "",

@@ -11,7 +11,7 @@ pytestmark = pytest.mark.quick
 
 # Names that are called by a library, or looked up from a string in a table.
 CALLED_BY_NAME = {
-    "build.spec, and the process that scripts/page.py starts": "make_stub of_the_page",
+    "build.spec, and the process that scripts/page.py starts": "make_stub collect_web_app_licences",
     "Python": "__getattr__ __dir__ __init_subclass__ seekable readall _dealloc_warn",
     "asyncio": "connection_made data_received connection_lost pause_writing resume_writing",
     "cmd2": "do_*",

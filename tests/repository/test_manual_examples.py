@@ -47,7 +47,7 @@ SCRIPTS = [
 
 def parse_program(words: Sequence[str], home: Path) -> None:
     """Parse a command with the role's parser, and then with the subcommand's parser."""
-    args = cli.parsed(words)
+    args = cli.parse_arguments(words)
     subcommand = list(getattr(args, "words", None) or [])
     if args.module == cli.SANDBOX:
         return
@@ -58,7 +58,7 @@ def parse_program(words: Sequence[str], home: Path) -> None:
                 raise UsageWrong(reason=f"the shell has no command {subcommand[0]}")
             commands[subcommand[0]].parser.parse_args(subcommand[1:])
     elif args.role == "admin" and subcommand and subcommand[0] not in cli.DATABASE_SUBCOMMANDS:
-        admin_role.parsed(subcommand)
+        admin_role.parse_subcommand(subcommand)
     elif args.role == "admin" and selection.get_passed_flags(args):
         selection.choose_view(args)
     elif args.role == "certs" and subcommand:
@@ -161,7 +161,7 @@ def test_script_exposes_its_argument_parser(script: str) -> None:
 
 @functools.cache
 def command_tree() -> CommandNode:
-    args = cli.parsed(["man"])
+    args = cli.parse_arguments(["man"])
     return build_tree(args.parser, args.further)
 
 

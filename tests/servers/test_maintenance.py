@@ -135,7 +135,7 @@ def test_single_gateway_renews_lease_only_to_probe_failing_database(database: Me
 
     async def work() -> None:
         liveness.begin_deferring()
-        leases = Leases(database.database, [MAINTENANCE_LEASE], ROUND_S, on_gain=lambda: None)
+        leases = Leases(database.database, [MAINTENANCE_LEASE], ROUND_S, on_acquired=lambda: None)
 
         async def next_end() -> object:
             clock.advance(ROUND_S)
@@ -154,7 +154,7 @@ def test_single_gateway_renews_lease_only_to_probe_failing_database(database: Me
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)
 def test_tasks_waiting_for_lease_share_one_database_failure(database: Meta) -> None:
     async def work() -> None:
-        leases = Leases(database.database, [MAINTENANCE_LEASE], ROUND_S, on_gain=lambda: None)
+        leases = Leases(database.database, [MAINTENANCE_LEASE], ROUND_S, on_acquired=lambda: None)
         failures_before = database.database.failed_writes
         database.sql("ALTER TABLE lease RENAME TO away")
         results = await asyncio.gather(*(leases.holds(MAINTENANCE_LEASE) for _ in range(40)), return_exceptions=True)

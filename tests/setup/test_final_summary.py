@@ -23,7 +23,7 @@ def show(monkeypatch, capsys, tmp_path):
     monkeypatch.setattr(final_summary.recovery_sheet, "warn_if_no_code", lambda _: None)
     monkeypatch.setattr(final_summary.nightly_export, "warn_if_disabled", lambda: None)
     monkeypatch.setattr(final_summary, "diagnose_web_app", lambda _: "")
-    monkeypatch.setattr(local_nodes, "installed", dict)
+    monkeypatch.setattr(local_nodes, "read_installed", dict)
     monkeypatch.setattr(machine, "wait_for", lambda _message, poll, _timeout_s: poll() or poll())
 
     def run(outputs):
@@ -61,7 +61,7 @@ def test_summary_survives_gateway_stall(show, outputs, expected):
 
 def test_summary_confirms_disks_once_all_are_back(show, monkeypatch):
     working_ids = ["disk1"]
-    monkeypatch.setattr(local_nodes, "installed", lambda: {"disk1": {}, "disk2": {}})
+    monkeypatch.setattr(local_nodes, "read_installed", lambda: {"disk1": {}, "disk2": {}})
     monkeypatch.setattr(local_nodes, "working_ids", lambda: working_ids)
     monkeypatch.setattr(local_nodes.node, "get_disk", lambda name: Path("/mnt", name, "store"))
     assert "All storage disks" not in show([NODES, "JOIN"])

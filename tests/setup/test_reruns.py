@@ -44,8 +44,8 @@ def test_recovery_waits_only_for_nodes_that_can_still_connect(node_id, is_awaite
 
 def test_scripted_recovery_treats_only_named_nodes_as_lost():
     missing = MissingNodes(["local2"], [], is_asking=False)
-    assert missing.are_lost(["local2"], made_at="")
-    assert not missing.are_lost(["local2", "local3"], made_at="")
+    assert missing.confirm_lost(["local2"], made_at="")
+    assert not missing.confirm_lost(["local2", "local3"], made_at="")
 
 
 def test_export_folder_in_dotenv_does_not_affect_other_settings():
@@ -101,7 +101,7 @@ def test_unused_disk_is_offered_before_menu_only_as_second_disk(monkeypatch, nod
     settings = SettingsFile("[site]\nsells = false\n", "")
     wizard = interview.SetupWizard(Namespace(**BASE_FLAGS), settings, {}, is_asking=True, is_new=False)
     monkeypatch.setattr(settings, "changes", list)
-    monkeypatch.setattr(local_nodes, "installed", lambda: node_ids)
+    monkeypatch.setattr(local_nodes, "read_installed", lambda: node_ids)
     monkeypatch.setattr(local_nodes, "replaced_disks", dict)
     monkeypatch.setattr(local_nodes, "empty_disks", lambda _: ["/mnt/usb"])
     monkeypatch.setattr(wizard, "_ask_disks", lambda: asked.append("disks"))

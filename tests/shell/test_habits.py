@@ -104,10 +104,10 @@ def test_tilde_is_expanded_in_script_line_but_not_in_argv(alice: ShellUser) -> N
 
 def test_tilde_in_flag_is_not_expanded_twice(person: ShellUser) -> None:
     for word, expected in {"./~root": "~root", "~$data": "~$data", "~/data": "home/data"}.items():
-        args = cli.parsed(["gateway", "--data-dir", word])
+        args = cli.parse_arguments(["gateway", "--data-dir", word])
         args.invocation = cli.Invocation()
         assert cli._load_config(args).data_folder == person.folder / expected
-    assert cli.parsed(["certs", "init", "--backup=~/b"]).words[-1] == f"--backup={person.folder}/home/b"
+    assert cli.parse_arguments(["certs", "init", "--backup=~/b"]).words[-1] == f"--backup={person.folder}/home/b"
 
 
 def test_literal_name_with_brackets_takes_precedence_over_pattern(alice: ShellUser, alice_api: GrpcUser) -> None:
@@ -132,9 +132,9 @@ def test_short_command_forms_work_or_suggest_full_command(
         "--gateway h:1 ls": "shell --gateway h:1 ls",
         "admin user a@b.org --json": "admin --user a@b.org --json",
     }.items():
-        assert cli.parsed(short.split()) == cli.parsed(long.split())
+        assert cli.parse_arguments(short.split()) == cli.parse_arguments(long.split())
     with pytest.raises(SystemExit, match="2"):
-        cli.parsed(["status"])
+        cli.parse_arguments(["status"])
     assert "did you mean: cloudgrpc admin status" in capsys.readouterr().err
 
 

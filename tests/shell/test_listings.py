@@ -18,7 +18,7 @@ from cloudgrpc.core.files.paths import MAX_NAME_BYTES, check_name
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.commands.find import split_arguments, wanted
+from cloudgrpc.shell.commands.find import build_request, split_arguments
 from cloudgrpc.shell.files import storage_bar
 from cloudgrpc.shell.files.folder_tree import mark_last
 from cloudgrpc.shell.files.printing import ensure_plain_text
@@ -155,13 +155,13 @@ def test_find_rejects_extra_arguments(words: list[str], name: str | None) -> Non
 
 
 def test_find_builds_search_request_from_options() -> None:
-    request = wanted("cat", "image", 10, "2d", NOON)
+    request = build_request("cat", "image", 10, "2d", NOON)
     assert (request.name, request.mime_type, request.larger_than) == ("cat", "image/", 10)
     assert request.newer_than == "2026-11-21T12:00:00Z"
-    assert wanted("", "folder", 0, None, NOON).kind == "folder"
-    assert wanted("", "application/x-tar", 0, None, NOON).mime_type == "application/x-tar"
+    assert build_request("", "folder", 0, None, NOON).kind == "folder"
+    assert build_request("", "application/x-tar", 0, None, NOON).mime_type == "application/x-tar"
     with pytest.raises(UsageWrong):
-        wanted("", "photo", 0, None, NOON)
+        build_request("", "photo", 0, None, NOON)
 
 
 sizes = st.integers(0, 1 << 40)

@@ -59,12 +59,12 @@ def test_speed_is_omitted_for_short_transfers() -> None:
 
 @pytest.mark.parametrize("kind", CATALOGUE.values(), ids=lambda kind: kind.code)
 def test_advice_for_remote_error_has_no_unfilled_placeholders(kind: type[CloudError]) -> None:
-    assert "{" not in kind.told("words").advice
+    assert "{" not in kind.with_message("words").advice
 
 
 def test_advice_includes_known_values() -> None:
     assert 'enroll a@b.org "YOUR NAME"' in AccountUnknown(email="a@b.org").advice
-    assert "enroll EMAIL " in AccountUnknown.told("words").advice
+    assert "enroll EMAIL " in AccountUnknown.with_message("words").advice
 
 
 def test_advice_in_shell_omits_command_prefix(capsys: pytest.CaptureFixture[str]) -> None:

@@ -24,12 +24,12 @@ pytestmark = pytest.mark.quick
     ],
 )
 def test_role_flags_mean_the_same_before_and_after_subcommand(behind: str, before: str) -> None:
-    assert vars(cli.parsed(behind.split())) == vars(cli.parsed(before.split()))
+    assert vars(cli.parse_arguments(behind.split())) == vars(cli.parse_arguments(before.split()))
 
 
 @pytest.mark.parametrize("words", ["ls -- --tls", "-- ls --tls"])
 def test_role_flags_after_double_dash_are_positional(words: str) -> None:
-    args = cli.parsed(["shell", *words.split()])
+    args = cli.parse_arguments(["shell", *words.split()])
     assert (args.words[-1], args.tls) == ("--tls", False)
 
 
@@ -39,7 +39,7 @@ def test_malformed_role_flag_is_left_for_subcommand_to_reject(words: str) -> Non
 
 
 def test_role_flags_do_not_clash_with_subcommand_options() -> None:
-    args = cli.parsed(["man"])
+    args = cli.parse_arguments(["man"])
     for role in build_tree(args.parser, args.further).words:
         for word in role.walk():
             if word.path[1:] and word.path not in args.further:

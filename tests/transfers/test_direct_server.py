@@ -125,7 +125,7 @@ def test_ticket_is_valid_for_two_minutes_across_key_rotation() -> None:
     assert not at(KEY_ROTATION_MS).verify_ticket(ticket.replace(".", ".9", 1), READ, CHUNK_ID)
 
 
-@pytest.mark.parametrize("limit", ["connections", "connections_of_peer"])
+@pytest.mark.parametrize("limit", ["connections", "connections_per_peer"])
 def test_connections_are_limited(store: DiskStore, limit: str) -> None:
     def client(access: DirectAccess) -> None:
         with connect(access) as first, connect(access) as second:

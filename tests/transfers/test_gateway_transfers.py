@@ -458,11 +458,11 @@ def test_node_free_space_counts_each_chunk_once_regardless_of_heartbeats(
     def size(name: str, in_flight: int = 0) -> int:
         return sum(len(chunk.data) for chunk in stores[name].chunks.values()) + in_flight
 
-    def send_heartbeats(on_the_way: int = 0) -> None:
+    def send_heartbeats(uploading_ids: int = 0) -> None:
         """Simulate every node reporting its used bytes to a different gateway."""
         for name in stores:
             database.run(
-                nodes.record_heartbeat, name, f"folder of {name}", size(name, on_the_way), 1, is_read_only=False
+                nodes.record_heartbeat, name, f"folder of {name}", size(name, uploading_ids), 1, is_read_only=False
             )
         gateway.nodes.invalidate_view()
 
@@ -481,7 +481,7 @@ def test_node_free_space_counts_each_chunk_once_regardless_of_heartbeats(
             gateway.uploads.upload(upload_request(alice, "one", 1000), reader(split_into_pieces(b"1" * 1000)))
         )
         await async_wait_until(lambda: sum(store.puts_begun for store in stores.values()) == 2)
-        send_heartbeats(on_the_way=1000)
+        send_heartbeats(uploading_ids=1000)
         await gateway.nodes.view()
         release.set()
         await uploading

@@ -122,7 +122,8 @@ def test_concurrent_release_of_last_two_references_marks_chunk_unreferenced(data
             for rows in (database.run(_get_extents, entry_id) for entry_id in (file_id, copied.entry_id))
         ]
         tasks = [
-            partial(purging._let_go, extents, partial(purging._delete_extents, extents)) for extents in extent_lists
+            partial(purging._release_extents, extents, partial(purging._delete_extents, extents))
+            for extents in extent_lists
         ]
         database.race(tasks)
         for _, _, chunk_id, _ in extent_lists[0]:

@@ -24,7 +24,7 @@ KEY = recovery_kit_sealing.derive_sealing_key(CODE, 1)
 @given(st.randoms())
 def test_recovery_code_parsing_tolerates_case_spaces_and_lookalikes(random):
     code = recovery_code.generate(random.choice)
-    assert recovery_code.parsed(code.lower().translate(str.maketrans("01258v-", "OlzSBu "))) == code
+    assert recovery_code.parse(code.lower().translate(str.maketrans("01258v-", "OlzSBu "))) == code
 
 
 def test_recovery_code_typo_is_reported_with_its_group():
@@ -34,9 +34,9 @@ def test_recovery_code_typo_is_reported_with_its_group():
     swaps = {group[:index] + group[index + 1] + group[index] + group[index + 2 :] for index in range(4)}
     for wrong in (typos | swaps) - {group}:
         with pytest.raises(RecoveryCodeMistyped, match="group 4 "):
-            recovery_code.parsed(CODE.replace(group, wrong))
+            recovery_code.parse(CODE.replace(group, wrong))
     with pytest.raises(RecoveryCodeIncomplete, match="34"):
-        recovery_code.parsed(CODE[1:])
+        recovery_code.parse(CODE[1:])
 
 
 def put(folder, sealed):

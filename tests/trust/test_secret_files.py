@@ -23,7 +23,7 @@ from cloudgrpc.errors import (
     SettingsWrong,
 )
 from cloudgrpc.trust import private_files, secrets_backup
-from cloudgrpc.trust.secret_files import SETTLED_S, SecretFile, kept
+from cloudgrpc.trust.secret_files import SETTLED_S, SecretFile, list_statuses
 from cloudgrpc.trust.secrets import (
     ADMIN,
     DIGEST,
@@ -64,7 +64,7 @@ def create_secrets(config: Config) -> None:
 
 
 def list_fingerprints(config: Config, name: str) -> list[str]:
-    return next(secret.fingerprints for secret in kept(config) if secret.name == name)
+    return next(secret.fingerprints for secret in list_statuses(config) if secret.name == name)
 
 
 def read_key_files(config: Config) -> dict[str, bytes]:
@@ -167,7 +167,7 @@ def test_delay_between_secret_changes_lets_every_process_reload(config: Config) 
 
 def test_listing_never_reveals_secrets(config: Config) -> None:
     SecretFile(config, "cluster").add()
-    listing = repr(kept(config))
+    listing = repr(list_statuses(config))
     for content in read_key_files(config).values():
         for line in content.decode().split():
             assert line not in listing

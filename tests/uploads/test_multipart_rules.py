@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
-from cloudgrpc.core.transfers.multipart import ChunkAssembly, PartAttempt, arrange, guess_start, lead_slot
+from cloudgrpc.core.transfers.multipart import ChunkAssembly, PartAttempt, arrange_chunks, guess_start, lead_slot
 
 pytestmark = pytest.mark.quick
 
@@ -33,7 +33,7 @@ def send_parts(tries: list[tuple[int, int]]) -> tuple[list[ChunkAssembly], dict[
         for slot, position in zip(part.slots, part.positions, strict=True):
             slots[slot] = position, sent[max(0, position * 4 - first) : position * 4 + 4 - first]
         parts[number] = replace(part, is_whole=True)
-    chunks = arrange([parts[number] for number in sorted(parts)], {slot: f"id{slot}" for slot in slots})
+    chunks = arrange_chunks([parts[number] for number in sorted(parts)], {slot: f"id{slot}" for slot in slots})
     return chunks, slots, [unit for number in sorted(contents) for unit in contents[number]]
 
 

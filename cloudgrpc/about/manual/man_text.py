@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import __version__, config
 from cloudgrpc.about.manual import roff
-from cloudgrpc.about.manual.roff import bold, entry, escape, example, italic, prose, sentence, title
+from cloudgrpc.about.manual.roff import bold, entry, escape, example, format_paragraphs, italic, sentence, title
 from cloudgrpc.config import PREFIX, SECRET_KEYS, VARIABLE_ALIASES
 
 if TYPE_CHECKING:
@@ -85,8 +85,8 @@ def _render_header(root: CommandNode, build_date: date) -> Iterator[str]:
     for number, role in enumerate(root.words):
         yield from ((".br",) if number else ())
         yield _usage(role)
-    yield from (".SH DESCRIPTION", *prose(description))
-    yield from prose("The first argument selects which role to run. Add --help to any command for details.")
+    yield from (".SH DESCRIPTION", *format_paragraphs(description))
+    yield from format_paragraphs("The first argument selects which role to run. Add --help to any command for details.")
 
 
 def _section(name: str, lines: Iterable[str]) -> Iterator[str]:
@@ -109,7 +109,7 @@ def _render_role(role: CommandNode, shared: list[CommandOption]) -> Iterator[str
     yield from _options([option for option in role.options if option not in shared])
     yield from _epilog(role)
     if role.name == "shell":
-        yield from prose("The commands are listed under SHELL COMMANDS.")
+        yield from format_paragraphs("The commands are listed under SHELL COMMANDS.")
     else:
         for child in role.words:
             yield from _render_subcommand(child, shared)
@@ -146,7 +146,7 @@ def _shell_commands(root: CommandNode) -> Iterator[str]:
 
 
 def _render_description(command: CommandNode) -> Iterator[str]:
-    yield from prose(command.parser.description or sentence(command.meaning))
+    yield from format_paragraphs(command.parser.description or sentence(command.meaning))
     # Skip arguments that have no help text, because the description explains them.
     for argument in command.arguments:
         if argument.meaning:
@@ -156,7 +156,7 @@ def _render_description(command: CommandNode) -> Iterator[str]:
 def _epilog(command: CommandNode) -> Iterator[str]:
     """Yield the parser's epilog, which mostly contains examples."""
     text = command.parser.epilog or ""
-    yield from prose(f"{text[:1].upper()}{text[1:]}") if text else ()
+    yield from format_paragraphs(f"{text[:1].upper()}{text[1:]}") if text else ()
 
 
 def _usage(command: CommandNode, from_word: int = 0) -> str:
@@ -191,7 +191,7 @@ def _options(options: Iterable[CommandOption]) -> Iterator[str]:
 
 def _settings() -> Iterator[str]:
     """Yield the settings reference: each section of the file with its description, keys and defaults."""
-    yield from prose(
+    yield from format_paragraphs(
         "The settings file is in TOML format. Its sections, keys and defaults are listed below. Run cloudgrpc config "
         "for a description of each one. Keys marked with * can be read from a file: add _file to the key name and set "
         "it to the file's path."

@@ -53,7 +53,7 @@ def join_lines(lines: Iterable[str]) -> str:
     return "\n".join(kept) + "\n"
 
 
-def prose(text: str) -> Iterator[str]:
+def format_paragraphs(text: str) -> Iterator[str]:
     """Yield the text as roff paragraphs. Lines that are indented or contain columns keep their line breaks.
 
     `text_lines` collects running text, which the viewer wraps. `verbatim_lines` collects the lines after it, which are

@@ -157,7 +157,7 @@ class Accounts:
         resend_limit = self._resend_limit(anonymous_limits.subject_key(address, visitor))
         unused_limits = [
             *self._codes.failure_limits(address, visitor),
-            *self._unused_email_limits(address, visitor).of_party,
+            *self._unused_email_limits(address, visitor).party_limits,
         ]
         rules = [resend_limit, self._codes.request_limit(address, visitor), *unused_limits]
         digest = self._digest("code", f"{address}:{code}")

@@ -167,6 +167,6 @@ def _localise(row: ListedNotice, locale: Locale, settings: SiteSettings) -> Tran
         is_read=bool(row.is_read),
         subject=locale.tr(notice.subject),
         line=notice.summary_line(locale),
-        advice=notice.closing_for(settings, locale),
+        advice=notice.choose_closing(settings, locale),
         path=notice.page_for(settings),
     )

@@ -75,7 +75,7 @@ class SiteAdmin:
         if isinstance(error, Limit) and error.is_of_quota:
             settings = await self.get_cached()
             if not settings.sells:
-                error.refer_to_operator(settings.admin_contact)
+                error.suggest_asking_admin(settings.admin_contact)
 
     def preview_terms(self, settings: SiteSettings, locale: Locale) -> tuple[Terms, str]:
         return terms.preview(locale, settings, self._config)

@@ -227,7 +227,7 @@ class BackupReader:
         """
         kinds = {kind.prefix: kind for kind in (self.bases, self.segments, self.journals)}
         records = journal.JournalRecords()
-        with spool.opened(self.folder) as file:
+        with spool.open_spool(self.folder) as file:
             for stored in files:
                 await spool.receive(file, kinds[stored.prefix].read(stored))
                 await in_thread(lambda: records.add(file))
@@ -244,7 +244,7 @@ class BackupReader:
 
         Raises: BackupUnreadable, LocalFile.
         """
-        with spool.opened(self.folder) as file, log_compaction.opened(self.folder) as changes:
+        with spool.open_spool(self.folder) as file, log_compaction.open_changes(self.folder) as changes:
             for segment in segments:
                 await spool.receive(file, self.segments.read(segment))
                 await in_thread(lambda: changes.add(read_parts(file, with_empty=True)))
@@ -267,9 +267,9 @@ class BackupReader:
         Raises: BackupUnreadable if `base` is unreadable, LocalFile.
         """
         with (
-            spool.opened(self.folder) as base_file,
-            spool.opened(self.folder) as file,
-            log_compaction.opened(self.folder) as changes,
+            spool.open_spool(self.folder) as base_file,
+            spool.open_spool(self.folder) as file,
+            log_compaction.open_changes(self.folder) as changes,
         ):
             if base:
                 await spool.receive(base_file, self.bases.read(base))

@@ -49,15 +49,15 @@ OTHER_DRAW = 0.5
 class BackupStore(BackupReader):
     """Reads and writes the backups on the nodes.
 
-    New files are encrypted with the first of `keys`. `is_here` returns whether a node is on the same machine as the
+    New files are encrypted with the first of `keys`. `is_local` returns whether a node is on the same machine as the
     gateway.
     """
 
-    def __init__(self, nodes: NodeRegistry, keys: Keys, is_here: Callable[[NodeState], bool], folder: Path) -> None:
+    def __init__(self, nodes: NodeRegistry, keys: Keys, is_local: Callable[[NodeState], bool], folder: Path) -> None:
         super().__init__(self._online_stores, keys, folder)
         self._nodes = nodes
         self._keys = keys
-        self.is_here = is_here
+        self.is_local = is_local
 
     @property
     def key_id(self) -> str:
@@ -91,8 +91,8 @@ class BackupStore(BackupReader):
         draws = [HOLDER_DRAW if node.node_id in holder_ids else OTHER_DRAW for node in candidates]
         ordered = [view[choice.node_id] for choice in placement.order(candidates, 0, draws) if choice.node_id in view]
         if not ordered:
-            raise NodesTooFew.told("No storage nodes are accepting data.")
-        return sorted(ordered, key=self.is_here)
+            raise NodesTooFew.with_message("No storage nodes are accepting data.")
+        return sorted(ordered, key=self.is_local)
 
     async def write_copies(
         self, kind: SealedFiles, name: str, manifest: BackupManifest, file: BinaryIO, ranked: list[NodeState]
@@ -121,7 +121,7 @@ class BackupStore(BackupReader):
                     return
 
         def is_safe() -> bool:
-            return any(self.is_here(node) == self.is_here(ranked[0]) for node in holders)
+            return any(self.is_local(node) == self.is_local(ranked[0]) for node in holders)
 
         started_s = clock.monotonic()
         untried = iter(ranked)

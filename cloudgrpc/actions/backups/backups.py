@@ -83,7 +83,7 @@ class Backups:
 
         Raises: LocalFile, DatabaseDamaged.
         """
-        with spool.opened(self._folder) as file:
+        with spool.open_spool(self._folder) as file:
             async with self._lock:
                 backup_id = await self._db.run(recent_backups.begin)
                 try:
@@ -129,7 +129,7 @@ class Backups:
         # Check this first, so that the client doesn't upload gigabytes for nothing.
         if not replaces_database:
             await self._db.read(restoring.check_empty)
-        with spool.opened(self._folder) as file:
+        with spool.open_spool(self._folder) as file:
             await spool.receive(file, pieces)
             restored = await self._db.run(restore_and_revoke, file)
         self._restore_mode.invalidate()
@@ -149,8 +149,8 @@ class Backups:
         Raises: NotRestored, BackupUnreadable, LocalFile.
         """
         if not await self._restore_mode.is_paused():
-            raise NotRestored.told(restored_access.TOO_LATE_MESSAGE)
-        with spool.opened(self._folder) as file:
+            raise NotRestored.with_message(restored_access.TOO_LATE_MESSAGE)
+        with spool.open_spool(self._folder) as file:
             await spool.receive(file, pieces)
             later = await asyncio.to_thread(restored_access.read_later_backup, file)
         return later.header, await self._db.run(restored_access.apply_later_backup, later, operator.name)

@@ -11,7 +11,7 @@ import asyncio
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups.disk_ownership import DiskOwnership, examine
+from cloudgrpc.actions.backups.disk_ownership import DiskOwnership, identify_owner
 from cloudgrpc.core.nodes.node_registration import INSTANCE_ID
 from cloudgrpc.errors import NodeUnavailable
 from cloudgrpc.meta.backups import restore_mode
@@ -34,7 +34,7 @@ class ClusterChoice:
         # The ownership of each examined disk, by instance ID.
         self._ownerships: dict[str, DiskOwnership] = {}
 
-    async def consider(self, cluster_id: str, instance_id: str) -> None:
+    async def consider_node(self, cluster_id: str, instance_id: str) -> None:
         """Switch to a registering node's cluster if it may have a better claim than the current cluster.
 
         Raises: NodeUnavailable if that can't be decided yet. The node then retries.
@@ -65,7 +65,7 @@ class ClusterChoice:
         An offline node that was never examined doesn't count. It can make its own claim when it reconnects.
         """
         unexamined = [node for node in nodes if node.is_online and node.instance_id not in self._ownerships]
-        claims = await asyncio.gather(*(examine(self._nodes.store(node), self._keys()) for node in unexamined))
+        claims = await asyncio.gather(*(identify_owner(self._nodes.store(node), self._keys()) for node in unexamined))
         unresponsive_ids = []
         for node, claim in zip(unexamined, claims, strict=True):
             if claim is None:

@@ -37,7 +37,7 @@ class DiskClaim(NamedTuple):
     newest_name: str = ""
 
 
-async def examine(store: ChunkStore, keys: Sequence[bytes]) -> DiskClaim | None:
+async def identify_owner(store: ChunkStore, keys: Sequence[bytes]) -> DiskClaim | None:
     """Return who owns the backups on a disk, or None if it doesn't respond."""
     candidates = []
     for prefix in (BACKUP_PREFIX, SEGMENT_PREFIX):

@@ -44,7 +44,7 @@ class BackupKeyRepair:
 
         Raises: BackupUnreadable, LocalFile.
         """
-        with spool.opened(self._reader.folder) as file:
+        with spool.open_spool(self._reader.folder) as file:
             await spool.receive(file, pieces)
             check = await in_thread(lambda: KeyCheck(self._keyring, iter_keys(read_parts(file))))
             await _find_good_copies(self._reader, check)
@@ -108,7 +108,7 @@ async def _find_good_copies(reader: BackupReader, check: KeyCheck) -> None:
     for kind in (reader.bases, reader.segments):
         if not check.unrepaired:
             return
-        with spool.opened(reader.folder) as file:
+        with spool.open_spool(reader.folder) as file:
             for stored in (await kind.find()).files:
                 try:
                     await spool.receive(file, kind.read(stored))

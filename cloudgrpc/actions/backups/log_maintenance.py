@@ -63,7 +63,7 @@ class LogMaintenance:
         settings: Upkeep,
         *,
         timelines: Timelines,
-        way_back_at: Callable[[], int | None],
+        get_earliest_rollback_time: Callable[[], int | None],
     ) -> None:
         self._timelines = timelines
         self._db = database
@@ -72,7 +72,7 @@ class LogMaintenance:
         self._nodes = nodes
         self._every_us = int(settings.backup_s * SECOND_US)
         self._grace_us = int(settings.grace_s * SECOND_US)
-        self._way_back_at = way_back_at
+        self._get_earliest_rollback_time = get_earliest_rollback_time
         # The name of the full backup whose log has grown larger than the backup itself.
         self.outgrown_name = ""
         # Hold this lock to prevent merged segments from being deleted.
@@ -92,11 +92,11 @@ class LogMaintenance:
         writable_ids = set(await self._store.writable_nodes())
         expired_positions = await self._db.read(abandoned_timelines.expired_positions)
         state = (writable_ids, series.base and series.base.name, plan.is_past_grace, expired_positions)
-        is_any_spinning = bool(writable_ids - await self._nodes.find_resting())
+        is_any_spinning = bool(writable_ids - await self._nodes.find_spun_down())
         is_routine_due = is_any_spinning and clock.monotonic() - self._compared_s >= IDLE_INTERVAL_S
         should_compare = state != self._compared_facts or is_routine_due
-        if should_compare or plan.names or plan.yielding_ids:
-            await self.thin()
+        if should_compare or plan.names or plan.releasable_hold_ids:
+            await self.prune_restore_points()
 
         self._rounds_since += 1
         is_unfinished = series.log.position != self._compared_position or series.has_abandoned_segment
@@ -113,7 +113,7 @@ class LogMaintenance:
         """Compare the nodes on the next run, because one of them has lost a piece."""
         self._compared_facts = ()
 
-    async def thin(self) -> None:
+    async def prune_restore_points(self) -> None:
         """Drop the restore points that are no longer retained, and delete the files that only they needed."""
         found = await self._timelines.compare()
         if await self._db.read(restore_mode.is_restored):
@@ -148,7 +148,7 @@ class LogMaintenance:
         await self._store.delete(self._store.segments, unless_protected(is_needless_segment))
         if await self._db.read(abandoned_timelines.expired_positions):
             await self._db.run(rollback.expire_timelines)
-        if plan.is_past_grace and await asyncio.to_thread(self._way_back_at) is None:
+        if plan.is_past_grace and await asyncio.to_thread(self._get_earliest_rollback_time) is None:
             await self._store.delete(self._store.journals, lambda name, _: name <= series.log.last_name)
 
     def _read_series_and_plan(self) -> tuple[BackupSeries, BackupPruningPlan]:
@@ -207,7 +207,7 @@ class LogMaintenance:
 
         complete_ids = base.node_ids.intersection(*(segment.node_ids for segment in path))
         view = await self._nodes.view()
-        is_elsewhere = any(not self._store.is_here(view[node_id]) for node_id in complete_ids & view.keys())
+        is_elsewhere = any(not self._store.is_local(view[node_id]) for node_id in complete_ids & view.keys())
         if (complete_ids, is_elsewhere) != (series.node_ids, series.is_elsewhere):
             await self._db.run(change_log.record_caught_up, complete_ids, row.log_start, series.log.position)
             await self._db.run(node_backups.record_nodes, row.name, complete_ids, is_elsewhere=is_elsewhere)
@@ -229,7 +229,7 @@ class LogMaintenance:
         name = last.end
         while name in taken_names:
             name = get_serial(last.end) + secrets.token_hex(2)
-        with spool.opened(self._store.folder) as file:
+        with spool.open_spool(self._store.folder) as file:
             await spool.receive(file, self._store.read_merged(chosen))
             manifest = msgspec.structs.replace(last.manifest, log_start=chosen[0].start, size_bytes=file.tell())
             ranked = await self._store.rank_nodes(series.node_ids)

@@ -52,7 +52,7 @@ class LogShipper:
     """Ships the change log to the nodes.
 
     `earliest_rollback_time` returns the point in time that `upgrade --back` would restore the server to, or None. It
-    may block. With `is_on_trial`, runs don't send anything, because `upgrade` may still discard the database.
+    may block. With `is_testing_upgrade`, runs don't send anything, because `upgrade` may still discard the database.
     """
 
     def __init__(
@@ -61,22 +61,22 @@ class LogShipper:
         store: BackupStore,
         nodes: NodeRegistry,
         settings: Upkeep,
-        way_back_at: Callable[[], int | None],
+        get_earliest_rollback_time: Callable[[], int | None],
         *,
         timelines: Timelines,
-        is_on_trial: bool,
+        is_testing_upgrade: bool,
     ) -> None:
         self._timelines = timelines
         self._writer = change_log.LogWriterIdentity()
-        self._is_on_trial = is_on_trial
+        self._is_testing_upgrade = is_testing_upgrade
         self._db = database
         self._store = store
         self._nodes = nodes
         self._every_us = int(settings.backup_s * SECOND_US)
         self._grace_us = int(settings.grace_s * SECOND_US)
-        self._way_back_at = way_back_at
+        self._get_earliest_rollback_time = get_earliest_rollback_time
         self._lock = asyncio.Lock()
-        self._hurried_rounds: set[asyncio.Task[None]] = set()
+        self._flush_tasks: set[asyncio.Task[None]] = set()
         # The number of marks left after the last deduplication.
         self._distinct_marks = 0
         # Held from the start of the gateway's shutdown until it has sent its last segment.
@@ -84,7 +84,7 @@ class LogShipper:
 
     async def run_once(self) -> None:
         """Write a segment if anything has changed. Failures are recorded, and retried on the next run."""
-        if not self._every_us or self._is_on_trial:
+        if not self._every_us or self._is_testing_upgrade:
             return
         async with self._lock:
             is_open, has_urgent, mark_count = await self._db.read(_read_backlog)
@@ -108,8 +108,8 @@ class LogShipper:
                 await self.run_once()
 
         task = asyncio.create_task(run_round())
-        self._hurried_rounds.add(task)
-        task.add_done_callback(self._hurried_rounds.discard)
+        self._flush_tasks.add(task)
+        task.add_done_callback(self._flush_tasks.discard)
         await asyncio.wait([task], timeout=timeout_s)
 
     @asynccontextmanager
@@ -125,9 +125,9 @@ class LogShipper:
             pass
 
     async def close(self) -> None:
-        for task in self._hurried_rounds:
+        for task in self._flush_tasks:
             task.cancel()
-        await asyncio.gather(*self._hurried_rounds, return_exceptions=True)
+        await asyncio.gather(*self._flush_tasks, return_exceptions=True)
 
     async def force_segment(self, after: str = "") -> None:
         """Write a segment positioned beyond `after`, even if nothing has changed. Raises as
@@ -170,7 +170,7 @@ class LogShipper:
         if not series.log.position or (not is_forced and await self._db.read(restore_mode.is_read_only)):
             return True
         ranked = await self._store.rank_nodes(series.node_ids)
-        with spool.opened(self._store.folder) as file:
+        with spool.open_spool(self._store.folder) as file:
             written = await self._db.read(change_marks.write_segment, file, __version__)
             # Name the segment only after its snapshot was taken. A standby database that has replicated the name then
             # also has every change in the segment.
@@ -196,10 +196,10 @@ class LogShipper:
         """While a downgrade to a release that can't read the log is possible, write the journal that it would
         replay.
         """
-        since_at = await asyncio.to_thread(self._way_back_at)
+        since_at = await asyncio.to_thread(self._get_earliest_rollback_time)
         if since_at is None:
             return
-        with spool.opened(self._store.folder) as file:
+        with spool.open_spool(self._store.folder) as file:
             info = await self._db.read(journal.write, file, __version__, since_at)
             await self._store.write_copies(self._store.journals, name, await self.build_manifest(info), file, ranked)
         await self._store.delete(self._store.journals, lambda other_name, _: other_name < name)

@@ -92,8 +92,8 @@ class NodeBackups:
         self._trial = trial
         self._lock = asyncio.Lock()
         self._started_s = clock.monotonic()
-        self._first_trial_s = self._started_s + min(settings.backup_s, FIRST_TEST_DELAY_S)
-        self._key_check_s = self._first_trial_s
+        self._first_test_s = self._started_s + min(settings.backup_s, FIRST_TEST_DELAY_S)
+        self._key_check_s = self._first_test_s
         self._rest_until_s = self._started_s
         self._failures = 0
 
@@ -186,7 +186,7 @@ class NodeBackups:
         return base.name == self._keeper.outgrown_name and has_interval_passed
 
     async def _is_test_due(self, series: BackupSeries, base: NodeBackup) -> bool:
-        if clock.monotonic() < self._first_trial_s:
+        if clock.monotonic() < self._first_test_s:
             return False
         tested_at = series.log.tried_at or 0
         if tested_at < base.began_at:
@@ -242,9 +242,9 @@ class NodeBackups:
             await self._write(attempt, is_last=is_last)
         except CloudError as error:
             await self._db.run(node_backups.fail, attempt.name, str(error))
-            await self._keeper.thin()
+            await self._keeper.prune_restore_points()
             raise
-        await self._keeper.thin()
+        await self._keeper.prune_restore_points()
         return str(attempt.name)
 
     async def _find_highest_name(self) -> str:
@@ -279,7 +279,7 @@ class NodeBackups:
             hold_id,
             backup_info,
             [node.node_id for node in holders],
-            is_elsewhere=not all(map(self._store.is_here, holders)),
+            is_elsewhere=not all(map(self._store.is_local, holders)),
             every_us=self._every_us,
         )
 

@@ -127,7 +127,7 @@ class ClusterRecovery:
         raise errors[0]
 
     async def _read_with_unique_names(self, backup: RestorePoint) -> AsyncIterator[bytes]:
-        with spool.opened(self._store.folder) as file:
+        with spool.open_spool(self._store.folder) as file:
             await spool.receive(file, self._store.read(backup))
             async for piece in rename_duplicates(file):
                 yield piece

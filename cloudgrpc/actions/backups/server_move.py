@@ -77,7 +77,7 @@ class ServerMove:
         self._keys = keys
         self._lock = asyncio.Lock()
         self._looks: dict[str, asyncio.Task[None]] = {}
-        self._last_looks: dict[str, _MarkerCheck] = {}
+        self._last_checks: dict[str, _MarkerCheck] = {}
         self._looked = ReadCache(self.check_marks, CHECK_CACHE_S, initial=None)
 
     async def stop(self, operator: AdminIdentity) -> str:
@@ -96,7 +96,7 @@ class ServerMove:
     async def cancel(self, operator: AdminIdentity, *, force: bool) -> None:
         """Accept changes again. Raises, unless `force` is set: DriveReplaced; as `NodeBackups.create`."""
         async with self._lock:
-            self._last_looks.clear()
+            self._last_checks.clear()
             await self.check_marks(self._nodes.settings.node_timeout_s)
             state = await self._db.read(restore_mode.get_state)
             if not state.is_stopped:
@@ -138,7 +138,7 @@ class ServerMove:
             await asyncio.wait(new_tasks.values(), timeout=timeout_s)
 
     def _is_due(self, node: NodeState, check: _MarkerCheck) -> bool:
-        last = self._last_looks.get(node.node_id)
+        last = self._last_checks.get(node.node_id)
         if last is None or last.facts != check.facts:
             return True
         is_silent = node.heartbeat_age_s > MAX_MISSED_HEARTBEATS * self._nodes.settings.heartbeat_s
@@ -164,4 +164,4 @@ class ServerMove:
                 # The generation and its signature are in the chunk ID, so the content doesn't matter.
                 own_mark_id = mark_id(state.generation, state.cluster_id, keys[0])
                 await store.put(ChunkData.from_parts(own_mark_id, [b"mark"]))
-            self._last_looks[node.node_id] = check
+            self._last_checks[node.node_id] = check

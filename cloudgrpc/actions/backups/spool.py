@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 @contextmanager
-def opened(folder: Path | None) -> Iterator[BinaryIO]:
+def open_spool(folder: Path | None) -> Iterator[BinaryIO]:
     """Yield an empty file in `folder` or the system's temporary folder. Raises: LocalFile for any OSError."""
     try:
         with tempfile.TemporaryFile(dir=folder) as file:

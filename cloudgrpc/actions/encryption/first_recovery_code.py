@@ -46,5 +46,5 @@ class FirstRecoveryCode:
 
     async def confirm(self, typed: str) -> None:
         """Raises: RecoveryCodeIncomplete, RecoveryCodeMistyped, RecoveryCodeWrong, RecoveryCodeExists."""
-        await asyncio.to_thread(self._keys.confirm, recovery_code.parsed(typed), only_first=True)
+        await asyncio.to_thread(self._keys.confirm, recovery_code.parse(typed), only_first=True)
         log.info("an admin confirmed the recovery code")

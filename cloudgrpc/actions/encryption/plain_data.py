@@ -67,7 +67,7 @@ class BackgroundEncryptor:
         self._last_version = ""
         self._last_answer = ""
         self._last_chunk = ""
-        self._rest_until = 0.0
+        self._pause_until = 0.0
         self._online: frozenset[str] = frozenset()
         self._has_storage = True
         # Errors from the current run.
@@ -88,14 +88,14 @@ class BackgroundEncryptor:
                 log.info("all stored data is now encrypted")
             return
         online = frozenset(node.node_id for node in (await self._nodes.view()).values() if node.is_online)
-        if clock.monotonic() < self._rest_until and online == self._online:
+        if clock.monotonic() < self._pause_until and online == self._online:
             return
         self._online = online
         if not progress.is_begun:
             await self._db.run(plain_data.record_start)
             log.info("encrypting existing unencrypted data in the background")
         done = await self._encrypt_until(clock.monotonic() + MAX_RUN_S)
-        self._rest_until = 0.0 if done else clock.monotonic() + IDLE_PAUSE_S
+        self._pause_until = 0.0 if done else clock.monotonic() + IDLE_PAUSE_S
 
     async def _encrypt_until(self, until: float) -> int:
         """Continue each pass until the deadline, and return the number of items completed."""

@@ -28,7 +28,7 @@ class KeyRewrapper:
         self._db = database
         # The ID of the master key that was current at the last scan.
         self._last_key = ""
-        self._rest_until = 0.0
+        self._pause_until = 0.0
         self._error: TaskError | None = None
 
     def get_error(self) -> TaskError | None:
@@ -41,7 +41,7 @@ class KeyRewrapper:
         The rotation is only recorded as complete once all account keys have been rewrapped.
         """
         current = sealing.keyring().current
-        if not current or (current == self._last_key and clock.monotonic() < self._rest_until):
+        if not current or (current == self._last_key and clock.monotonic() < self._pause_until):
             return
         after = ""
         total_rewrapped = 0
@@ -64,4 +64,4 @@ class KeyRewrapper:
         if total_rewrapped:
             log.info("rewrapped keys for %d accounts with master key %s", total_rewrapped, current)
         self._last_key = current
-        self._rest_until = clock.monotonic() + SCAN_INTERVAL_S
+        self._pause_until = clock.monotonic() + SCAN_INTERVAL_S

@@ -37,7 +37,7 @@ class RecordTrimmer:
                 return
 
     async def _trim(self, account_id: str, limit: int) -> None:
-        # The limit applies separately to file events, other events, uploads that are no longer open, and vacated names.
+        # The limit applies separately to file events, other events, uploads that are no longer open, and freed names.
         for category in trimming.CATEGORIES:
             has_more = True
             while has_more:

@@ -149,7 +149,7 @@ class Files:
         with suppress(OtherDrive):
             return "", await self.move(person, entry_id, to)
         charge = await self._db.read(get_copy_charge, person, entry_id, to.folder_id or "")
-        with self._access_check.charging(charge):
+        with self._access_check.charge_for_copy(charge):
             return await self._large_operations.run_copying(
                 lambda draft: cross_drive_moves.move(person, entry_id, to, self._limits, draft)
             )
@@ -165,7 +165,7 @@ class Files:
         if to.name:
             paths.check_name(to.name, "new_name")
         charge = await self._db.read(get_copy_charge, person, entry_id, to.folder_id)
-        with self._access_check.charging(charge):
+        with self._access_check.charge_for_copy(charge):
             return await self._large_operations.run_copying(
                 lambda draft: saves.copy(person, entry_id, replace(to, draft=draft), self._limits)
             )

@@ -37,7 +37,7 @@ class FileVersions:
         self._keep = settings.keep_versions
         # The last file examined. The scan resumes after it.
         self._examined_id = ""
-        self._rest_until = 0.0
+        self._pause_until = 0.0
 
     async def list(
         self, person: Principal, file_id: str, page_size: int, page_token: str
@@ -88,7 +88,7 @@ class FileVersions:
         Each upload already prunes its own file, so excess versions exist only after the limit has been lowered. That's
         why each run examines only some of the files, and the scan pauses for an hour after the last file.
         """
-        if clock.monotonic() < self._rest_until:
+        if clock.monotonic() < self._pause_until:
             return
         file_ids, last = await self._db.read(versions.find_over_limit, self._examined_id, self._keep, EXAMINED_AT_ONCE)
         deleted_count = 0
@@ -98,6 +98,6 @@ class FileVersions:
             )
         self._examined_id = last
         if not last:
-            self._rest_until = clock.monotonic() + SCAN_INTERVAL_S
+            self._pause_until = clock.monotonic() + SCAN_INTERVAL_S
         if deleted_count:
             log.info("deleted %d previous versions, keeping the newest %d of each file", deleted_count, self._keep)

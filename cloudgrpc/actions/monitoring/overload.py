@@ -47,7 +47,7 @@ class AdmissionControl:
 
     def __init__(self, database: Database) -> None:
         self._db = database
-        self.turns = FairSemaphore(capacity=REQUESTS_PER_ITERATION, of_one=REQUESTS_PER_ITERATION)
+        self.turns = FairSemaphore(capacity=REQUESTS_PER_ITERATION, per_account=REQUESTS_PER_ITERATION)
         self._refusals = 0
         self._last_refused_at = -math.inf
 

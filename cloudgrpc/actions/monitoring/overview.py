@@ -48,7 +48,7 @@ class NodeView:
     """A node as shown to admins.
 
     `copies_left` is the number of copies that still have to be moved off a draining node. `drain_seconds_left` is
-    negative if unknown. See `NodeRegistry.speeds` and `NodeRegistry.earned_share` for the corresponding fields.
+    negative if unknown. See `NodeRegistry.speeds` and `NodeRegistry.get_earned_share` for the corresponding fields.
     """
 
     record: NodeRecord
@@ -259,7 +259,7 @@ class StatusCollector:
             seconds_left,
             nodes.speeds(state),
             nodes.get_route(state),
-            nodes.earned_share(state),
+            nodes.get_earned_share(state),
         )
 
 
@@ -270,7 +270,7 @@ def _to_node_facts(node: NodeView, *, has_proofs: bool) -> NodeHealthInputs:
         is_online=state.is_online,
         is_draining=state.draining_at is not None,
         # Unhealthy nodes count too, because they receive new chunks when there aren't enough healthy nodes.
-        takes_chunks=state.is_online and (node.health.is_unwell or not node.health.problem),
+        takes_chunks=state.is_online and (node.health.is_faulty or not node.health.problem),
         is_collecting=state.is_collecting,
         score=node.health.score,
         problem=node.health.problem,

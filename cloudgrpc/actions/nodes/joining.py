@@ -123,16 +123,16 @@ class CertificateOverview:
 class NodeCertificates:
     """Issues and revokes node certificates.
 
-    `authority` signs the certificates, and is None if this gateway has no CA. `entrance` returns the current join
-    endpoint, which changes with the gateway's certificate. `cluster_place` is the host and port that nodes connect to
-    after joining; an empty host means the host returned by `entrance`.
+    `authority` signs the certificates, and is None if this gateway has no CA. `get_join_endpoint` returns the current
+    join endpoint, which changes with the gateway's certificate. `cluster_place` is the host and port that nodes connect
+    to after joining; an empty host means the host returned by `get_join_endpoint`.
     """
 
     def __init__(
         self,
         database: Database,
         authority: CertificateAuthority | None,
-        entrance: Callable[[], JoinEndpoint],
+        get_join_endpoint: Callable[[], JoinEndpoint],
         secret: AnySecret,
         *,
         cluster_place: tuple[str, int],
@@ -140,7 +140,7 @@ class NodeCertificates:
     ) -> None:
         self._db = database
         self._authority = authority
-        self._entrance = entrance
+        self._get_join_endpoint = get_join_endpoint
         self._secret = secret
         self._cluster_place = cluster_place
         self._tries_per_hour = tries_per_hour
@@ -164,7 +164,7 @@ class NodeCertificates:
         check_capacity_limit(limit_bytes)
         if self._authority is None:
             raise AuthorityMissing
-        endpoint = await asyncio.to_thread(self._entrance)
+        endpoint = await asyncio.to_thread(self._get_join_endpoint)
         host, port = _parse_address(address) if address else (endpoint.host, endpoint.port)
         secret = secrets.token_urlsafe(32)
         expires_at = await self._db.run(
@@ -362,7 +362,8 @@ async def _key_digest(request: bytes) -> str:
 
 def _parse_address(address: str) -> tuple[str, int]:
     host, _, port = address.rpartition(":")
-    if not HOST.match(host) or not (port.isascii() and port.isdigit() and len(port) <= 9 and 1 <= int(port) <= 65535):
+    is_valid_port = port.isascii() and port.isdigit() and len(port) <= 9 and 1 <= int(port) <= 65535
+    if not HOST.match(host) or not is_valid_port:
         raise InvalidField(field="address", reason="must be in the format HOST:PORT")
     return host, int(port)
 

@@ -27,9 +27,9 @@ class NodeAdmin:
         self._db = database
         self._nodes = nodes
 
-    async def drain(self, operator: AdminIdentity, node_id: str, *, is_back: bool = False) -> DrainResult:
-        """Start draining a node, or stop if `is_back` is set. Raises: NodeUnknown, LastNode."""
-        change = node_admin.undrain if is_back else node_admin.drain
+    async def drain(self, operator: AdminIdentity, node_id: str, *, should_undrain: bool = False) -> DrainResult:
+        """Start draining a node, or stop if `should_undrain` is set. Raises: NodeUnknown, LastNode."""
+        change = node_admin.undrain if should_undrain else node_admin.drain
         draining = await self._db.run(change, node_id, self._nodes.settings.replication_factor, operator.name)
         self._wake_maintenance()
         return draining
@@ -73,12 +73,12 @@ class NodeAdmin:
         self._wake_maintenance()
         return lost
 
-    async def repair(self, operator: AdminIdentity, *, is_now: bool) -> tuple[int, int]:
+    async def repair(self, operator: AdminIdentity, *, is_immediate: bool) -> tuple[int, int]:
         """Request a repair, and return the number of under-replicated chunks and the number of lost chunks.
 
-        If `is_now` is set, the repair doesn't wait for offline nodes to come back.
+        If `is_immediate` is set, the repair doesn't wait for offline nodes to come back.
         """
-        await self._db.run(node_admin.request_repair, operator.name, is_now=is_now)
+        await self._db.run(node_admin.request_repair, operator.name, is_immediate=is_immediate)
         self._wake_maintenance()
         count = await self._db.read(cluster_totals.count, self._nodes.settings.replication_factor)
         return count.missing, count.lost

@@ -30,11 +30,11 @@ class CopyingStore(ChunkStore, Protocol):
 
 
 class NodeCopies:
-    def __init__(self, store: Callable[[NodeState], CopyingStore], way: Callable[[NodeState], str]) -> None:
+    def __init__(self, store: Callable[[NodeState], CopyingStore], get_route: Callable[[NodeState], str]) -> None:
         self._store = store
-        self._way = way
+        self._get_route = get_route
         self._relays = asyncio.Semaphore(MAX_CONCURRENT_RELAYS)
-        self._apart_until: dict[tuple[str, str], float] = {}
+        self._relay_until: dict[tuple[str, str], float] = {}
 
     async def copy(self, chunk_id: str, checksum: str, source: NodeState, target: NodeState) -> None:
         """Have the target fetch a chunk from the source, or relay it if the target can't reach the source.
@@ -43,8 +43,8 @@ class NodeCopies:
         target. If it isn't set, this gateway couldn't reach the target.
         """
         pair = source.node_id, target.node_id
-        is_at_gateway = rpc.is_loopback(source.host) and self._way(target) == TUNNEL
-        if self._way(source) == TUNNEL or is_at_gateway or clock.monotonic() < self._apart_until.get(pair, 0):
+        is_at_gateway = rpc.is_loopback(source.host) and self._get_route(target) == TUNNEL
+        if self._get_route(source) == TUNNEL or is_at_gateway or clock.monotonic() < self._relay_until.get(pair, 0):
             await self._relay(chunk_id, checksum, source, target)
             return
         try:
@@ -53,7 +53,7 @@ class NodeCopies:
             if not error.is_told:
                 raise
             await self._relay(chunk_id, checksum, source, target)
-            self._apart_until[pair] = clock.monotonic() + DIRECT_RETRY_DELAY_S
+            self._relay_until[pair] = clock.monotonic() + DIRECT_RETRY_DELAY_S
 
     async def _relay(self, chunk_id: str, checksum: str, source: NodeState, target: NodeState) -> None:
         """Read a chunk from the source, verify it, and write it to the target.
@@ -67,5 +67,5 @@ class NodeCopies:
                 if chunk.checksum != checksum:
                     raise ChunkCorrupt(chunk_id=chunk_id)
             except CloudError as error:
-                raise type(error).told(str(error)) from error
+                raise type(error).with_message(str(error)) from error
             await self._store(target).put(chunk)

@@ -134,13 +134,13 @@ class NodeStats:
         """Return how long this gateway has been able to receive heartbeats."""
         return self._clock() - self._awake_since
 
-    def start_probe_run(self, asleep_s: float) -> None:
+    def start_probe_run(self, max_gap_s: float) -> None:
         """Record the start of a probe run.
 
-        If the previous run started more than `asleep_s` ago, this gateway was suspended in between.
+        If the previous run started more than `max_gap_s` ago, this gateway was suspended in between.
         """
         now_s = self._clock()
-        if now_s - self._round_at > asleep_s:
+        if now_s - self._round_at > max_gap_s:
             self._awake_since = now_s
         self._round_at = now_s
 

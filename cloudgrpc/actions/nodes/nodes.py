@@ -97,7 +97,7 @@ class NodeRegistry:
     """Tracks all storage nodes and chooses among them.
 
     `connect(node)` opens a chunk store on a node, set up to report its requests to `watch`. `cluster_id` is this
-    cluster's ID as stored in the database. If `ways` is None, every node is contacted directly at its own address.
+    cluster's ID as stored in the database. If `router` is None, every node is contacted directly at its own address.
     """
 
     def __init__(
@@ -108,7 +108,7 @@ class NodeRegistry:
         watch: NodeStats,
         connect: Callable[[NodeState], NodeClient],
         *,
-        ways: NodeRouter | None = None,
+        router: NodeRouter | None = None,
     ) -> None:
         self.settings = settings
         self.cluster_id = cluster_id
@@ -116,9 +116,9 @@ class NodeRegistry:
         self._db = database
         self._watch = watch
         self._reachability = ReachabilityMonitor(database, settings, watch, self._on_reachability_change)
-        self._disk_rest = DiskSpindown()
+        self._disk_spindown = DiskSpindown()
         self._connect = connect
-        self._ways = ways
+        self._router = router
         self.copy = NodeCopies(self.store, self.get_route).copy
         self._stores: dict[tuple[str, str, int], NodeClient] = {}
         self._view: dict[str, NodeState] = {}
@@ -148,11 +148,11 @@ class NodeRegistry:
         if cluster_id and cluster_id != self.cluster_id:
             log.warning("rejected %s: its folder belongs to cluster %s", intro.node_id, cluster_id)
             raise NodeForeign(node_id=intro.node_id, theirs=cluster_id, ours=self.cluster_id)
-        if opens_tunnels and self._ways:
-            intro = replace(intro, way=await self._ways.find(intro))
+        if opens_tunnels and self._router:
+            intro = replace(intro, way=await self._router.find(intro))
         pool = await self._save_registration(intro)
-        if self._ways:
-            self._ways.forget(intro.node_id)
+        if self._router:
+            self._router.forget(intro.node_id)
         await self._reconnect(intro.node_id)
         self._on_node_recovered(intro.node_id)
         log.info(
@@ -244,7 +244,7 @@ class NodeRegistry:
 
     def get_route(self, node: NodeState) -> str:
         """Return how this gateway reaches the node: INBOUND or TUNNEL."""
-        return self._ways.get_route(node) if self._ways else INBOUND
+        return self._router.get_route(node) if self._router else INBOUND
 
     async def review_routes(self) -> None:
         """Switch each node to its other route (direct or tunnel) if that route is now better."""
@@ -255,10 +255,10 @@ class NodeRegistry:
         free_bytes = self._free_bytes(node)
         is_suspect = self.is_suspect(node.node_id)
         return PlacementCandidate(
-            node.node_id, free_bytes, is_suspect, node.failure_zone, is_crowded, self.earned_share(node)
+            node.node_id, free_bytes, is_suspect, node.failure_zone, is_crowded, self.get_earned_share(node)
         )
 
-    def earned_share(self, node: NodeState) -> float:
+    def get_earned_share(self, node: NodeState) -> float:
         """Return the fraction (0 to 1) of its share of chunks that a node has earned by passing proofs.
 
         In a proof, the gateway reads a random chunk back from the node. If proofs are off, every node gets its full
@@ -268,11 +268,13 @@ class NodeRegistry:
 
     def is_congested(self) -> bool:
         """Return whether a new chunk would have to wait for a slow connection."""
-        crowded = {key[0] for key, store in self._stores.items() if store.line.outward.is_congested}
+        congested_ids = {key[0] for key, store in self._stores.items() if store.line.outward.is_congested}
         free = sum(
-            node.is_online and not node.exclusion_reason for node in self._view.values() if node.node_id not in crowded
+            node.is_online and not node.exclusion_reason
+            for node in self._view.values()
+            if node.node_id not in congested_ids
         )
-        return bool(crowded) and free < self._copy_counts(self._view)[0]
+        return bool(congested_ids) and free < self._copy_counts(self._view)[0]
 
     def round_trip_s(self, node_id: str) -> float:
         return self._watch.latency_s(node_id) or 0.0
@@ -312,7 +314,7 @@ class NodeRegistry:
             return health.offline(vitals)
         if node.trust.has_only_stalled and not _exclusion_reason(node):
             # An unhealthy node still gets chunks if there are too few others, so stalls alone never block uploads.
-            return replace(health.offline(vitals), problem=problems.StalledReads(), is_unwell=True)
+            return replace(health.offline(vitals), problem=problems.StalledReads(), is_faulty=True)
         if node.distrusted_at is not None:
             return replace(health.offline(vitals), problem=node.exclusion_reason)
         return health.evaluate(vitals, self.settings, node.exclusion_reason)
@@ -338,7 +340,7 @@ class NodeRegistry:
 
     async def run_probes(self, round_s: float) -> None:
         """Run the probes once. Every gateway does this, because each has its own connections to the nodes."""
-        self._watch.start_probe_run(asleep_s=self.settings.offline_after_s + round_s)
+        self._watch.start_probe_run(max_gap_s=self.settings.offline_after_s + round_s)
         try:
             await self.probe(round_s)
         except CloudError:
@@ -352,11 +354,11 @@ class NodeRegistry:
         late_s = health.HEARTBEAT_GRACE_INTERVALS * self.settings.heartbeat_s
         return any(not node.is_online or node.heartbeat_age_s > late_s for node in self._view.values())
 
-    async def find_resting(self) -> set[str]:
+    async def find_spun_down(self) -> set[str]:
         """Return the online nodes that routine reads should avoid for now, so that their disks can spin down."""
         online = [node for node in (await self.view()).values() if node.is_online]
         timestamp = online[0].read_at if online else 0
-        return self._disk_rest.observe({node.node_id: node.used_bytes for node in online}, timestamp)
+        return self._disk_spindown.observe({node.node_id: node.used_bytes for node in online}, timestamp)
 
     async def place(self, length: int) -> ChunkPlacement:
         """Choose nodes for a new chunk of `length` bytes.
@@ -397,8 +399,8 @@ class NodeRegistry:
         others = [node for node in self._view.values() if node.node_id not in chosen and node.draining_at is None]
         with_storage = [node for node in others if self._free_bytes(node) >= max(length, 1)]
 
-        unbarred = [node for node in with_storage if not _exclusion_reason(node)]
-        unavailable = [node for node in unbarred if not node.is_online or self.health(node).is_unwell]
+        eligible = [node for node in with_storage if not _exclusion_reason(node)]
+        unavailable = [node for node in eligible if not node.is_online or self.health(node).is_faulty]
         if usable + len(unavailable) >= quorum:
             return NodesTooFew(online=usable, quorum=quorum)
 
@@ -455,7 +457,7 @@ class NodeRegistry:
         healths = {node_id: self.health(node) for node_id, node in view.items() if node.is_online}
         writable = {node_id: self.candidate(view[node_id]) for node_id, item in healths.items() if not item.problem}
         if len(writable) < quorum:
-            unhealthy = {node_id: self.candidate(view[node_id]) for node_id, item in healths.items() if item.is_unwell}
+            unhealthy = {node_id: self.candidate(view[node_id]) for node_id, item in healths.items() if item.is_faulty}
             writable |= {node_id: replace(item, is_suspect=True) for node_id, item in unhealthy.items()}
         return writable
 
@@ -478,14 +480,14 @@ class NodeRegistry:
         return placement.wanted_copies(factor, staying_count), quorum
 
     def _key(self, node: NodeState) -> tuple[str, str, int]:
-        return node.node_id, *(self._ways.get_address(node) if self._ways else (node.host, node.port))
+        return node.node_id, *(self._router.get_address(node) if self._router else (node.host, node.port))
 
     async def _review_route(self, node: NodeState) -> None:
         """Switch a node between its direct address and its tunnel if that helps, unless its heartbeats stopped."""
-        if not self._ways or node.heartbeat_age_s >= self.settings.offline_after_s:
+        if not self._router or node.heartbeat_age_s >= self.settings.offline_after_s:
             return
         is_failing = self._watch.failing_s(node.node_id) > 0 or self.is_suspect(node.node_id)
-        if await self._ways.review(node, is_failing=is_failing):
+        if await self._router.review(node, is_failing=is_failing):
             # Close any connection left over from an earlier use of the new route, because it may be dead. The old
             # route's connection stays open so that its requests can finish.
             stale = self._stores.pop(self._key(node), None)
@@ -505,8 +507,8 @@ class NodeRegistry:
     def _log_health(self, online: Iterable[NodeState]) -> None:
         """Log each change in a node's health once. No event is recorded, because other gateways may disagree."""
         healths = {node.node_id: self.health(node) for node in online}
-        reasons = {node_id: status.reason for node_id, status in healths.items() if status.is_unwell}
-        # A node that has gone offline or become read-only no longer has `is_unwell` set, but it hasn't recovered.
+        reasons = {node_id: status.reason for node_id, status in healths.items() if status.is_faulty}
+        # A node that has gone offline or become read-only no longer has `is_faulty` set, but it hasn't recovered.
         healthy = {node_id for node_id, status in healths.items() if not status.problem}
         for node_id in reasons.keys() - self._logged_unhealthy:
             log.warning("this gateway has stopped sending new chunks to %s: %s", node_id, reasons[node_id])

@@ -59,7 +59,7 @@ class NodeUpgrades:
             await self._db.run(upgrades.record_report, node_id, report, offer.version)
             self._nodes.invalidate_view()
         if state == rules.WAITING and await self._can_spare(node_id):
-            await self._offer_turn(node_id)
+            await self._offer_upgrade(node_id)
 
         node = await self._get_node(node_id)
         if node is None or node.upgrade not in rules.RUNNING:
@@ -69,11 +69,11 @@ class NodeUpgrades:
     async def _get_node(self, node_id: str) -> NodeState | None:
         return (await self._nodes.view()).get(node_id)
 
-    async def _offer_turn(self, node_id: str) -> None:
+    async def _offer_upgrade(self, node_id: str) -> None:
         # Allow twice the period in which the node tests the new version. It may send no heartbeats for that whole
         # period, and then needs time to restart its previous version.
-        trial_s = rules.TEST_TIMEOUT_FACTOR * self._nodes.settings.offline_after_s
-        await self._db.run(upgrades.try_start_switch, node_id, patience_us=int(2 * trial_s * SECOND_US))
+        test_timeout_s = rules.TEST_TIMEOUT_FACTOR * self._nodes.settings.offline_after_s
+        await self._db.run(upgrades.try_start_switch, node_id, patience_us=int(2 * test_timeout_s * SECOND_US))
         self._nodes.invalidate_view()
 
     async def _next_step(self, node: NodeState, report: rules.UpgradeReport) -> str:

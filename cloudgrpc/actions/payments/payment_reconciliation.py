@@ -64,20 +64,20 @@ WIDE_SEARCH_INTERVAL = timedelta(hours=1)
 class PaymentReconciler:
     """Updates payments to the state that Campay reports.
 
-    `campay` is None if there's no Campay account. For `often_s`, see `wait_us` in `core.payments.payment_states`.
+    `campay` is None if there's no Campay account. For `fast_poll_s`, see `wait_us` in `core.payments.payment_states`.
     """
 
     def __init__(
         self,
         database: Database,
         campay: CampayClient | None,
-        often_s: float = FAST_POLL_US / 1_000_000,
+        fast_poll_s: float = FAST_POLL_US / 1_000_000,
         site: SiteSettings = DEFAULTS,
     ) -> None:
         self._site = site
         self._db = database
         self._campay = campay
-        self._often_us = int(often_s * 1_000_000)
+        self._often_us = int(fast_poll_s * 1_000_000)
         self._checks: dict[str, asyncio.Task[None]] = {}
         self._webhook_checks: set[asyncio.Task[None]] = set()
         self._checked_at: dict[str, float] = {}

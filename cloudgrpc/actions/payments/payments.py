@@ -52,13 +52,13 @@ MAX_REQUEST_ID_BYTES = 200
 class Storefront:
     """The available offers and the caller's purchases.
 
-    `bought` is the number of times the caller bought each tier. `under_way` is the ID of the open payment for each
-    tier, and `open_gifts` is the same for the caller's gifts.
+    `purchase_counts` is the number of times the caller bought each tier. `open_payment_ids` is the ID of the open
+    payment for each tier, and `open_gifts` is the same for the caller's gifts.
     """
 
     offers: list[StorageOffer]
-    bought: dict[str, int]
-    under_way: dict[str, str]
+    purchase_counts: dict[str, int]
+    open_payment_ids: dict[str, str]
     open_gifts: dict[str, str]
     quota_bytes: int
     used_bytes: int
@@ -126,7 +126,9 @@ class CustomerPayments:
 
         `waiting_bytes` is the size of the files that the client still has to upload, which count towards the shortage.
         """
-        bought, open_payments, open_gifts = await self._db.read(payment_lists.summarise_purchases, caller.account_id)
+        purchase_counts, open_payments, open_gifts = await self._db.read(
+            payment_lists.summarise_purchases, caller.account_id
+        )
         quota, used = await self._db.read(payment_lists.get_quota_and_usage, caller.account_id)
         sources = await self._db.read(plans.list_sources, caller.account_id)
         plan = await self._db.read(plans.get_plan, caller.account_id)
@@ -136,7 +138,18 @@ class CustomerPayments:
         is_claimed = bool(await self._db.read(plans.list_claimed_renewals, caller.account_id))
         offers = await self.list_offers()
         return Storefront(
-            offers, bought, open_payments, open_gifts, quota, used, sources, plan, renewal, phone, shortfall, is_claimed
+            offers,
+            purchase_counts,
+            open_payments,
+            open_gifts,
+            quota,
+            used,
+            sources,
+            plan,
+            renewal,
+            phone,
+            shortfall,
+            is_claimed,
         )
 
     async def buy(

@@ -51,7 +51,7 @@ class RestoredPayments:
         self._reconciler = reconciler
         self._checked: set[str] = set()
         self._replay = replay
-        self._again_at_s = 0.0
+        self._next_compare_at_s = 0.0
 
     @property
     def lease(self) -> str:
@@ -64,8 +64,8 @@ class RestoredPayments:
         due = await self._db.read(restore_mode.payments_to_recheck, self._campay.mode)
         if due is None:
             self._checked.clear()
-            if clock.monotonic() >= self._again_at_s:
-                self._again_at_s = clock.monotonic() + COMPARE_INTERVAL_S
+            if clock.monotonic() >= self._next_compare_at_s:
+                self._next_compare_at_s = clock.monotonic() + COMPARE_INTERVAL_S
                 if await self._db.read(restore_mode.was_restored_within, GIVE_UP_US):
                     await self._compare(self._campay)
             return
@@ -98,7 +98,7 @@ class RestoredPayments:
         listed = await campay.list_transactions(since - DAY, clock.utc_now() + DAY)
         ours = [item for item in listed if item.payment_id and item.status != FAILED_STATUS]
         rebuilt = await self._db.run(restore_mode.record_comparison, ours, campay.mode)
-        self._again_at_s = clock.monotonic() + COMPARE_INTERVAL_S
+        self._next_compare_at_s = clock.monotonic() + COMPARE_INTERVAL_S
         semaphore = asyncio.Semaphore(MAX_CONCURRENT_CHECKS)
         # Maintenance retries any checks that fail.
         await asyncio.gather(*(self._check_payment(item, semaphore) for item in rebuilt))

@@ -87,7 +87,7 @@ class VideoCopies:
             return "ready"
         if not self._is_eligible(file):
             return "none"
-        if is_played and status.is_worth_asking and not await self._restore_mode.is_paused():
+        if is_played and status.should_request and not await self._restore_mode.is_paused():
             await self._db.run(video_copies.request, file.version_id, video_copies.PLAYED)
             return "waiting"
         return status.state

@@ -37,7 +37,7 @@ class ChunkAudit:
         # The search for changed ranges resumes after this chunk ID, so that busy ranges can't starve the others.
         self._after = ""
         self._loss_after = ""
-        self._rest_until = 0.0
+        self._pause_until = 0.0
 
     async def run_once(self) -> None:
         """Recount the ranges that have changed, then the next range in the cycle."""
@@ -50,13 +50,13 @@ class ChunkAudit:
             idle_since_at = self._idle_since()
             self.is_behind = idle_since_at is None or not await self._db.read(audit.is_up_to_date, idle_since_at)
             began = clock.monotonic()
-            if not self.is_behind or began < self._rest_until:
+            if not self.is_behind or began < self._pause_until:
                 return
             if span := await self._db.read(audit.find_range_with_loss, self._loss_after):
                 await self._recount(span)
                 self._loss_after = span.last
             ranges = await self._recount(await self._db.read(audit.find_oldest_range))
-            self._rest_until = clock.monotonic() + audit_pause_s(clock.monotonic() - began) / max(ranges, 1)
+            self._pause_until = clock.monotonic() + audit_pause_s(clock.monotonic() - began) / max(ranges, 1)
 
     async def recount_changed(self) -> bool:
         """Recount a batch of ranges whose copies have changed. Return True if there are none left."""

@@ -169,7 +169,7 @@ class ConsistencyCheck:
 
         If they differ, the rows and lists are reread after a pause. Only differences found both times are reported.
         """
-        wanted = await self._db.read(consistency.wanted, self._nodes.settings.replication_factor)
+        wanted = await self._db.read(consistency.get_target_copies, self._nodes.settings.replication_factor)
         before = lists.take(id_range.last)
         elsewhere = await self._nodes.find_reachable_elsewhere()
         mismatches = [

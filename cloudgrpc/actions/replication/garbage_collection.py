@@ -127,7 +127,7 @@ class GarbageCollector:
             or self._settings.inventory_s < disk_spindown.MIN_INTERVAL_S
         ):
             return False
-        return node.node_id in await self._nodes.find_resting()
+        return node.node_id in await self._nodes.find_spun_down()
 
     async def _continue_inventory(self, node: NodeState) -> None:
         """Compare this run's share of a node's files with the database.

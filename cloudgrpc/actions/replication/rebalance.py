@@ -48,21 +48,21 @@ class Rebalancer:
         self._throttle = throttle
         self._settings = settings
         self._meters = meters
-        self._is_going = False
+        self._is_rebalancing = False
 
     async def move_batch(self, survey: CopyDistribution, earned: Mapping[str, float], stop: Stop) -> int:
         """Move one batch of copies, and return how many were moved.
 
         `earned` maps each node to the fraction (0 to 1) of its share of chunks that it has earned by passing proofs.
         """
-        gap = self._settings.rebalance_percent / 100 * (STOP_RATIO if self._is_going else 1)
+        gap = self._settings.rebalance_percent / 100 * (STOP_RATIO if self._is_rebalancing else 1)
         # The totals may not include the latest uploads, so the gap must also show in the usage that the nodes report.
         move = plan_next_move(survey, gap, earned) if _fullness_gap(list(survey.members.values())) > gap else None
         if move:
             # Only ask the nodes for their maintenance hours when there's work to do.
             survey = survey.without_targets(await self._copier.get_paused_nodes())
             move = plan_next_move(survey, gap, earned)
-        self._is_going = move is not None
+        self._is_rebalancing = move is not None
         return await self._move(survey, move, stop) if move else 0
 
     async def _move(self, survey: CopyDistribution, move: RebalanceMove, stop: Stop) -> int:

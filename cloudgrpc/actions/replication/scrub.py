@@ -107,12 +107,12 @@ class ChunkScrubber:
         reserve_days = WINDOW_RESERVE_DAYS if self._uses_windows else 0
         self._span_us = (settings.scrub_days - reserve_days) * DAY_US
         # The nodes whose passes keep running until they've caught up with their schedule.
-        self._behind_ids: set[str] = set()
+        self._unfinished_node_ids: set[str] = set()
         self._throttles: defaultdict[str, Throttle] = defaultdict(lambda: Throttle(settings.scrub_mib_s, busy))
         self._mib_s = settings.scrub_mib_s
         self._limits = NodeLimits(nodes)
         self._meters = meters
-        self._proving: defaultdict[str, _ProofState] = defaultdict(_ProofState)
+        self._proof_states: defaultdict[str, _ProofState] = defaultdict(_ProofState)
         self._reading = asyncio.Semaphore(MAX_CONCURRENT_PROOFS)
 
     async def run_once(self) -> None:
@@ -120,15 +120,15 @@ class ChunkScrubber:
 
         All nodes read concurrently, so a slow node delays the others by one batch at most.
         """
-        resting_ids = await self._nodes.find_resting() - self._behind_ids if self._uses_windows else set()
+        spun_down_ids = await self._nodes.find_spun_down() - self._unfinished_node_ids if self._uses_windows else set()
         due = await self._db.read(scrubs.find_due_passes, self._span_us)
-        passes = [scrub_pass for scrub_pass in due if scrub_pass.is_asked or scrub_pass.node_id not in resting_ids]
-        self._behind_ids = {scrub_pass.node_id for scrub_pass in passes}
-        await self._limits.refresh(self._behind_ids)
+        passes = [scrub_pass for scrub_pass in due if scrub_pass.is_asked or scrub_pass.node_id not in spun_down_ids]
+        self._unfinished_node_ids = {scrub_pass.node_id for scrub_pass in passes}
+        await self._limits.refresh(self._unfinished_node_ids)
         await asyncio.gather(*(self._continue_pass(scrub_pass) for scrub_pass in passes if self._can_read(scrub_pass)))
 
     def is_behind(self) -> bool:
-        return bool(self._behind_ids)
+        return bool(self._unfinished_node_ids)
 
     async def run_proofs(self) -> None:
         """Read one random chunk back from each node that's due for a proof."""
@@ -138,10 +138,10 @@ class ChunkScrubber:
             # Reset the stall count while the node is offline or cut off from this gateway, because stalls aren't the
             # node's fault then.
             if not node.is_online or node.node_id in cut_off:
-                self._proving[node.node_id].reset_attempts()
-        resting_ids = await self._nodes.find_resting()
+                self._proof_states[node.node_id].reset_attempts()
+        spun_down_ids = await self._nodes.find_spun_down()
         for node in view.values():
-            if node.is_online and node.node_id not in resting_ids:
+            if node.is_online and node.node_id not in spun_down_ids:
                 await self._count_backlog(node)
         due = [node for node in view.values() if self._is_proof_due(node)]
         await self._limits.refresh({node.node_id for node in due})
@@ -149,7 +149,7 @@ class ChunkScrubber:
 
     async def _count_backlog(self, node: NodeState) -> None:
         """Count the proofs that have become due since the node's last one, over at most a day of cluster uptime."""
-        state = self._proving[node.node_id]
+        state = self._proof_states[node.node_id]
         interval_us = self._nodes.settings.proof_s * 1_000_000
         if self._can_defer_proofs(node) and not state.backlog and node.read_at - node.proved_at >= interval_us:
             unproven_us = await self._db.read(uptime.elapsed_since, node.proved_at)
@@ -157,7 +157,7 @@ class ChunkScrubber:
 
     def _can_defer_proofs(self, node: NodeState) -> bool:
         """Return whether a node's proofs wait for a window. Proofs for new or suspect nodes don't wait."""
-        is_proven = node.proofs >= scrub.PROOFS_FOR_FULL_SHARE and not self._proving[node.node_id].stalled_id
+        is_proven = node.proofs >= scrub.PROOFS_FOR_FULL_SHARE and not self._proof_states[node.node_id].stalled_id
         return is_proven and self._nodes.settings.proof_s >= disk_spindown.MIN_INTERVAL_S
 
     def _is_proof_due(self, node: NodeState) -> bool:
@@ -168,7 +168,7 @@ class ChunkScrubber:
         proof_s = self._nodes.settings.proof_s
         if not proof_s or not node.is_online or node.inventory_at is None:
             return False
-        state = self._proving[node.node_id]
+        state = self._proof_states[node.node_id]
         if clock.monotonic() < state.not_before:
             return False
         if self._can_defer_proofs(node):
@@ -180,7 +180,7 @@ class ChunkScrubber:
         """Read one chunk back from a node and record the result. A stall only counts as a failure after many
         attempts.
         """
-        state = self._proving[node.node_id]
+        state = self._proof_states[node.node_id]
         state.backlog = max(0, state.backlog - 1)
         claim = await self._choose_claim(node.node_id, state)
         if claim is None:
@@ -213,7 +213,7 @@ class ChunkScrubber:
         rates = [mib_s * MIB for mib_s in (limits.repair_mib_s, limits.scrub_mib_s) if mib_s]
         delay_s = length / min(rates) if rates else 0
         min_delay_s = self._nodes.settings.proof_s / scrub.NEW_NODE_RATE_FACTOR
-        self._proving[node_id].not_before = clock.monotonic() + max(delay_s, min_delay_s)
+        self._proof_states[node_id].not_before = clock.monotonic() + max(delay_s, min_delay_s)
 
     async def _is_responsive(self, node: NodeState) -> bool:
         """Return whether the node responds to a small request. If it doesn't, its connection is probably down."""
@@ -312,7 +312,7 @@ class ChunkScrubber:
             log.warning("%d of %d chunks read on %s are bad", len(bad), len(batch), node_id)
             self._meters.scrub_bad_copies.inc(progress.bad)
             self._nodes.repair_wanted.set()
-        return progress.is_going_on
+        return progress.is_same_pass
 
     async def _verify_pieces(self, node_id: str, began_at: int, after: str) -> str:
         """Verify a batch of backup pieces, and finish the pass after the last batch.
@@ -331,7 +331,7 @@ class ChunkScrubber:
             progress = await self._db.run(scrubs.record_progress, node_id, began_at, batch.last_id, batch.bad)
             await self._throttles[node_id].acquire(batch.bytes_read)
             if not batch.is_last:
-                return batch.last_id if progress.is_going_on else ""
+                return batch.last_id if progress.is_same_pass else ""
         await self._finish_pass(node_id, began_at)
         return ""
 

@@ -219,9 +219,8 @@ async def _batch_members(members: AsyncIterator[ArchiveMember]) -> AsyncIterator
     batch = list[ArchiveMember]()
     batch_bytes = 0
     async for member in members:
-        if batch and (
-            not member.is_small or len(batch) == BATCH_FILES or batch_bytes + member.size_bytes > PIECE_BYTES
-        ):
+        fits_batch = member.is_small and len(batch) < BATCH_FILES and batch_bytes + member.size_bytes <= PIECE_BYTES
+        if batch and not fits_batch:
             yield batch
             batch = []
             batch_bytes = 0

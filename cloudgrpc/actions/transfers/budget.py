@@ -58,9 +58,9 @@ class MemoryBudget:
     def __init__(self, memory_bytes: int) -> None:
         total_bytes = min(max(memory_bytes // MEMORY_PER_BYTE, MIN_BYTES), MAX_BYTES)
 
-        def pool(sixteenths: int, chunks_of_one: int) -> FairSemaphore:
+        def pool(sixteenths: int, chunks_per_account: int) -> FairSemaphore:
             capacity = total_bytes * sixteenths // 16
-            return FairSemaphore(capacity, min(chunks_of_one * CHUNK_BYTES, capacity * 5 // 6))
+            return FairSemaphore(capacity, min(chunks_per_account * CHUNK_BYTES, capacity * 5 // 6))
 
         # Nothing waits for this pool, because bytes that don't fit are spooled to disk.
         self.arriving = pool(5, 8)

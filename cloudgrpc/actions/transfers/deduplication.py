@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 class Deduplication:
     """Finds and reuses content that a drive already contains.
 
-    `is_here` returns whether a node is on the same machine as the gateway. For `is_key_unsaved`, see
+    `is_local` returns whether a node is on the same machine as the gateway. For `is_key_unsaved`, see
     `trust.secrets_backup`.
     """
 
@@ -34,13 +34,13 @@ class Deduplication:
         settings: Drive,
         nodes: NodeRegistry,
         *,
-        is_here: Callable[[NodeState], bool],
+        is_local: Callable[[NodeState], bool],
         is_key_unsaved: Callable[[], bool],
         makes_backups: bool,
     ) -> None:
         self._db = database
         self._nodes = nodes
-        self._is_here = is_here
+        self._is_local = is_local
         self._is_key_unsaved = is_key_unsaved
         self._makes_backups = makes_backups
         self._lease_us = int(settings.upload_lease_s * 1_000_000)
@@ -64,7 +64,9 @@ class Deduplication:
     async def get_durability_requirement(self) -> durability.DurabilityRequirement | None:
         """Return the requirement for a durable version, or None if the cluster can't currently meet it."""
         wanted, _ = await self._nodes.copy_counts()
-        remote = [key for key, node in (await self._nodes.view()).items() if node.is_online and not self._is_here(node)]
+        remote = [
+            key for key, node in (await self._nodes.view()).items() if node.is_online and not self._is_local(node)
+        ]
         is_possible = remote and wanted >= MIN_COPIES and not self._is_key_unsaved()
         return durability.DurabilityRequirement(wanted, remote) if is_possible else None
 
@@ -72,7 +74,7 @@ class Deduplication:
         """Return the problems that the admin must fix before new versions can become durable."""
         holders = [
             DurabilityNode(
-                is_remote=not self._is_here(node),
+                is_remote=not self._is_local(node),
                 is_working=node.is_online and node.distrusted_at is None,
                 is_full=node.is_read_only or node.free_bytes < CHUNK_BYTES,
             )

@@ -154,17 +154,17 @@ class ChunkFetches:
 
     async def _fetch_from(self, holders: Iterable[ChunkReplica], piece: VersionChunk, on_verified: OnVerified) -> Bytes:
         """Fetch the chunk from the first of these nodes that delivers an intact copy."""
-        blameless: set[str] = set()
+        intact_node_ids: set[str] = set()
         readings: dict[str, ReplicaRead] = {}
 
         def start_reading(store: NodeClient) -> asyncio.Task[Bytes]:
             lane = store.line.inward
-            task = lane.start(piece.length, lambda: _fetch_and_decrypt(piece, blameless, store, on_verified))
+            task = lane.start(piece.length, lambda: _fetch_and_decrypt(piece, intact_node_ids, store, on_verified))
             readings[store.name] = ReplicaRead(lane, piece.length)
             return task
 
         def report_failure(node_id: str, chunk_id: str, error: CloudError) -> None:
-            if node_id not in blameless:
+            if node_id not in intact_node_ids:
                 self._nodes.report(node_id, chunk_id, error)
 
         def is_slower(asked: NodeClient, other: NodeClient) -> bool:
@@ -186,12 +186,12 @@ class ChunkFetches:
 
 
 async def _fetch_and_decrypt(
-    piece: VersionChunk, blameless: set[str], store: NodeClient, on_verified: OnVerified
+    piece: VersionChunk, intact_node_ids: set[str], store: NodeClient, on_verified: OnVerified
 ) -> Bytes:
     """Fetch a store's copy of the chunk and return the plaintext.
 
     A client can upload bytes that can't be decrypted. A store that kept those bytes unchanged isn't at fault, so its
-    name is added to `blameless`.
+    name is added to `intact_node_ids`.
 
     Raises: ChunkCorrupt if the copy doesn't match or can't be decrypted.
     """
@@ -207,7 +207,7 @@ async def _fetch_and_decrypt(
         pieces = await decrypt_chunk_async(piece.seal, piece.position, chunk, piece.length, PIECE_BYTES)
     except ChunkCorrupt:
         if compute_checksum(chunk.data) == piece.checksum:
-            blameless.add(store.name)
+            intact_node_ids.add(store.name)
         raise
     on_verified(chunk, store)
     return pieces

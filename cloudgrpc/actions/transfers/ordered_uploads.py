@@ -113,7 +113,7 @@ class _RequestPart:
         self._silence_s = silence_s
         self._ahead = deque[memoryview]()
         # The bytes read since the last complete chunk.
-        self._of_chunk: list[memoryview] = []
+        self._chunk_parts: list[memoryview] = []
 
     async def peek(self, length: int) -> int:
         """Wait until `length` bytes are buffered, and return how many are. Fewer means the stream has ended.
@@ -137,9 +137,9 @@ class _RequestPart:
         if not self._ahead and not await self.peek(1):
             return EMPTY
         data = self._take(min(max_bytes, CHUNK_BYTES - self.offset % CHUNK_BYTES))
-        self._of_chunk.append(data)
+        self._chunk_parts.append(data)
         if not self.offset % CHUNK_BYTES or len(data) == max_bytes:
-            self._of_chunk.clear()
+            self._chunk_parts.clear()
         return data
 
     async def read_batch(self) -> memoryview:
@@ -151,9 +151,9 @@ class _RequestPart:
 
     def rewind(self) -> None:
         """Put back the bytes that `read` returned for an incomplete chunk."""
-        self.offset -= sum(map(len, self._of_chunk))
-        self._ahead.extendleft(reversed(self._of_chunk))
-        self._of_chunk.clear()
+        self.offset -= sum(map(len, self._chunk_parts))
+        self._ahead.extendleft(reversed(self._chunk_parts))
+        self._chunk_parts.clear()
 
     def _take(self, max_bytes: int) -> memoryview:
         data = self._ahead.popleft()

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.transfers import replica_selection
 from cloudgrpc.chunks.base import ChunkData, compute_checksum, require_checksum
 from cloudgrpc.chunks.cache import CachePriority
-from cloudgrpc.chunks.sealed_store import opened
+from cloudgrpc.chunks.sealed_store import decrypt_chunk
 from cloudgrpc.errors import ChunkCorrupt, CloudError
 from cloudgrpc.meta.links.visits import VisitorPrincipal
 from cloudgrpc.meta.transfers import small_downloads
@@ -43,8 +43,8 @@ class SmallDownloads:
         Raises: Missing, MasterKeyMissing, KeyDamaged, and the same errors as `DownloadAccessCheck.admit_all`.
         """
         candidates = list(_filter_to_batch_size(await self._db.read(small_downloads.find, person, file_ids)))
-        payers = await self._access_check.admit_all(person, [file for file, _ in candidates])
-        admitted = [(file, piece) for file, piece in candidates if file.file_id in payers]
+        traffic_payers = await self._access_check.admit_all(person, [file for file, _ in candidates])
+        admitted = [(file, piece) for file, piece in candidates if file.file_id in traffic_payers]
 
         # A small file has one chunk, and an empty file has none. Other visitors to a link will want the same chunks.
         pieces = [piece for _, piece in admitted if piece]
@@ -55,7 +55,7 @@ class SmallDownloads:
             content = contents[piece.chunk_id] if piece else b""
             if content is not None and len(content) == file.size_bytes:
                 delivered.append((file, content))
-                self._access_check.count(payers[file.file_id], file.size_bytes)
+                self._access_check.count(traffic_payers[file.file_id], file.size_bytes)
         self._count_out(sum(file.size_bytes for file, _ in delivered))
         return delivered
 
@@ -168,7 +168,7 @@ def decrypt_content(piece: VersionChunk, stored: bytes | memoryview | None) -> b
         return None if stored is None else bytes(stored)
     try:
         return b"".join(
-            opened(seal, 0, ChunkData(piece.chunk_id, stored, piece.checksum), piece.length, SMALL_FILE_BYTES)
+            decrypt_chunk(seal, 0, ChunkData(piece.chunk_id, stored, piece.checksum), piece.length, SMALL_FILE_BYTES)
         )
     except ChunkCorrupt:
         return None

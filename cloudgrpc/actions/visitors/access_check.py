@@ -42,9 +42,9 @@ class DownloadAccessCheck:
         """Return the payers by file ID, omitting files that were taken down. Raises: the other `ACCESS_ERRORS`."""
         if all(access_check.is_owner(person, file) for file in files):
             return {file.file_id: None for file in files}
-        payers = await self._db.read(access_check.authorise_all, person, files)
-        self._check_allowances(payers.values())
-        return payers
+        traffic_payers = await self._db.read(access_check.authorise_all, person, files)
+        self._check_allowances(traffic_payers.values())
+        return traffic_payers
 
     async def check_archive(self, person: Principal, entry_ids: Sequence[str]) -> None:
         """Check access to an archive up front, while it's still possible to send an error response.
@@ -61,7 +61,7 @@ class DownloadAccessCheck:
             self._meter.add(payer, length, has_more=has_more)
 
     @contextmanager
-    def charging(self, charge: TrafficCharge | None) -> Iterator[None]:
+    def charge_for_copy(self, charge: TrafficCharge | None) -> Iterator[None]:
         """Check the allowance before a copy, and count the copy if it succeeds. Raises: LinkPaused."""
         if charge:
             self._meter.check(charge.payer)
@@ -69,7 +69,7 @@ class DownloadAccessCheck:
         if charge:
             self.count(charge.payer, charge.size_bytes)
 
-    def _check_allowances(self, payers: Iterable[TrafficPayer | None]) -> None:
-        for payer in payers:
+    def _check_allowances(self, traffic_payers: Iterable[TrafficPayer | None]) -> None:
+        for payer in traffic_payers:
             if payer:
                 self._meter.check(payer)

@@ -117,7 +117,7 @@ class DavResources:
         self, change: Callable[[DavRequest, DavDestination, DriveLimits], bool], request: DavRequest, to: DavDestination
     ) -> bool:
         charge = await self._db.read(write_operations.calculate_charge, request, to)
-        with self._access_check.charging(charge):
+        with self._access_check.charge_for_copy(charge):
             return await self._large_operations.run_copying(
                 lambda draft: change(request, replace(to, draft=draft), self._limits)
             )

@@ -41,7 +41,7 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     much storage the node can provide.
     """
     if args.to and args.to.exists():
-        raise NameTaken.told(FILE_EXISTS_MESSAGE.format(path=args.to))
+        raise NameTaken.with_message(FILE_EXISTS_MESSAGE.format(path=args.to))
     key = load_admin_key(config)
     with connect_to_gateway(config, role_args) as gateway:
         request = pb.InviteNodeRequest(
@@ -85,7 +85,7 @@ def _save_join_code(path: Path, code: str) -> None:
     try:
         private_files.write_new(path, f"{code}\n".encode())
     except FileExistsError as error:
-        raise NameTaken.told(FILE_EXISTS_MESSAGE.format(path=path)) from error
+        raise NameTaken.with_message(FILE_EXISTS_MESSAGE.format(path=path)) from error
     print(
         f"Saved the code to {path}, which only you can read. Delete the file after the machine has joined.",
         file=sys.stderr,

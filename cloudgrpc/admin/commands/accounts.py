@@ -62,7 +62,7 @@ def parse_absolute_size(argument: str) -> int:
     return change.size
 
 
-def parsed(words: Sequence[str]) -> argparse.Namespace:
+def parse_arguments(words: Sequence[str]) -> argparse.Namespace:
     """Parse the subcommand's arguments. Raises: UsageWrong; SystemExit for --help."""
     # Prepend a space so that argparse doesn't treat -1GB as an option.
     arguments = [f" {argument}" if ADJUSTMENT_PATTERN.fullmatch(argument) else argument for argument in words[1:]]

@@ -50,7 +50,7 @@ def check_target(path: Path, may_replace: bool) -> None:
     if not os.path.lexists(path):
         return
     if not may_replace:
-        raise NameTaken.told(f"{path} already exists. Use --force to overwrite it.")
+        raise NameTaken.with_message(f"{path} already exists. Use --force to overwrite it.")
     # Replacing a device such as /dev/null would break other programs.
     if not (path.is_file() or path.is_symlink()):
         raise LocalFile(path=path, reason="isn't a regular file")

@@ -158,7 +158,7 @@ def _find_claimed_payment(client: AdminClient, transaction_id: str) -> pb.Paymen
     used = [payment for payment in transfers if payment.received_amount]
     candidates = used or [payment for payment in transfers if payment.status == PaymentState.PROCESSING]
     if not candidates:
-        raise PaymentUnknown.told(f"No open claim matches transaction {transaction_id}.")
+        raise PaymentUnknown.with_message(f"No open claim matches transaction {transaction_id}.")
     if len(candidates) > 1:
         raise RivalClaims(claims=", ".join(f"{short(payment)} from {payment.email}" for payment in candidates))
     return candidates[0]

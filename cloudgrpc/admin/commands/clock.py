@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
 
 
-def parsed(words: Sequence[str]) -> argparse.Namespace:
+def parse_arguments(words: Sequence[str]) -> argparse.Namespace:
     """Parse the subcommand's arguments. Raises: UsageWrong; SystemExit for --help."""
     args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
     if args.force and not args.confirm:

@@ -279,7 +279,7 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
             lines.append(_data_loss_warning(reply))
         if not common.confirm_unless_yes(args, lines, "Allow writes again?"):
             return
-        reply = client.reconcile_cluster(is_to_open=True, force=args.force)
+        reply = client.reconcile_cluster(should_open=True, force=args.force)
     if args.json:
         render.print_json(_reconcile_to_json(reply))
         return

@@ -74,7 +74,7 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
     if parsed.emails and (is_list or not parsed.unclear):
         _invite(client, args, parsed.emails)
     if parsed.unclear:
-        raise InvalidField.told(
+        raise InvalidField.with_message(
             f"Couldn't recognise an email address in: {render.printable('; '.join(parsed.unclear))}"
         )
 

@@ -120,7 +120,7 @@ def _check_is_newest(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[s
     first = listing.backups[0]
     if warnings := _newer_backup_warnings(listing, lost_ids):
         hint = f"To restore to {render.local_time(first.made_at)}, run: cloudgrpc admin backups --restore {first.name}"
-        raise NodesTooFew.told(" ".join([*warnings, hint]))
+        raise NodesTooFew.with_message(" ".join([*warnings, hint]))
 
 
 def _newer_backup_warnings(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[str] = ()) -> list[str]:

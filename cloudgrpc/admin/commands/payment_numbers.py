@@ -69,7 +69,7 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     numbers = client.places().places
     others = [number for number in numbers if not _has_name(number, args.place)]
     if len(others) == len(numbers):
-        raise PlaceUnknown.told(f"There's no payment number named {args.place!r}.")
+        raise PlaceUnknown.with_message(f"There's no payment number named {args.place!r}.")
     if common.confirm_unless_yes(args, [], f"Remove {args.place}? Its open claims will be kept."):
         client.set_payment_numbers(others)
         _show(client.places())

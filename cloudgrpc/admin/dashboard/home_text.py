@@ -56,7 +56,11 @@ def format_page(
 
     Each item in `events` is an (event, repeat count) pair.
     """
-    top = _wide_top(status, size.width) if size.width >= WIDE_COLUMNS else _narrow_top(status, size.width)
+    top = (
+        _render_wide_summary(status, size.width)
+        if size.width >= WIDE_COLUMNS
+        else _render_narrow_summary(status, size.width)
+    )
     # The node and event headings take up two lines.
     remaining = size.height - len(top) - 2
     node_lines = _node_lines(nodes, size.width, max(2, remaining - MIN_EVENTS))
@@ -99,7 +103,7 @@ def _payments_line(status: pb.SystemStatusResponse) -> Text:
     )
 
 
-def _narrow_top(status: pb.SystemStatusResponse, width: int) -> list[Text]:
+def _render_narrow_summary(status: pb.SystemStatusResponse, width: int) -> list[Text]:
     """Return the top of the page for a narrow terminal, with both speed graphs on one line."""
     cells = width - LABEL_WIDTH - 2
     # The graphs split the space that's left after two maximum-length speeds and the " Down " label.
@@ -124,7 +128,7 @@ def _narrow_top(status: pb.SystemStatusResponse, width: int) -> list[Text]:
     ]
 
 
-def _wide_top(status: pb.SystemStatusResponse, width: int) -> list[Text]:
+def _render_wide_summary(status: pb.SystemStatusResponse, width: int) -> list[Text]:
     left_width = width // 2
     stats = [
         *_stats_lines(status, left_width),

@@ -48,7 +48,7 @@ class MetadataImporter:
             try:
                 step()
             except CloudError as error:
-                failures.append(error.told(f"{subject}: {error}", error.facts))
+                failures.append(error.with_message(f"{subject}: {error}", error.facts))
                 if isinstance(error, HOPELESS):
                     break
         return failures

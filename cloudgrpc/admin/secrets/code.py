@@ -28,7 +28,7 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     if not (sheet or args.json or terminal.can_ask()):
         raise UsageWrong(reason=tr("use --sheet FILE or --json when running without a terminal"))
     if sheet and sheet.exists():
-        raise NameTaken.told(tr("{sheet} already exists.", sheet=sheet))
+        raise NameTaken.with_message(tr("{sheet} already exists.", sheet=sheet))
     with invocation.as_service():
         # Called only to reject a data folder that doesn't belong to a server.
         secrets_backup.build_kit(config, role_args.config)

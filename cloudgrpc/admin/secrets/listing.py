@@ -10,7 +10,7 @@ from cloudgrpc.admin.views import charts
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.terminal import render
 from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secret_files import kept
+from cloudgrpc.trust.secret_files import list_statuses
 from cloudgrpc.trust.secrets import secrets_folder
 from cloudgrpc.trust.secrets_backup import read_last_backup, saved_fingerprints, sealed_fingerprints
 
@@ -25,7 +25,7 @@ MICROS_PER_SECOND = 1_000_000
 
 
 def show(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
-    statuses = kept(config)
+    statuses = list_statuses(config)
     saved = saved_fingerprints(config)
     if args.json:
         render.print_json([_to_json(secret, saved) for secret in statuses])

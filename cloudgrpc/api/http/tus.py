@@ -66,12 +66,12 @@ def routes(calls: HttpRequestRunner, ordered: OrderedUploads) -> list[Route]:
     async def begin_own(request: Request) -> Response:
         return await uploads.begin(request, await calls.authenticate(request))
 
-    async def continue_own(step: UploadHandler, request: Request) -> Response:
+    async def continue_own_upload(step: UploadHandler, request: Request) -> Response:
         return await step(request, await calls.authenticate(request), request.path_params["upload_id"])
 
     create_endpoint = _Endpoint(calls, {"POST": (BEGIN_RPC, begin_own)})
     upload_endpoint = _Endpoint(
-        calls, {verb: (rpc, partial(continue_own, handler)) for verb, (rpc, handler) in uploads.steps().items()}
+        calls, {verb: (rpc, partial(continue_own_upload, handler)) for verb, (rpc, handler) in uploads.steps().items()}
     )
     return [
         Route(PATH, create_endpoint, methods=["POST", "OPTIONS"]),

@@ -52,7 +52,7 @@ class BatchDownloads:
         if not files or not self._is_possible:
             return [None] * len(files)
         try:
-            fetched = self._calls.persistently(lambda: self._fetch([file for file, _ in files]), AWAY)
+            fetched = self._calls.call_with_retries(lambda: self._fetch([file for file, _ in files]), AWAY)
         except CloudError as error:
             if isinstance(error, NotOffered | CallTooSlow):
                 self._is_possible = False
@@ -72,7 +72,7 @@ class BatchDownloads:
             self._calls.limit.wait_in_steps(sum(file.file_size for file in files))
         request = pb.DownloadFilesRequest(session_token=self._session.token, file_ids=[file.file_id for file in files])
         future = self._session.gateway.files.DownloadFiles.future(request, timeout=TIMEOUT_S)
-        with self._calls.under_way(future):
+        with self._calls.track_call(future):
             try:
                 return {file.file_id: file for file in future.result().files}
             except grpc.RpcError as failure:

@@ -69,15 +69,15 @@ class Batch:
         """Send the files until each has a result. Raises: NotOffered if the gateway is too old for batches."""
         try:
             # The last argument measures progress: retries are reset whenever the number of pending files drops.
-            self._calls.persistently(self._send, AWAY, lambda: -len(self._get_pending()))
+            self._calls.call_with_retries(self._send, AWAY, lambda: -len(self._get_pending()))
         except NotOffered:
             raise
         except CloudError as error:
-            for parcel in self._get_pending():
-                parcel.outcome = parcel.outcome or error
+            for batch_item in self._get_pending():
+                batch_item.outcome = batch_item.outcome or error
 
     def _get_pending(self) -> list[Parcel]:
-        return [parcel for parcel in self._parcels if parcel.is_waiting]
+        return [batch_item for batch_item in self._parcels if batch_item.is_waiting]
 
     def _send(self) -> None:
         """Send all pending files once.
@@ -87,31 +87,33 @@ class Batch:
         sent = self._get_pending()
         if self._calls.limit:
             # Wait for the bandwidth limit in small steps, so other transfers can make progress in between.
-            self._calls.limit.wait_in_steps(sum(parcel.size for parcel in sent))
-        request = pb.UploadFilesRequest(session_token=self._session.token, files=[parcel.message for parcel in sent])
+            self._calls.limit.wait_in_steps(sum(batch_item.size for batch_item in sent))
+        request = pb.UploadFilesRequest(
+            session_token=self._session.token, files=[batch_item.message for batch_item in sent]
+        )
         future = self._session.gateway.files.UploadFiles.future(request, timeout=TIMEOUT_S)
-        with self._calls.under_way(future):
+        with self._calls.track_call(future):
             try:
                 reply = future.result()
             except grpc.RpcError as failure:
                 raise self._session.gateway.error_of(failure) from failure
         if len(reply.outcomes) != len(sent):
-            raise Internal.told("The gateway didn't return a result for every file.")
-        for parcel, outcome in zip(sent, reply.outcomes, strict=True):
-            parcel.outcome = self._parse_outcome(parcel, outcome)
-        for parcel in sent:
+            raise Internal.with_message("The gateway didn't return a result for every file.")
+        for batch_item, outcome in zip(sent, reply.outcomes, strict=True):
+            batch_item.outcome = self._parse_outcome(batch_item, outcome)
+        for batch_item in sent:
             # These errors mean that a server is temporarily unavailable, so a retry may succeed.
-            if isinstance(parcel.outcome, AWAY):
-                raise parcel.outcome
+            if isinstance(batch_item.outcome, AWAY):
+                raise batch_item.outcome
 
-    def _parse_outcome(self, parcel: Parcel, outcome: pb.UploadOutcome) -> Uploaded | CloudError:
+    def _parse_outcome(self, batch_item: Parcel, outcome: pb.UploadOutcome) -> Uploaded | CloudError:
         """Return the upload result or error for one file. A checksum mismatch counts as an error."""
         if outcome.error_code:
             address = self._session.gateway.address
             return rpc.reported_error(outcome.error_code, outcome.status, outcome.message, address, outcome.facts)
-        uploaded = Uploaded(outcome.file_id, outcome.checksum, parcel.size, outcome.version)
+        uploaded = Uploaded(outcome.file_id, outcome.checksum, batch_item.size, outcome.version)
         try:
-            uploaded.check(parcel.checksum, parcel.path.name)
+            uploaded.check(batch_item.checksum, batch_item.path.name)
         except CloudError as error:
             return error
         return uploaded

@@ -51,7 +51,7 @@ class ClientDeduplication:
         """
         request = pb.CopyContentRequest(session_token=self._session.token, metadata=file, checksum=checksum)
         gateway = self._session.gateway
-        reply = self._calls.persistently(lambda: gateway.call(gateway.uploads.CopyContent, request), AWAY)
+        reply = self._calls.call_with_retries(lambda: gateway.call(gateway.uploads.CopyContent, request), AWAY)
         if not reply.file_id:
             return None
         return Uploaded(reply.file_id, checksum, file.file_size, reply.version, kept_bytes=file.file_size)
@@ -60,7 +60,9 @@ class ClientDeduplication:
         request = pb.FindContentsRequest(session_token=self._session.token, contents=contents)
         gateway = self._session.gateway
         try:
-            return self._calls.persistently(lambda: gateway.call(gateway.uploads.FindContents, request), AWAY).found
+            return self._calls.call_with_retries(
+                lambda: gateway.call(gateway.uploads.FindContents, request), AWAY
+            ).found
         except NotOffered:
             # Older gateways don't have this RPC.
             self._is_on = False

@@ -168,7 +168,7 @@ class Reader:
             prefers_direct=prefers_direct,
         )
         call = self._session.gateway.download(request)
-        with self._calls.under_way(call):
+        with self._calls.track_call(call):
             try:
                 info = pb.DownloadFileResponse.FromString(next(call, b"")).file_info
                 self.version = info.version
@@ -183,7 +183,7 @@ class Reader:
             with self.stream(0, 0) as (info, _):
                 return info
 
-        return self._calls.persistently(ask, AWAY_OR_SLOW)
+        return self._calls.call_with_retries(ask, AWAY_OR_SLOW)
 
 
 class FileDownload:
@@ -208,7 +208,7 @@ class FileDownload:
     @property
     def kept_bytes(self) -> int:
         """The number of bytes that a later download of this version can reuse."""
-        return self._present_bytes if self._part and self._part.is_lasting else 0
+        return self._present_bytes if self._part and self._part.is_resumable else 0
 
     def run(self) -> Downloaded:
         """Download the file and return the result.
@@ -219,7 +219,7 @@ class FileDownload:
         with ExitStack() as stack:
             while True:
                 try:
-                    return self._calls.persistently(
+                    return self._calls.call_with_retries(
                         lambda: self._resume(stack), AWAY_OR_SLOW, lambda: self._present_bytes
                     )
                 except (ContentDiffers, Missing) as error:
@@ -276,7 +276,7 @@ class FileDownload:
             self._meter.moved(len(piece))
         if (part.size, part.checksum) != (info.file_size, info.checksum):
             raise ContentDiffers(name=info.filename)
-        part.become(path, self._attributes, flush=self._calls.is_flushing)
+        part.rename_to(path, self._attributes, flush=self._calls.is_flushing)
         if part.size > LITTER_BYTES:
             forget_others(path, self._reader.file_id)
         return Downloaded(path, info.checksum, info.file_size, info.version, self._resumed_bytes)
@@ -324,4 +324,4 @@ def copy_out(reader: Reader, calls: Calls, out: BinaryIO, extent: Extent, meter:
             raise ContentDiffers(name=info.filename)
         return info
 
-    return calls.persistently(resume, AWAY_OR_SLOW, lambda: written)
+    return calls.call_with_retries(resume, AWAY_OR_SLOW, lambda: written)

@@ -89,7 +89,7 @@ class RemoteTree:
         """The total size of all files in bytes."""
         return sum(file.size for file in self.files)
 
-    def behind_links(self) -> set[Path]:
+    def list_folders_behind_links(self) -> set[Path]:
         """Return the folders whose local paths go through a link. Their contents must not be touched."""
         paths: set[Path] = set()
         for path in (folder.path for folder in self.folders if folder.path != self.top):
@@ -329,7 +329,7 @@ def _list_folder(places: Places, folder: RemoteEntry, tree: RemoteTree, lists: L
             try:
                 path = folder.path / check_name(place.name, "name")
             except InvalidField as error:
-                tree.failures.append(InvalidField.told(f"{place.path}: {error}"))
+                tree.failures.append(InvalidField.with_message(f"{place.path}: {error}"))
                 continue
             entry = RemoteEntry(place, path, folder.depth + 1, is_different=is_new)
             if by_name.setdefault(name_key(place.name), entry) is not entry:

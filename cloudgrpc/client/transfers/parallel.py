@@ -152,7 +152,7 @@ class WorkerPool:
             self.is_stopped = isinstance(error, HOPELESS)
             # Errors from the gateway don't always mention the file.
             is_named = path is None or isinstance(error, LocalFile) or str(path) in str(error)
-            self.outcome.failures.append(error if is_named else error.told(f"{path}: {error}", error.facts))
+            self.outcome.failures.append(error if is_named else error.with_message(f"{path}: {error}", error.facts))
 
     def _transfer_separately(self, queues: Sequence[deque[Item]], transfer_one: Callable[[Item], bool]) -> None:
         """Transfer items one at a time until the queues, which other threads share, are empty."""
@@ -164,7 +164,7 @@ class WorkerPool:
             except CloudError as error:
                 self.failed(error, item.path)
             else:
-                self._record_success(item, has_travelled=was_transferred)
+                self._record_success(item, was_sent=was_transferred)
 
     def _transfer_batches(self, batches: deque[list[Item]], transfer_batch: Many[Item], fallback: deque[Item]) -> None:
         """Transfer batches until there are none left. Items that must be sent separately are added to `fallback`."""
@@ -177,11 +177,11 @@ class WorkerPool:
                 elif isinstance(outcome, CloudError):
                     self.failed(outcome, item.path)
                 else:
-                    self._record_success(item, has_travelled=outcome)
+                    self._record_success(item, was_sent=outcome)
 
-    def _record_success(self, item: Sized, *, has_travelled: bool) -> None:
+    def _record_success(self, item: Sized, *, was_sent: bool) -> None:
         with self._lock:
-            if has_travelled:
+            if was_sent:
                 self.outcome.files += 1
                 self.outcome.size += item.size
             else:

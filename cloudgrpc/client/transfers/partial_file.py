@@ -45,10 +45,10 @@ WRITE_BYTES = 1 << 20
 class PartialFile:
     """An open partial file and the running hash of its content."""
 
-    def __init__(self, path: str | Path, handle: int, *, is_lasting: bool) -> None:
-        """Wrap an open file. `is_lasting` means a later process can find and resume it. Raises: OSError."""
+    def __init__(self, path: str | Path, handle: int, *, is_resumable: bool) -> None:
+        """Wrap an open file. `is_resumable` means a later process can find and resume it. Raises: OSError."""
         self.path = path
-        self.is_lasting = is_lasting
+        self.is_resumable = is_resumable
         # The number of bytes written and hashed.
         self.size = 0
         # The number of bytes left by an earlier process that haven't been hashed yet.
@@ -102,7 +102,7 @@ class PartialFile:
         self.unread = 0
         self._digest = blake3()
 
-    def become(self, target: Path, attributes: FileAttributes = NO_ATTRIBUTES, *, flush: bool = True) -> None:
+    def rename_to(self, target: Path, attributes: FileAttributes = NO_ATTRIBUTES, *, flush: bool = True) -> None:
         """Rename the file to `target`. Without `flush`, only small files are flushed to disk. Raises: OSError."""
         flush = flush or self.size <= SMALL_FILE_BYTES
         self.set_attributes(attributes)
@@ -131,11 +131,11 @@ def part_of(target: Path, file_id: str, version: int, *, is_private: bool = Fals
     try:
         resumable_path = _part_path(target, _version_label(file_id, version))
         path, handle = _open_locked(target, resumable_path, 0o600 if is_private else 0o666)
-        is_lasting = path == resumable_path
+        is_resumable = path == resumable_path
         try:
-            yield PartialFile(path, handle, is_lasting=is_lasting)
+            yield PartialFile(path, handle, is_resumable=is_resumable)
         finally:
-            if not (is_lasting and os.fstat(handle).st_size) and files.is_same_file(path, handle):
+            if not (is_resumable and os.fstat(handle).st_size) and files.is_same_file(path, handle):
                 os.unlink(path)
             os.close(handle)
     except OSError as error:

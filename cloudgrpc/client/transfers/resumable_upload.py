@@ -114,7 +114,7 @@ class ResumableUpload:
             self._status = self._begin_with_retries()
         retry_on = (*AWAY_OR_SLOW, UploadUnfinished, UploadBusy)
         try:
-            return self._sender.calls.persistently(self._resume, retry_on, lambda: self._status.stored_bytes)
+            return self._sender.calls.call_with_retries(self._resume, retry_on, lambda: self._status.stored_bytes)
         except HOPELESS:
             self._cancel()
             raise
@@ -161,7 +161,7 @@ class ResumableUpload:
         # Assume that the upload has started until the gateway says otherwise.
         self._is_begun = True
         try:
-            return self._sender.calls.persistently(self._begin, AWAY)
+            return self._sender.calls.call_with_retries(self._begin, AWAY)
         except AWAY_OR_SLOW:
             raise
         except CloudError:
@@ -257,7 +257,7 @@ class ResumableUpload:
         )
         timeout_s = FINISH_TIMEOUT_S + self._source.size / READ_BACK_BYTES_S
         future = self._uploads.FinishUpload.future(request, timeout=timeout_s)
-        with self._sender.calls.under_way(future):
+        with self._sender.calls.track_call(future):
             try:
                 reply = future.result()
             except grpc.RpcError as failure:

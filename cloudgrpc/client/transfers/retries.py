@@ -93,7 +93,7 @@ class Calls:
         STOP.set(self._is_stopped)
 
     @contextmanager
-    def under_way(self, call: Live) -> Iterator[None]:
+    def track_call(self, call: Live) -> Iterator[None]:
         """Track a request for the duration of the block, and cancel it on exit if it's still running.
 
         Raises: Stopped.
@@ -110,7 +110,7 @@ class Calls:
             with self._lock:
                 self._live.discard(call)
 
-    def persistently(
+    def call_with_retries(
         self,
         once: Callable[[], T],
         faults: tuple[type[CloudError], ...],

@@ -90,5 +90,5 @@ class ContentReuse:
                 f"With --delete, {self._drive.display_path(old)} would be moved instead of copied, which uses no extra "
                 "storage."
             )
-            raise QuotaExceeded.told(f"{error} {hint}", error.facts) from error
+            raise QuotaExceeded.with_message(f"{error} {hint}", error.facts) from error
         return existing_file(self._session, request.target_folder_id, request.new_name) or pb.FileEntry()

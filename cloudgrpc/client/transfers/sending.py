@@ -56,7 +56,7 @@ class Sender:
         """
         with self._handle_result(pieces):
             future = method.future(pieces.after(head))
-            with self.calls.under_way(future):
+            with self.calls.track_call(future):
                 return future.result()
 
     def send_small(self, head: bytes, pieces: Pieces) -> pb.UploadFileResponse:

@@ -73,7 +73,7 @@ class Up:
         the remaining files are uploaded, including any whose content couldn't be reused (`reuse.to_send`). A fatal
         error, such as an unreachable gateway, ends the run early.
         """
-        made = self.bring(_items_with_action(steps, SyncAction.MAKE), meter)
+        made = self.transfer_items(_items_with_action(steps, SyncAction.MAKE), meter)
         reuse = ContentReuse(self._session, self._transfers, self.local, self.drive)
         reused = Counter[SyncAction]()
         for action in (SyncAction.COPY, SyncAction.MOVE, SyncAction.UPDATE):
@@ -83,7 +83,9 @@ class Up:
             reused[action] = done.files
             made.failures += done.failures
         files = [*_items_with_action(steps, SyncAction.SEND), *reuse.to_send]
-        sent = self.bring([item for item in files if self.local.files[item.key].folder.folder_id is not None], meter)
+        sent = self.transfer_items(
+            [item for item in files if self.local.files[item.key].folder.folder_id is not None], meter
+        )
         sent.folders = made.folders
         sent.failures = made.failures + sent.failures
         return sent, reused
@@ -98,7 +100,7 @@ class Up:
             if remote and remote.folder and remote.entry_id and remote.permission != "read":
                 update_in_drive(self._session, remote.folder, folder.attributes)
 
-    def bring(self, items: Sequence[SyncItem], meter: Meter) -> Outcome:
+    def transfer_items(self, items: Sequence[SyncItem], meter: Meter) -> Outcome:
         """Create the folders and upload the files in `items`, caching checksums for the next sync.
 
         Folders that already exist on the server are given their IDs first. The empty key represents the top-level
@@ -151,7 +153,7 @@ class Down:
         updated = _items_with_action(steps, SyncAction.UPDATE)
         for item in updated:
             restore(self.local.files[item.key].path, item.attributes)
-        return self.bring(_items_with_action(steps, SyncAction.MAKE, SyncAction.SEND), meter), Counter(
+        return self.transfer_items(_items_with_action(steps, SyncAction.MAKE, SyncAction.SEND), meter), Counter(
             {SyncAction.UPDATE: len(updated)}
         )
 
@@ -170,7 +172,7 @@ class Down:
                     attributes if key and not attributes.is_foreign else FileAttributes(attributes.modified_ns),
                 )
 
-    def bring(self, items: Sequence[SyncItem], meter: Meter) -> Outcome:
+    def transfer_items(self, items: Sequence[SyncItem], meter: Meter) -> Outcome:
         """Create the folders and download the files in `items`, caching checksums for the next sync."""
         tree = RemoteTree(top=self.local.path)
         for item in items:
@@ -287,7 +289,7 @@ class Done:
     failures: list[CloudError]
 
 
-def carry_out(
+def run_sync(
     way: Up | Down, comparison: SyncPlan, metered: Callable[[str, int, int], AbstractContextManager[Meter]]
 ) -> Done:
     """Run a sync: remove items that are in the way, transfer, then delete items that aren't in the source.

@@ -152,7 +152,7 @@ class Transfers:
             return copied
         if source.size > LONG_BYTES:
             return self._upload_resumable(source, metadata, meter, unfinished or {})
-        return self._calls.persistently(lambda: self._upload(source, metadata, meter), AWAY)
+        return self._calls.call_with_retries(lambda: self._upload(source, metadata, meter), AWAY)
 
     def upload_together(
         self, files: Sequence[tuple[Path, str]], meter: Meter = UNWATCHED
@@ -168,19 +168,19 @@ class Transfers:
             packed = [self._pack(*file) for file in files]
         free_bytes = rpc.BATCH_BYTES
         parcels = list[Parcel]()
-        for parcel in packed:
-            if isinstance(parcel, Parcel) and parcel.size <= free_bytes:
-                free_bytes -= parcel.size
-                parcels.append(parcel)
+        for batch_item in packed:
+            if isinstance(batch_item, Parcel) and batch_item.size <= free_bytes:
+                free_bytes -= batch_item.size
+                parcels.append(batch_item)
         self._deduplicate_batch(parcels)
         try:
-            if unsent := [parcel for parcel in parcels if parcel.outcome is None]:
+            if unsent := [batch_item for batch_item in parcels if batch_item.outcome is None]:
                 Batch(self._session, self._calls, unsent).run()
         except NotOffered:
             self._takes_batches = False
-        for parcel in parcels:
-            if isinstance(parcel.outcome, Uploaded):
-                (meter.kept if parcel.outcome.kept_bytes else meter.moved)(parcel.size)
+        for batch_item in parcels:
+            if isinstance(batch_item.outcome, Uploaded):
+                (meter.kept if batch_item.outcome.kept_bytes else meter.moved)(batch_item.size)
         return [result.outcome if isinstance(result, Parcel) else result for result in packed]
 
     def download_file(
@@ -283,15 +283,17 @@ class Transfers:
         outcomes.
         """
         try:
-            matches = self._deduplication.find([(parcel.message.metadata, parcel.checksum) for parcel in parcels])
+            matches = self._deduplication.find(
+                [(batch_item.message.metadata, batch_item.checksum) for batch_item in parcels]
+            )
         except CloudError:
             # The batch will report this error for each file.
             return
-        for parcel in compress(parcels, matches):
+        for batch_item in compress(parcels, matches):
             try:
-                parcel.outcome = self._deduplication.copy(parcel.message.metadata, parcel.checksum)
+                batch_item.outcome = self._deduplication.copy(batch_item.message.metadata, batch_item.checksum)
             except CloudError as error:
-                parcel.outcome = error
+                batch_item.outcome = error
 
     def _upload_resumable(
         self, source: Source, metadata: pb.FileMetadata, meter: Meter, unfinished: Unfinished

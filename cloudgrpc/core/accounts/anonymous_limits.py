@@ -107,10 +107,10 @@ class SignInLimit:
 class UnusedEmailLimits:
     """The daily limits that stop a caller from wasting the email budget. Known devices are exempt."""
 
-    of_party: list[RateLimit]
+    party_limits: list[RateLimit]
     # The limits for the caller's IP address. Once they're reached, its callers can only get codes from the email
     # budget's reserve.
-    of_address: list[RateLimit]
+    address_limits: list[RateLimit]
     from_reserve: list[RateLimit]
     # Once these limits are reached, the network's requests for codes from the reserve are cut off earlier, to leave
     # enough emails for receipts.
@@ -118,7 +118,7 @@ class UnusedEmailLimits:
 
     @property
     def all(self) -> list[RateLimit]:
-        return [*self.of_party, *self.of_address, *self.from_reserve, *self.before_receipts]
+        return [*self.party_limits, *self.address_limits, *self.from_reserve, *self.before_receipts]
 
 
 NO_LIMITS = UnusedEmailLimits([], [], [], [])
@@ -135,8 +135,8 @@ def unused_email_limits(email: str, visitor: PeerInfo, budget: int) -> UnusedEma
         return NO_LIMITS
     count = max(MIN_EMAILS_PER_DAY, budget // 2)
     return UnusedEmailLimits(
-        of_party=[per_day(f"mails by {visitor.party}", count // 4)] if visitor.party else [],
-        of_address=[per_day(f"mails by {_ip_group(visitor)}", count)],
+        party_limits=[per_day(f"mails by {visitor.party}", count // 4)] if visitor.party else [],
+        address_limits=[per_day(f"mails by {_ip_group(visitor)}", count)],
         from_reserve=[per_day(f"reserve mails at {visitor.host}", count)],
         before_receipts=[per_day(f"urgent mails at {_network(visitor)}", MAX_UNUSED_PRIORITY_CODES)],
     )

@@ -45,14 +45,14 @@ class EmailPriorityCap:
     Emails of that rank count towards the cap. So do those of all lower ranks, unless `counts_lower_ranks` is False.
     """
 
-    of_open_part: Fraction
-    of_reserve: Fraction = Fraction(0)
+    open_share: Fraction
+    reserve_share: Fraction = Fraction(0)
     counts_lower_ranks: bool = True
     # Rounding up leaves one email for the rank even if the reserve is tiny.
     rounds_up: bool = False
 
     def max_mails(self, open_part: int, reserve: int) -> int:
-        allowance = self.of_open_part * open_part + self.of_reserve * reserve
+        allowance = self.open_share * open_part + self.reserve_share * reserve
         return math.ceil(allowance) if self.rounds_up else math.floor(allowance)
 
 

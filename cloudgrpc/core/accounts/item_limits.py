@@ -85,19 +85,19 @@ NEW_UPLOAD = ItemCounts(uploads=1)
 
 
 def find_exceeded_limit(
-    held: ItemCounts, added: ItemCounts, quota_bytes: int, *, pushes_out: bool = False
+    held: ItemCounts, added: ItemCounts, quota_bytes: int, *, replaces_version: bool = False
 ) -> tuple[str, int] | None:
     """Return the `ItemCounts` field that a change would push over its limit, and that limit, or None if it fits.
 
-    `held` is what the drive currently contains, and `added` is what the change adds. `pushes_out` means that the new
-    version replaces an old one, so the number of versions doesn't grow.
+    `held` is what the drive currently contains, and `added` is what the change adds. `replaces_version` means that the
+    new version replaces an old one, so the number of versions doesn't grow.
     """
     limit = ENTRIES.for_quota(quota_bytes)
     if added.entries > 0 and held.entries + added.entries > limit:
         return "entries", limit
     # Only previous versions count, so subtract one version per entry. This way, files can still be replaced in a drive
     # that has too many entries.
-    added_previous = 0 if pushes_out else added.versions - added.entries
+    added_previous = 0 if replaces_version else added.versions - added.entries
     limit = PREVIOUS_VERSIONS.for_quota(quota_bytes)
     if added_previous > 0 and held.versions - held.entries + added_previous > limit:
         return "versions", limit

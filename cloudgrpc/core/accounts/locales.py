@@ -113,7 +113,7 @@ class Locale:
         """Translate an entry. Unlike `say`, this localises dates and sizes even in English."""
         translations = languages.load(self.language)
         if entry.counted_by:
-            template = translations.plural(entry.words_for_one, entry.words, getattr(entry, entry.counted_by, 0))
+            template = translations.plural(entry.singular_words, entry.words, getattr(entry, entry.counted_by, 0))
         else:
             template = translations.text(entry.words)
         suffix = "".join(map(translations.text, entry.more))

@@ -36,7 +36,7 @@ def build_email(
         paragraphs = [
             subject,
             _format_lines(notifications, email_locale),
-            notification_type.closing_for(site, email_locale),
+            notification_type.choose_closing(site, email_locale),
         ]
         if base_url:
             paragraphs.append(base_url + notification_type.page_for(site))

@@ -47,7 +47,7 @@ class Notification(Entry):
     topic: ClassVar[email_topics.EmailTopic | None] = None
 
     @classmethod
-    def closing_for(cls, site: SiteSettings, locale: Locale) -> str:
+    def choose_closing(cls, site: SiteSettings, locale: Locale) -> str:
         """Return the closing paragraph, which says what the recipient can do on this server."""
         if site.sells or not cls.closing_without_shop:
             return locale.tr(cls.closing)
@@ -252,7 +252,7 @@ class FilesSharedAgain(Notification):
 class ManyFilesDeleted(Notification):
     code = "mass_deletion"
     words = "{device}: {count} files and folders ({bytes:size})"
-    words_for_one = "{device}: {count} file or folder ({bytes:size})"
+    singular_words = "{device}: {count} file or folder ({bytes:size})"
     counted_by = "count"
     follows_account = False
     subject = "A device deleted a large number of files"
@@ -422,7 +422,7 @@ class BackupCheckDue(Notification):
 class ManyFilesOverwritten(Notification):
     code = "mass_overwriting"
     words = "{device}: {count} files"
-    words_for_one = "{device}: {count} file"
+    singular_words = "{device}: {count} file"
     counted_by = "count"
     follows_account = False
     subject = "A device overwrote a large number of files"

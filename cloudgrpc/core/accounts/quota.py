@@ -68,13 +68,13 @@ class QuotaBalance:
         is_bounded = self.reserved_bytes + size_bytes <= max(self.quota_bytes, self.used_bytes)
         return is_bounded and self.fits(size_bytes - credit_bytes)
 
-    def can_replace(self, size_bytes: int, yielding_bytes: int) -> bool:
+    def can_replace(self, size_bytes: int, evictable_bytes: int) -> bool:
         """Return whether `size_bytes` more would fit after evicting the file's versions.
 
-        `yielding_bytes` is the size of those versions. Other uploads' overdrafts (`ended_credit_bytes`) aren't held
+        `evictable_bytes` is the size of those versions. Other uploads' overdrafts (`ended_credit_bytes`) aren't held
         against this one, because each upload repays its own.
         """
-        return 0 < yielding_bytes >= size_bytes - self.left_bytes - self.ended_credit_bytes
+        return 0 < evictable_bytes >= size_bytes - self.left_bytes - self.ended_credit_bytes
 
     def can_commit(self, counted_bytes: int, freed_bytes: int) -> bool:
         """Return whether an upload still fits when it frees less space than expected.
@@ -94,7 +94,7 @@ class QuotaBalance:
             self, reserved_bytes=self.reserved_bytes + size_bytes, credit_bytes=self.credit_bytes + credit_bytes
         )
 
-    def releasing(self, size_bytes: int, credit_bytes: int, *, has_credit_ended: bool) -> QuotaBalance:
+    def after_release(self, size_bytes: int, credit_bytes: int, *, has_credit_ended: bool) -> QuotaBalance:
         """Return the balance after releasing an unfinished upload's reservation."""
         if has_credit_ended:
             return replace(

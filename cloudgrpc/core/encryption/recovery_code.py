@@ -30,7 +30,7 @@ def generate(choose: Callable[[str], str]) -> str:
     return "-".join(group + _check_character(number, group) for number, group in enumerate(groups, 1))
 
 
-def parsed(typed: str) -> str:
+def parse(typed: str) -> str:
     """Validate a typed code, and return it in the same format as `generate`.
 
     Raises: RecoveryCodeIncomplete, RecoveryCodeMistyped.

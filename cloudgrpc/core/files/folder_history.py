@@ -30,28 +30,28 @@ MESSAGES = {
 
 @dataclass(frozen=True)
 class FolderHistoryChange:
-    """A change to the entry at the end of `way`.
+    """A change to the entry at the end of `path`.
 
     `action` is a key of `MESSAGES`. `before` is only set for "moved".
     """
 
     action: str
-    way: EntryPath
+    path: EntryPath
     before: EntryPath = ()
 
     def without_temporary_files(self) -> FolderHistoryChange | None:
         """Return the change as a user would see it, hiding the temporary files that programs use when saving."""
-        if is_temporary(self.way[-1][1]):
+        if is_temporary(self.path[-1][1]):
             return None
-        return FolderHistoryChange("changed", self.way) if self.before and is_temporary(self.before[-1][1]) else self
+        return FolderHistoryChange("changed", self.path) if self.before and is_temporary(self.before[-1][1]) else self
 
     def serialize(self) -> str:
         """Serialise the change for `Event.change`.
 
         Names are never empty and never contain a slash, so a name can't be mistaken for a `entry_marker`.
         """
-        ways = ("".join(entry_marker(entry_id) + name for entry_id, name in way) for way in (self.way, self.before))
-        return "/".join([self.action, *ways])
+        paths = ("".join(entry_marker(entry_id) + name for entry_id, name in path) for path in (self.path, self.before))
+        return "/".join([self.action, *paths])
 
 
 @dataclass(frozen=True)
@@ -83,8 +83,8 @@ def view_from_folder(folder_id: str, stored: str) -> VisibleChange | None:
     inside it. If both paths are the same, the folder itself or one of its ancestors was moved, which changes nothing
     inside it.
     """
-    action, way, *earlier = stored.removesuffix("/").split("//")
-    path = _relative_path(folder_id, way)
+    action, path, *earlier = stored.removesuffix("/").split("//")
+    path = _relative_path(folder_id, path)
     before = _relative_path(folder_id, "".join(earlier))
     if path and before:
         if path == before:
@@ -100,12 +100,12 @@ def view_from_folder(folder_id: str, stored: str) -> VisibleChange | None:
 
 def was_within(outer_id: str, folder_id: str, stored: str) -> bool:
     """Return whether the folder was `outer_id`, or inside it, when the given change happened in the folder."""
-    way = next((f"/{way}" for way in stored.split("//")[1:] if entry_marker(folder_id) in f"/{way}"), "")
-    return outer_id == folder_id or entry_marker(outer_id) in way.partition(entry_marker(folder_id))[0]
+    path = next((f"/{path}" for path in stored.split("//")[1:] if entry_marker(folder_id) in f"/{path}"), "")
+    return outer_id == folder_id or entry_marker(outer_id) in path.partition(entry_marker(folder_id))[0]
 
 
-def _relative_path(folder_id: str, way: str) -> str:
-    steps = way.split("/")
+def _relative_path(folder_id: str, path: str) -> str:
+    steps = path.split("/")
     if folder_id:
         top = next((index for index, step in enumerate(steps) if step.startswith(folder_id[:ID_DIGITS])), len(steps))
         steps = steps[top + 1 :]

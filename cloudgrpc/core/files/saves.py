@@ -19,7 +19,7 @@ from cloudgrpc.core.files.temporary_names import is_temporary, parse_lock_name
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-# The maximum time between a program vacating a name and writing to it. Mounts wait up to 10 s before uploading.
+# The maximum time between a program freeing a name and writing to it. Mounts wait up to 10 s before uploading.
 MAX_STEP_GAP_US = 30_000_000
 
 # The maximum duration of a save, including all its steps.
@@ -33,8 +33,8 @@ MAX_FRESH_AGE_US = 3_600_000_000
 
 
 @dataclass(frozen=True)
-class VacatingFile:
-    """The old file, which vacated its name by being renamed or deleted. `name` is its current name.
+class ReplacedFile:
+    """The old file, which freed its name by being renamed or deleted. `name` is its current name.
 
     `is_retry` means that the program deleted the file because an upload to it had failed.
     """
@@ -87,8 +87,8 @@ def may_carry_content(name: str, new_name: str, age_us: int) -> bool:
     return is_fresh and not is_set_aside
 
 
-def is_same_save(name: str, old_file: VacatingFile, carrier: ReplacementFile | None) -> bool:
-    """Return whether a new file is the next version of the file that just vacated its name.
+def is_same_save(name: str, old_file: ReplacedFile, carrier: ReplacementFile | None) -> bool:
+    """Return whether a new file is the next version of the file that just freed its name.
 
     When a person deletes or renames a file and then reuses its name, they mean a different file, which must not inherit
     links and shares. So only patterns that programs use count: the old file was set aside as a backup, deleted after a
@@ -111,8 +111,8 @@ def _is_named_by_program(carrier: ReplacementFile, document_name: str) -> bool:
     return is_temporary(carrier.name) or carrier.name.lstrip(".").startswith(document_name)
 
 
-def vacated_time_range(end_at: int, now: int, span_us: int = MAX_STEP_GAP_US) -> tuple[int, int]:
-    """Return the earliest and latest times at which a name may have been vacated for a step at `end_at`."""
+def freed_name_time_range(end_at: int, now: int, span_us: int = MAX_STEP_GAP_US) -> tuple[int, int]:
+    """Return the earliest and latest times at which a name may have been freed for a step at `end_at`."""
     earliest_at = max(end_at - span_us, now - MAX_WAIT_US)
     # Any time further in the future must have come from a wrong clock.
     latest_at = now + span_us

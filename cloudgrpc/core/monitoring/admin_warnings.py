@@ -86,7 +86,7 @@ class MachineWarning(AdminWarning):
 class DataLostWarning(AdminWarning):
     code = "lost"
     words = "Data has been lost: {count} chunks have no good copies left."
-    words_for_one = "Data has been lost: {count} chunk has no good copies left."
+    singular_words = "Data has been lost: {count} chunk has no good copies left."
     counted_by = "count"
     gravity = "critical"
     hint = "To list the affected files, run: cloudgrpc admin check"
@@ -96,7 +96,7 @@ class DataLostWarning(AdminWarning):
 class FilesUnreadable(AdminWarning):
     code = "unreadable"
     words = "Some files can't be read: all copies of {count} chunks are on offline nodes."
-    words_for_one = "Some files can't be read: all copies of {count} chunk are on offline nodes."
+    singular_words = "Some files can't be read: all copies of {count} chunk are on offline nodes."
     counted_by = "count"
     gravity = "critical"
     count: int
@@ -295,7 +295,7 @@ class TooFewZones(AdminWarning):
 class CopiesInSameZone(AdminWarning):
     code = "together"
     words = "{count} chunks have multiple copies on the same machine or in the same zone."
-    words_for_one = "{count} chunk has multiple copies on the same machine or in the same zone."
+    singular_words = "{count} chunk has multiple copies on the same machine or in the same zone."
     counted_by = "count"
     extra_hint = (
         "The repair process will separate the copies once a node on another machine or in another zone is online and "
@@ -307,7 +307,7 @@ class CopiesInSameZone(AdminWarning):
 class CopiesMissingWarning(AdminWarning):
     code = "missing"
     words = "{count} chunks don't have enough copies. Copies to create: {copies} ({size_bytes:size})."
-    words_for_one = "{count} chunk doesn't have enough copies. Copies to create: {copies} ({size_bytes:size})."
+    singular_words = "{count} chunk doesn't have enough copies. Copies to create: {copies} ({size_bytes:size})."
     counted_by = "count"
     extra_hint = (
         "The repair process will create the copies once enough nodes are online. To check its progress, run: cloudgrpc "
@@ -370,7 +370,7 @@ class DatabaseCorrupt(AdminWarning):
 class KeysDamaged(AdminWarning):
     code = "keys_damaged"
     words = "{count} encryption keys are damaged, and no online node has a good copy."
-    words_for_one = "{count} encryption key is damaged, and no online node has a good copy."
+    singular_words = "{count} encryption key is damaged, and no online node has a good copy."
     counted_by = "count"
     gravity = "critical"
     hint = "Bring any offline nodes back online. To list the unreadable files, run: cloudgrpc admin check"
@@ -693,7 +693,7 @@ class NodeTooSmall(AdminWarning):
 class PaymentsWaiting(AdminWarning):
     code = "payments"
     words = "{count} payments are waiting for an admin:"
-    words_for_one = "{count} payment is waiting for an admin:"
+    singular_words = "{count} payment is waiting for an admin:"
     counted_by = "count"
     hint = "cloudgrpc admin --payments --attention"
     count: int
@@ -710,7 +710,7 @@ class RecurringWarning(AdminWarning):
 class ClaimsWaiting(RecurringWarning):
     code = "claims"
     words = "{count} payments are waiting for your confirmation[: {amounts}]."
-    words_for_one = "{count} payment is waiting for your confirmation[: {amounts}]."
+    singular_words = "{count} payment is waiting for your confirmation[: {amounts}]."
     counted_by = "count"
     hint = "Check the details against your own statement. Use the admin console, or run: cloudgrpc admin payment claims"
     extra_hint = "[— Open {url}]"

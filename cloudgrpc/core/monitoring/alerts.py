@@ -173,7 +173,8 @@ def observe(state: AlertState, warnings: Collection[AdminWarning], now: int, res
     is_database_down = any(isinstance(warning, DatabaseFailing) for warning in warnings)
     for warning in warnings:
         key = f"{warning.kind} {warning.subject}"
-        if is_database_down and key not in alerts and (warning.node_id or warning.kind in NODE_DOWN_EFFECTS):
+        is_about_nodes = warning.node_id or warning.kind in NODE_DOWN_EFFECTS
+        if is_database_down and is_about_nodes and key not in alerts:
             continue
         in_grace_period = resumed_at > 0 and now < resumed_at + CLOCK_GRACE_PERIOD_US
         if in_grace_period and key not in alerts and isinstance(warning, ClockUnconfirmed):

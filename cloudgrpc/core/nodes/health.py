@@ -47,7 +47,7 @@ class NodeVitals:
 class NodeHealth:
     """A node's health. `score` ranges from 0 (dead) to 1 (perfect).
 
-    `problem` is the reason the node isn't accepting new chunks, or None if it is accepting them. `is_unwell` means that
+    `problem` is the reason the node isn't accepting new chunks, or None if it is accepting them. `is_faulty` means that
     the problem is a fault, rather than a full disk or an admin's decision. `is_unreachable` means that the node is
     running but this gateway can't read from it. If the node is also marked offline, no other gateway can either.
     """
@@ -57,7 +57,7 @@ class NodeHealth:
     error_rate: float
     heartbeat_age_s: float
     problem: NodeProblem | None = None
-    is_unwell: bool = False
+    is_faulty: bool = False
     is_unreachable: bool = False
 
     @property
@@ -82,7 +82,7 @@ def evaluate(vitals: NodeVitals, settings: Cluster, barred: NodeProblem | None =
     # Heartbeats are still arriving, but all of this gateway's probes have failed for at least the offline timeout.
     if vitals.failing_s >= settings.offline_after_s > vitals.heartbeat_age_s:
         return replace(
-            offline(vitals), problem=barred or problems.CutOffProblem(), is_unwell=not barred, is_unreachable=True
+            offline(vitals), problem=barred or problems.CutOffProblem(), is_faulty=not barred, is_unreachable=True
         )
     space = problems.CapacityNearlyReached(free_bytes=max(0, vitals.free_bytes), capacity_bytes=vitals.capacity_bytes)
     factors = {
@@ -96,8 +96,8 @@ def evaluate(vitals: NodeVitals, settings: Cluster, barred: NodeProblem | None =
     score = math.prod(factors.values())
     worst = None if barred or score >= settings.least_health else min(factors, key=factors.__getitem__)
     # A full disk doesn't mean that the node is faulty.
-    is_unwell = worst is not None and worst is not space
-    return NodeHealth(score, vitals.latency_s, vitals.error_rate, vitals.heartbeat_age_s, worst or barred, is_unwell)
+    is_faulty = worst is not None and worst is not space
+    return NodeHealth(score, vitals.latency_s, vitals.error_rate, vitals.heartbeat_age_s, worst or barred, is_faulty)
 
 
 def offline(vitals: NodeVitals) -> NodeHealth:

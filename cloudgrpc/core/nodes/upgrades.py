@@ -73,7 +73,7 @@ class Upgrader(Protocol):
 
     report: UpgradeReport
 
-    def hear(self, order: UpgradeInstruction) -> None:
+    def receive_order(self, order: UpgradeInstruction) -> None:
         """Accept the instruction from a heartbeat response."""
 
     async def run(self) -> None:

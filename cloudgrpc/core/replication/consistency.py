@@ -40,9 +40,9 @@ class ChunkIdRange:
     last: str
     chunks: Mapping[str, RecordedChunk]
     # The chunks of uploads in progress, which may be on any node.
-    on_the_way: Set[str]
+    uploading_ids: Set[str]
     # (chunk ID, node ID) pairs for files that aren't recorded as copies and are marked for deletion.
-    doomed: Set[tuple[str, str]]
+    marked_for_deletion: Set[tuple[str, str]]
 
 
 @dataclass(frozen=True)
@@ -72,9 +72,9 @@ def find_under_replicated(
 def find_unknown_files(id_range: ChunkIdRange, files: Mapping[str, Set[str]]) -> list[ChunkDiscrepancy]:
     """Return the files that exist on nodes but aren't in the metadata.
 
-    `files` maps each node to the chunk IDs it stores in this range. Chunks of uploads in progress (`on_the_way`) and
-    files already marked for deletion (`doomed`) are skipped. The rest are only reported as notes, because garbage
-    collection will remove them.
+    `files` maps each node to the chunk IDs it stores in this range. Chunks of uploads in progress (`uploading_ids`) and
+    files already marked for deletion (`marked_for_deletion`) are skipped. The rest are only reported as notes, because
+    garbage collection will remove them.
     """
     unknown = RecordedChunk(is_needed=False)
     return [
@@ -82,8 +82,9 @@ def find_unknown_files(id_range: ChunkIdRange, files: Mapping[str, Set[str]]) ->
             FindingLevel.NOTE, chunk_id, f"unreferenced file on {node_id}: garbage collection will remove it"
         )
         for node_id, ids in files.items()
-        for chunk_id in sorted(ids - id_range.on_the_way)
-        if node_id not in id_range.chunks.get(chunk_id, unknown).copies and (chunk_id, node_id) not in id_range.doomed
+        for chunk_id in sorted(ids - id_range.uploading_ids)
+        if node_id not in id_range.chunks.get(chunk_id, unknown).copies
+        and (chunk_id, node_id) not in id_range.marked_for_deletion
     ]
 
 

@@ -30,7 +30,7 @@ class UnderReplicatedChunk:
     # The nodes that have a good copy.
     holders: tuple[str, ...]
     # The nodes that must not get a copy, because they're about to delete theirs or have no spare storage.
-    barred: frozenset[str]
+    excluded_ids: frozenset[str]
     missing: int
     # The number of missing copies that must go to zones without a copy.
     spread: int = 0
@@ -72,7 +72,7 @@ def plan(
         candidates = [
             replace(node, free_bytes=node.free_bytes - planned.get(node.node_id, 0))
             for node in nodes.values()
-            if node.node_id not in shortage.barred and node.node_id not in shortage.holders
+            if node.node_id not in shortage.excluded_ids and node.node_id not in shortage.holders
         ]
         taken = [zone_key(node_id, (zones or {}).get(node_id, "")) for node_id in shortage.counted]
         for target in _choose_targets(shortage, candidates, taken, draw):

@@ -30,7 +30,7 @@ SAMPLE_BYTES = 16 << 10
 WINDOW_LOG = 22
 
 
-def compressed(parts: Sequence[bytes | memoryview]) -> bytes | None:
+def compress_if_worthwhile(parts: Sequence[bytes | memoryview]) -> bytes | None:
     """Compress the parts into one zstd frame, or return None if that saves under 10%. Try a sample first."""
     length = sum(map(len, parts))
     if length < MIN_BYTES:

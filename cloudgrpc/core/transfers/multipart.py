@@ -3,8 +3,8 @@
 Every chunk except the last is `CHUNK_BYTES` long, and each is encrypted for its position in the file. A part is
 therefore split into chunks based on a guess at its final offset. If it starts in the middle of a chunk, it's prefixed
 with the last bytes of the previous part, which are called its "lead". When parts arrive in order, this produces the
-file's final chunks directly. If a guess was wrong, `arrange` finds the chunks that have to be assembled from other
-chunks.
+file's final chunks directly. If a guess was wrong, `arrange_chunks` finds the chunks that have to be assembled from
+other chunks.
 """
 
 from __future__ import annotations
@@ -120,7 +120,7 @@ def is_complete(parts: Sequence[PartAttempt], size_bytes: int | None) -> bool:
     return bool(parts) and numbers in (starts, [*range(len(parts))], [*range(1, len(parts) + 1)])
 
 
-def arrange(parts: Sequence[PartAttempt], chunk_ids: dict[int, str]) -> list[ChunkAssembly]:
+def arrange_chunks(parts: Sequence[PartAttempt], chunk_ids: dict[int, str]) -> list[ChunkAssembly]:
     """Work out which stored bytes make up each chunk of the final file.
 
     `parts` must be in file order. A slot is the number of a chunk that the upload has stored, and `chunk_ids` maps

@@ -149,7 +149,7 @@ class LiveTestDialogue:
         """
         prompt = tr(
             "Press Enter to check again, or type {letter_for_no} to stop waiting: ",
-            letter_for_no=yes_no.answer_letter(is_yes=False),
+            letter_for_no=yes_no.get_answer_letter(is_yes=False),
         )
         while True:
             for _ in range(POLLS_BEFORE_PROMPT):

@@ -76,7 +76,7 @@ def _prompt_for_code(dialogue: LiveTestDialogue, code: str) -> bool:
     dialogue.show_message(tr("Email sent. Check your spam folder too."))
     prompt = tr(
         "Enter the code from the subject line (or {letter_for_no} if the email doesn't arrive): ",
-        letter_for_no=yes_no.answer_letter(is_yes=False),
+        letter_for_no=yes_no.get_answer_letter(is_yes=False),
     )
     while yes_no.read(typed := dialogue.ask(prompt).lower()) is not False:
         if typed == code:

@@ -420,7 +420,7 @@ def find_caller(digest: str) -> Caller:
     row = _session_by_digest(digest, now_us)
     if row is None:
         if _is_disabled_account_session(digest):
-            raise SessionEnded.told(SessionEnded.DISABLED, {"is_disabled": True})
+            raise SessionEnded.with_message(SessionEnded.DISABLED, {"is_disabled": True})
         raise SessionEnded
     return _to_caller(row, now_us)
 

@@ -125,8 +125,8 @@ def erase(account: Account, **cause: Any) -> None:
 def erase_contents(account_id: str, root_id: str = "") -> None:
     """Run one step of `erase`: abort uploads, delete the drive and its trash, and remove the account's jobs."""
     tree.lock([account_id])
-    is_its = (Upload.account == account_id) | (Upload.actor_id == account_id)
-    open_uploads = Upload.select(Upload.upload_id).where(is_its & (Upload.state == "open"))
+    involves_account = (Upload.account == account_id) | (Upload.actor_id == account_id)
+    open_uploads = Upload.select(Upload.upload_id).where(involves_account & (Upload.state == "open"))
     upload_ids = [upload_id for (upload_id,) in rows(open_uploads.limit(ITEMS_PER_STEP))]
     for upload_id in upload_ids:
         uploads.abort(upload_id)

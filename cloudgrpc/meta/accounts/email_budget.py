@@ -64,7 +64,7 @@ class _CallerLimits:
     reserve_requests: list[RateLimit]
 
     def open_part_wait_us(self) -> int:
-        return rate_limits.get_wait_us(self.unused.of_address)
+        return rate_limits.get_wait_us(self.unused.address_limits)
 
     def reserve_wait_us(self) -> int:
         return rate_limits.get_wait_us([*self.unused.from_reserve, *self.reserve_requests])
@@ -72,7 +72,7 @@ class _CallerLimits:
     def for_route(self, route: CodeRequestRoute) -> list[RateLimit]:
         """Return the limits that a request on this route counts against."""
         return {
-            CodeRequestRoute.OPEN: self.unused.of_address,
+            CodeRequestRoute.OPEN: self.unused.address_limits,
             CodeRequestRoute.FIRST: self.first_mails,
             CodeRequestRoute.RESERVE: [*self.reserve_requests, *self.unused.from_reserve],
             CodeRequestRoute.NO_MAIL: self.reserve_requests,

@@ -59,11 +59,11 @@ class QuotaClaim:
 
 @dataclass(frozen=True)
 class ItemAddition:
-    """The items that a change adds to a drive. `pushes_out` means that its new version displaces an old one."""
+    """The items that a change adds to a drive. `replaces_version` means that its new version displaces an old one."""
 
     owner_id: str
     items: ItemCounts
-    pushes_out: bool = False
+    replaces_version: bool = False
     # The account making the change, if known.
     actor_id: str = ""
     # Other people's unfinished uploads don't count towards the owner's upload limit.
@@ -205,10 +205,14 @@ def check_item_limits(additions: Sequence[ItemAddition]) -> list[CloudError | No
     errors = list[CloudError | None]()
     for addition in additions:
         quota_bytes, counts = drives[addition.owner_id]
-        excess = item_limits.find_exceeded_limit(counts, addition.items, quota_bytes, pushes_out=addition.pushes_out)
+        excess = item_limits.find_exceeded_limit(
+            counts, addition.items, quota_bytes, replaces_version=addition.replaces_version
+        )
         if excess and addition.is_by_owner:
             own = replace(counts, uploads=counts.uploads - reservations.count_by_others(addition.owner_id))
-            excess = item_limits.find_exceeded_limit(own, addition.items, quota_bytes, pushes_out=addition.pushes_out)
+            excess = item_limits.find_exceeded_limit(
+                own, addition.items, quota_bytes, replaces_version=addition.replaces_version
+            )
         if excess:
             errors.append(_build_item_limit_error(*excess, get_owner_for_error(addition.owner_id, addition.actor_id)))
         else:
@@ -217,12 +221,12 @@ def check_item_limits(additions: Sequence[ItemAddition]) -> list[CloudError | No
     return errors
 
 
-def add_items(owner_id: str, added: ItemCounts, *, pushes_out: bool = False, actor_id: str = "") -> None:
+def add_items(owner_id: str, added: ItemCounts, *, replaces_version: bool = False, actor_id: str = "") -> None:
     """Check the item limits for a single change, and update the counters.
 
     Raises: TooManyEntries, TooManyVersions, PropertiesFull.
     """
-    (error,) = check_item_limits([ItemAddition(owner_id, added, pushes_out, actor_id)])
+    (error,) = check_item_limits([ItemAddition(owner_id, added, replaces_version, actor_id)])
     if error:
         raise error
     count(owner_id, added)
@@ -293,7 +297,9 @@ def _reclaim_unsent(balance: QuotaBalance, claim: QuotaClaim) -> QuotaBalance:
         return balance
     for reservation in unsent[:MAX_ABORTED_UPLOADS]:
         if upload := reservations.abort(reservation.upload_id):
-            balance = balance.releasing(upload.size_bytes, upload.credit_bytes, has_credit_ended=not upload.entry_id)
+            balance = balance.after_release(
+                upload.size_bytes, upload.credit_bytes, has_credit_ended=not upload.entry_id
+            )
         if balance.can_reserve(claim.size_bytes, claim.credit_bytes):
             break
     return balance

@@ -69,7 +69,7 @@ class DatabaseCopyStart:
 
 
 @contextmanager
-def opened(settings: config.Database) -> Iterator[None]:
+def connect(settings: config.Database) -> Iterator[None]:
     """Connect this process to the database, and lock out other copy operations and starting gateways.
 
     Raises: DatabaseInUse, DatabaseUnavailable.
@@ -92,10 +92,11 @@ def opened(settings: config.Database) -> Iterator[None]:
         engine.close()
 
 
-def begin(source: SqliteSource, database: str, *, anew: bool) -> DatabaseCopyStart:
+def begin(source: SqliteSource, database: str, *, should_restart: bool) -> DatabaseCopyStart:
     """Prepare an empty database, or resume an interrupted copy. `database` is the name to use in errors.
 
-    An interrupted copy restarts from the beginning if `anew` is set or the source has changed in the meantime.
+    An interrupted copy restarts from the beginning if `should_restart` is set or the source has changed in the
+    meantime.
 
     Raises: DatabaseNotEmpty, DatabaseUnfit, SchemaNewer.
     """
@@ -105,7 +106,7 @@ def begin(source: SqliteSource, database: str, *, anew: bool) -> DatabaseCopySta
             saved_state = _query(f"SELECT words FROM {schema.COPY_MARKER_TABLE} WHERE kind = %s", SOURCE)[0][0]  # noqa: S608 - our own tables
             if not saved_state.startswith(source.cluster_id):
                 raise DatabaseNotEmpty(database=database, what="an unfinished copy of another server's database")
-            if saved_state == source.state and not anew:
+            if saved_state == source.state and not should_restart:
                 return DatabaseCopyStart(is_new=False, rows=_copied_counts())
             _drop_all()
         elif existing := _query(ALL_TABLES_SQL):

@@ -65,7 +65,7 @@ def count_contents() -> DatabaseContents:
 
 
 @contextmanager
-def opened(settings: config.Database, folder: Path) -> Iterator[None]:
+def connect(settings: config.Database, folder: Path) -> Iterator[None]:
     """Connect this process to PostgreSQL if `settings` has a host, or otherwise to SQLite in `folder`.
 
     Raises: DatabaseUnavailable.

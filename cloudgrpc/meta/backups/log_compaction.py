@@ -45,7 +45,7 @@ FOLDERS_FIRST_SQL = """
 
 
 @contextmanager
-def opened(folder: Path | None) -> Iterator[CompactedChanges]:
+def open_changes(folder: Path | None) -> Iterator[CompactedChanges]:
     """Yield an empty set of changes, backed by a file in `folder` or the system's temporary folder.
 
     The file is unlinked before any data is stored in it, so a crash leaves nothing behind.

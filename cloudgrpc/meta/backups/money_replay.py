@@ -48,7 +48,7 @@ STAGES = {PaymentState.PENDING: 0, PaymentState.PROCESSING: 1, PaymentState.COMP
 class _PaymentProgress(NamedTuple):
     """How far a payment has progressed. Two payments are compared field by field, in this order."""
 
-    has_buyer: bool
+    has_customer: bool
     # Whether an admin has confirmed that the transfer arrived. There can be no further claims after that.
     is_received: bool
     # A new claim reopens a rejected transfer, so the claim count takes priority over the stage.
@@ -157,7 +157,7 @@ def _load_rows(table: type[Table], key: str) -> dict[str, Row]:
 
 def _progress(payment: Row) -> _PaymentProgress:
     return _PaymentProgress(
-        has_buyer=bool(payment["account_id"]),
+        has_customer=bool(payment["account_id"]),
         is_received=bool(payment.get("received_amount")),
         claim_count=payment.get("claim_count", 0),
         stage=STAGES.get(payment["state"], STAGE_UNPAID),

@@ -109,14 +109,14 @@ class BackupSeries:
 class BackupPruningPlan:
     """The parts of the backup series that are no longer needed.
 
-    `yielding_ids`: the `Backup` rows whose chunks may now be deleted by full nodes.
+    `releasable_hold_ids`: the `Backup` rows whose chunks may now be deleted by full nodes.
 
     `is_past_grace`: whether the series is older than the grace period, so that an admin can no longer go back to what
     the nodes have from before a restore.
     """
 
     names: set[str]
-    yielding_ids: list[str]
+    releasable_hold_ids: list[str]
     is_past_grace: bool
 
 
@@ -291,7 +291,7 @@ def plan_pruning(current: BackupSeries, every_us: int, grace_us: int) -> BackupP
         names.discard(_last_tested_name(current))
     return BackupPruningPlan(
         names=names,
-        yielding_ids=_unreleased_hold_ids() if intervals else [],
+        releasable_hold_ids=_unreleased_hold_ids() if intervals else [],
         is_past_grace=has_good_base and current.log.created_at < now_us - grace_us,
     )
 
@@ -301,7 +301,7 @@ def prune(every_us: int, grace_us: int) -> set[str]:
     change_log.lock_state()
     current = get_series()
     plan = plan_pruning(current, every_us, grace_us)
-    recent_backups.release_chunks(plan.yielding_ids)
+    recent_backups.release_chunks(plan.releasable_hold_ids)
     NodeBackup.delete().where(NodeBackup.name.in_(list(plan.names))).execute()
     hold_ids = [row.hold_id for row in current.moments if row.name in plan.names]
     Backup.delete().where(Backup.backup_id.in_(hold_ids)).execute()

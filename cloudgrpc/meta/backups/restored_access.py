@@ -177,7 +177,7 @@ def apply_later_backup(later: LaterBackup, operator: str) -> AccessCounts:
     """
     cluster = locked(Cluster.select()).get()
     if cluster.restored_at is None:
-        raise NotRestored.told(TOO_LATE_MESSAGE)
+        raise NotRestored.with_message(TOO_LATE_MESSAGE)
     if later.header.cluster_id != cluster.cluster_id:
         raise BackupUnreadable(reason="it belongs to a different cluster")
     if later.header.made_at <= cluster.backup_made_at:

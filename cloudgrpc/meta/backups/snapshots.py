@@ -5,7 +5,7 @@ is copied with its backup API, and PostgreSQL table by table with COPY. The data
 so this module uses raw SQL instead of the models.
 
 Only call these functions while no gateway is running. All except `restore_sqlite` must be called inside
-`database_reset.opened`.
+`database_reset.connect`.
 """
 
 from __future__ import annotations

@@ -12,7 +12,7 @@ a limit, because a future value has only the following effect:
     Event.at                    is shown as written, and the event is kept for `event_days` from then
     Version.created_at          takes up one daily or weekly slot among the extra versions
     Entry.entered_at, Share.versions_since_at hide a file's earlier versions from members
-    VacatedName.vacated_at      makes a save create a new file, or continue the old one once the clock reaches it
+    FreedName.vacated_at        makes a save create a new file, or continue the old one once the clock reaches it
     FormerState.ended_at, FormerState.created_at, Rewind.target_at make a rewind undo more, as its preview shows
     Link.reopened_at, AlbumMember.added_at make a rewind withhold more, as its preview also shows
     RewindHold.held_at          protects nothing until its hold ends
@@ -105,7 +105,7 @@ class MaxDurations:
 
     lease_us: int
     # Maximum interval between Campay status checks for a payment.
-    look_us: int
+    poll_us: int
     invite_us: int
     session_us: int
     lasting_session_us: int
@@ -201,7 +201,7 @@ def _build_wait_limits(spans: MaxDurations) -> list[TimestampLimit]:
         # The row would never be deleted.
         TimestampLimit(UsedChallenge.expires_at, USED_NONCE_RETENTION_US),
         # A payment would stay open.
-        TimestampLimit(Payment.look_at, spans.look_us, ends=True),
+        TimestampLimit(Payment.look_at, spans.poll_us, ends=True),
         # An account would keep storage that has expired.
         TimestampLimit(Plan.check_at, DAY_US, ends=True),
         # A dead node would stay online.

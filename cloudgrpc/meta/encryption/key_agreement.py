@@ -32,10 +32,10 @@ def check_master_keys(ids: frozenset[str]) -> None:
         raise MasterKeyMissing(key_id=key_id)
 
 
-def check_master_claim(ids: frozenset[str], *, is_beginning: bool) -> str:
+def check_master_claim(ids: frozenset[str], *, is_starting: bool) -> str:
     """Check that a process with these master keys may encrypt data.
 
-    Return the ID of the cluster's recorded key, or "" if there isn't one. `is_beginning` means that this process is
+    Return the ID of the cluster's recorded key, or "" if there isn't one. `is_starting` means that this process is
     still starting and has no lease yet, so any existing lease belongs to another gateway.
 
     Raises: MasterKeyElsewhere if another gateway uses a key that isn't in `ids`; MasterKeyMissing.
@@ -49,19 +49,19 @@ def check_master_claim(ids: frozenset[str], *, is_beginning: bool) -> str:
     # This process doesn't have the recorded master key. If there are account keys, the check above has shown that it
     # has their master keys, so the record is just out of date. If there are none, it may record its own key, unless a
     # gateway with the recorded key is still running. With SQLite, there are no other gateways.
-    others_may_run = is_postgres() and (not is_beginning or _has_valid_lease())
+    others_may_run = is_postgres() and (not is_starting or _has_valid_lease())
     if not needed and others_may_run:
         raise MasterKeyElsewhere(key_id=claimed)
     return claimed
 
 
-def claim_master_key(ids: frozenset[str], current: str, *, is_beginning: bool) -> None:
+def claim_master_key(ids: frozenset[str], current: str, *, is_starting: bool) -> None:
     """Record `current` as the master key that all gateways need, unless the recorded key is in `ids`.
 
     If two gateways start concurrently with different keys, one of them is rejected. `current` is "" if the process has
     no master keys. Raises: as `check_master_claim`.
     """
-    claimed = check_master_claim(ids, is_beginning=is_beginning)
+    claimed = check_master_claim(ids, is_starting=is_starting)
     if not current or claimed in ids:
         return
     is_recorded = Cluster.update(master_key_id=current).where(Cluster.master_key_id == claimed).execute()
@@ -70,7 +70,7 @@ def claim_master_key(ids: frozenset[str], current: str, *, is_beginning: bool) -
         acquire_leases(["beginning"], current, STARTUP_LEASE_US)
     elif Cluster.select().exists():
         # Another gateway recorded its key first, and that key is now visible.
-        check_master_claim(ids, is_beginning=False)
+        check_master_claim(ids, is_starting=False)
 
 
 def record_rotated_master_key(ids: frozenset[str], current: str) -> None:

@@ -86,7 +86,7 @@ def claim() -> None:
     Raises: MasterKeyElsewhere, MasterKeyMissing.
     """
     ring = keyring()
-    key_agreement.claim_master_key(ring.ids, ring.current, is_beginning=True)
+    key_agreement.claim_master_key(ring.ids, ring.current, is_starting=True)
 
 
 def check_can_create_key() -> None:
@@ -95,7 +95,7 @@ def check_can_create_key() -> None:
     Raises: MasterKeyElsewhere, MasterKeyMissing.
     """
     check_master_keys()
-    key_agreement.check_master_claim(keyring().ids, is_beginning=True)
+    key_agreement.check_master_claim(keyring().ids, is_starting=True)
 
 
 def new_data_key(owner_id: str, account_wrapped: str) -> tuple[str, ContentCipher | None]:
@@ -122,7 +122,7 @@ def account_key(account_id: str, wrapped: str | None = None) -> AccountKey:
     if not wrapped:
         ring = keyring()
         # Check the claim again, because the recorded master key may have changed.
-        key_agreement.claim_master_key(ring.ids, ring.current, is_beginning=False)
+        key_agreement.claim_master_key(ring.ids, ring.current, is_starting=False)
         new_key = ring.make_account_key(secrets.token_bytes(KEY_BYTES))
         was_stored = _set_first_key(account_id, wrapped_key=new_key)
         wrapped = new_key if was_stored else get_wrapped_key(account_id)

@@ -14,7 +14,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import AccessKey, Account
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files.models import VacatedName
+from cloudgrpc.meta.files.models import FreedName
 from cloudgrpc.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
@@ -91,9 +91,9 @@ CATEGORIES = (
         lambda account_id: (Upload.account == account_id) & (Upload.state != "open"),
     ),
     TrimmableRecords(
-        VacatedName.vacated_at,
-        VacatedName.vacated_at,
-        lambda account_id: VacatedName.key_id.in_(
+        FreedName.vacated_at,
+        FreedName.vacated_at,
+        lambda account_id: FreedName.key_id.in_(
             AccessKey.select(AccessKey.key_id).where(AccessKey.account == account_id)
         ),
     ),

@@ -94,11 +94,11 @@ def make_folder(
 
 
 def move(
-    person: Principal, entry_id: str, to: MoveTarget, limits: DriveLimits, *, along_with: Sequence[Update] = ()
+    person: Principal, entry_id: str, to: MoveTarget, limits: DriveLimits, *, extra_updates: Sequence[Update] = ()
 ) -> str:
     """Move or rename a file or folder. Return its new path as the person sees it.
 
-    `along_with` lists further updates to the entry, which are applied in the same step unless the move is rejected.
+    `extra_updates` lists further updates to the entry, which are applied in the same step unless the move is rejected.
 
     Raises: Missing, InvalidField for the root folder, ReadOnlyShare, OwnerOnly for the shared entry itself, OtherDrive,
     NameTaken, FolderCycle, VersionMoved, TooDeep, PathTooLong.
@@ -118,7 +118,7 @@ def move(
     if existing is not None and existing.entry_id != moved.entry_id:
         raise NameTaken(name=name)
     _check_path_limits(moved, target, name, limits)
-    entry_updates.apply([MoveEntry(person, moved, target, name), *along_with])
+    entry_updates.apply([MoveEntry(person, moved, target, name), *extra_updates])
     event = kinds.EntryMoved(source=moved.owner_path, path=join_path(target.owner_path, name), entry_id=moved.entry_id)
     change = FolderHistoryChange("moved", target.path_entries_to(moved.entry_id, name), moved.path_entries)
     record(event, person, moved.owner_id, join_path(target.seen_path, name), moved.seen_path, change=change)

@@ -56,7 +56,7 @@ class VersionFinder:
     def __init__(self, person: Principal) -> None:
         self._person = person
         self._ancestry = Ancestry()
-        self._of_size: dict[tuple[int, int, int | None], list[CandidateVersion]] = {}
+        self._candidates_by_size: dict[tuple[int, int, int | None], list[CandidateVersion]] = {}
         self._digests: dict[str, str] = {}
 
     @cached_property
@@ -78,7 +78,7 @@ class VersionFinder:
         """
         second = None if modified_ns is None else modified_ns // SECOND_NS
         key = size_bytes, limit, second
-        if key not in self._of_size:
+        if key not in self._candidates_by_size:
             # Files outside an access key's folder must not use up the limit, or the response would reveal that they
             # exist.
             max_count = NO_LIMIT if tree.is_confined(self._person) else limit
@@ -88,8 +88,8 @@ class VersionFinder:
                 versions = _select_by_size_and_time(
                     self._person.account_id, size_bytes, max_count, *_nanosecond_range(second)
                 )
-            self._of_size[key] = self._filter_readable(versions)[:limit]
-        return self._of_size[key]
+            self._candidates_by_size[key] = self._filter_readable(versions)[:limit]
+        return self._candidates_by_size[key]
 
     def get_digest(self, holder: CandidateVersion) -> str:
         """Return a version's digest, or "" if the person must not rely on it."""

@@ -163,7 +163,7 @@ def _add_version(
     version = Version.get_by_id(source.version_id)
     owner_id = target.owner_id
     freed = versions.get_bytes_freed_by_next(owner_id, file.entry_id, person, keep)
-    quota.add_items(owner_id, item_limits.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
+    quota.add_items(owner_id, item_limits.NEW_VERSION, replaces_version=freed > 0, actor_id=person.account_id)
     is_overdrawn = quota.charge(person, owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
     wrapped_key = Rewrapper(source.owner_id, owner_id).rewrap(version.wrapped_key)
     is_foreign = _is_foreign(source, target)

@@ -255,14 +255,14 @@ def apply(updates: Sequence[Update], moment: int | None = None) -> dict[str, int
 class _Batch:
     """The state of one call to `apply`."""
 
-    given_moment: int | None
+    given_time: int | None
     freed_bytes: dict[str, int] = field(default_factory=dict)
     recorded_ids: set[str] = field(default_factory=set)
 
     @cached_property
     def moment(self) -> int:
         """Return the batch's timestamp. The clock is read lazily, because that costs a query on PostgreSQL."""
-        return self.given_moment or now()
+        return self.given_time or now()
 
     def record_state(self, person: Principal, entry_id: str, *, is_loss: bool = False) -> None:
         """Record an entry's state for a rewind. Call this before writing the entry's row."""

@@ -214,7 +214,7 @@ class Favourite(Table):
         primary_key = CompositeKey("account", "entry")
 
 
-class VacatedName(Table):
+class FreedName(Table):
     """A name that an access key freed by deleting or moving a file, possibly as one step of an editor's save.
 
     These rows are used by `files.saves`. A key's expired rows are deleted the next time it deletes or moves a file.
@@ -236,6 +236,7 @@ class VacatedName(Table):
     is_retry = BooleanField(default=False)
 
     class Meta:
+        table_name = "vacated_name"
         primary_key = CompositeKey("folder_id", "name_key")
         indexes = ((("key_id", "vacated_at"), False),)
 

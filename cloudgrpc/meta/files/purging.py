@@ -76,7 +76,7 @@ def release_previews(version_id: str, is_chosen: Any = ~IS_CONTENT) -> None:
     Pass the condition `is_chosen` to delete only some of them. The caller must hold the lock on the version's drive.
     """
     extents = list(_select_extents().where(Extent.version == version_id, is_chosen).tuples())
-    _let_go(extents, partial(_delete_extents, extents))
+    _release_extents(extents, partial(_delete_extents, extents))
 
 
 def _fetch_up_to(query: Callable[[Sequence[str], int], list[Row]], ids: Sequence[str], limit: int) -> list[Row]:
@@ -94,9 +94,9 @@ def _delete_files(files: Sequence[str], limit: int) -> int:
     """
     extents = _fetch_up_to(_list_extents, files, limit + 1)
     if len(extents) > limit:
-        _let_go(extents[:limit], partial(_delete_extents, extents[:limit]))
+        _release_extents(extents[:limit], partial(_delete_extents, extents[:limit]))
         return limit
-    _let_go(extents, partial(_delete_all_extents, files))
+    _release_extents(extents, partial(_delete_all_extents, files))
     versions = _fetch_up_to(_list_version_ids, files, limit + 1)
     _delete_versions(versions[:limit])
     if len(versions) > limit:
@@ -104,7 +104,7 @@ def _delete_files(files: Sequence[str], limit: int) -> int:
     return _delete_entries(files)
 
 
-def _let_go(extents: Sequence[_Extent], delete: Callable[[], list[str]]) -> None:
+def _release_extents(extents: Sequence[_Extent], delete: Callable[[], list[str]]) -> None:
     """Delete extents, and start the grace period for chunks that are no longer referenced.
 
     The `delete` callback deletes the extents and returns the IDs of the chunks they referenced.

@@ -419,10 +419,10 @@ def _apply_step(job: RewindJob, step: RewindStep, limits: DriveLimits) -> None:
     if step.place is None:
         entry_updates.apply(version_updates)
     elif tree.is_within(job.root_id, step.entry_id):
-        changes.move(job, step.entry_id, changes.MoveTarget(*step.place), limits, along_with=version_updates)
+        changes.move(job, step.entry_id, changes.MoveTarget(*step.place), limits, extra_updates=version_updates)
     else:
         target = trash.RestoreTarget(*step.place, stays_in_albums=True)
-        trash.restore(job, step.entry_id, target, limits, along_with=version_updates)
+        trash.restore(job, step.entry_id, target, limits, extra_updates=version_updates)
     for update in version_updates:
         versions.record_rewind(update)
 

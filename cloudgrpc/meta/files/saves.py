@@ -32,9 +32,9 @@ from cloudgrpc.meta.files import (
     copying,
     digests,
     entry_updates,
+    freed_names,
     scratch_files,
     tree,
-    vacated_names,
     versions,
 )
 from cloudgrpc.meta.files.entry_updates import AbsorbFile, RevertVersion, TakePlace
@@ -71,12 +71,12 @@ def reconcile_version(person: Principal, owner_id: str, file_id: str, how: Versi
     The caller must hold the drive lock, and should call `prune` next.
 
     The version replaces any placeholder that was reserving the name. If an access key puts a new file at a name that a
-    document has just vacated, the new file becomes that document's next version. With `how.only_if_changed`, a version
+    document has just freed, the new file becomes that document's next version. With `how.only_if_changed`, a version
     with the same content as before is dropped.
     """
     if owner_id != person.account_id:
         # See `webdav.shared_files` for the reason.
-        vacated_names.forget(file_id)
+        freed_names.forget(file_id)
     if rules.is_ordinary_version(_list_newest_sizes(file_id)):
         return file_id, versions.get_newest_number(file_id)
     file = Entry.get_by_id(file_id)
@@ -87,7 +87,7 @@ def reconcile_version(person: Principal, owner_id: str, file_id: str, how: Versi
         changes.delete_versions(owner_id, [older.pop(0).version_id])
     if not older and person.key:
         scratch_files.mark(person, file_id, file.name, newest.version_id if how.is_placeholder else "")
-        file_id = _merge_at_vacated_name(person, file, filled_at, may_revive=not how.is_placeholder)
+        file_id = _merge_at_freed_name(person, file, filled_at, may_revive=not how.is_placeholder)
     kept_number = _drop_unchanged_version(person, owner_id, file_id) if how.only_if_changed else None
     return file_id, kept_number or versions.get_newest_number(file_id)
 
@@ -113,7 +113,7 @@ def move(
 ) -> str:
     """Move an entry to an unused name, and return its new path.
 
-    If a newly written file (the carrier) is moved to a name that a document has just vacated, its content becomes that
+    If a newly written file (the carrier) is moved to a name that a document has just freed, its content becomes that
     document's next version. With `only_if_changed`, identical content doesn't add a version. Any other move of a file
     with a non-temporary name is recorded, because it may be the first step of a save, which sets the document aside.
     """
@@ -127,7 +127,7 @@ def move(
     is_written = not scratch_files.is_placeholder(entry_id, moved.version_id)
     is_carrier = _is_carrier(person, moved, file.name)
     carrier = rules.ReplacementFile(moved.name, moved.modified_at)
-    file_id = _merge_at_vacated_name(person, file, now(), carrier) if is_carrier else entry_id
+    file_id = _merge_at_freed_name(person, file, now(), carrier) if is_carrier else entry_id
     if file_id != entry_id:
         if is_written:
             _finish_save(person, file_id, limits, VersionWrite(only_if_changed=only_if_changed))
@@ -135,7 +135,7 @@ def move(
         if is_written:
             # A renamed document must never be treated as a leftover, whatever its new name is.
             scratch_files.unmark(entry_id)
-        vacated_names.add(person, entry_id, moved.parent_id or "", moved.name)
+        freed_names.add(person, entry_id, moved.parent_id or "", moved.name)
     return path
 
 
@@ -209,7 +209,7 @@ def delete(
     if entry.is_folder or not is_trashed:
         return is_trashed
     successor = (
-        Entry.get_or_none(Entry.entry_id == vacated_names.find_successor(person, entry_id)) if person.key else None
+        Entry.get_or_none(Entry.entry_id == freed_names.find_successor(person, entry_id)) if person.key else None
     )
     # Don't merge yet if the new file is still an empty placeholder. It must look unchanged until it's written, or
     # davfs2 (a WebDAV client) detects a conflict. Once written, its content becomes the old file's next version.
@@ -217,7 +217,7 @@ def delete(
     if successor and is_written and _merge_into_old_file(person, entry_id, successor):
         _finish_save(person, entry_id, limits, VersionWrite(only_if_changed=True))
         return False
-    vacated_names.add(person, entry_id, entry.parent_id or "", entry.name)
+    freed_names.add(person, entry_id, entry.parent_id or "", entry.name)
     return True
 
 
@@ -237,7 +237,7 @@ def _finish_save(person: Principal, file_id: str, limits: DriveLimits, how: Vers
     return file_id
 
 
-def _merge_at_vacated_name(
+def _merge_at_freed_name(
     person: Principal,
     new: Entry,
     filled_at: int,
@@ -245,24 +245,24 @@ def _merge_at_vacated_name(
     *,
     may_revive: bool = True,
 ) -> str:
-    """Merge a new file into the file that just vacated its name. Return the ID of the file now at that name.
+    """Merge a new file into the file that just freed its name. Return the ID of the file now at that name.
 
     `may_revive` is False for a new placeholder, which might be intended as an empty file. In that case, a deleted file
     stays in the trash until content arrives.
 
     `carrier` has the new file's previous name if it was moved here, and is None if it was uploaded here.
     """
-    # The name must have been vacated shortly before `filled_at`, which is when the new file started to arrive.
-    old_id, is_retry = vacated_names.find(person, new.parent_id or "", new.name, filled_at) or ("", False)
+    # The name must have been freed shortly before `filled_at`, which is when the new file started to arrive.
+    old_id, is_retry = freed_names.find(person, new.parent_id or "", new.name, filled_at) or ("", False)
     if not old_id or old_id == new.entry_id:
         return str(new.entry_id)
     old = Entry.get_by_id(old_id)
-    if not rules.is_same_save(new.name, rules.VacatingFile(old.name, old.trashed_at, is_retry), carrier):
+    if not rules.is_same_save(new.name, rules.ReplacedFile(old.name, old.trashed_at, is_retry), carrier):
         return str(new.entry_id)
     if (may_revive or old.trashed_at is None) and _merge_into_old_file(person, old_id, new):
         return old_id
     if may_revive:
-        vacated_names.set_successor(new.parent_id or "", new.name, new.entry_id)
+        freed_names.set_successor(new.parent_id or "", new.name, new.entry_id)
     return str(new.entry_id)
 
 
@@ -293,7 +293,7 @@ def _merge_into_old_file(person: Principal, old_id: str, new: Entry) -> bool:
         return False
     saved = tree.resolve_entry(person, old_id)
     _absorb(person, saved, successor, saved_at)
-    vacated_names.forget(old_id)
+    freed_names.forget(old_id)
     changes.record(
         kinds.FileSavedAgain(path=saved.owner_path, entry_id=old_id), person, saved.owner_id, saved.seen_path
     )

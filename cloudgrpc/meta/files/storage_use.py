@@ -76,7 +76,7 @@ def get_breakdown(person: Principal) -> StorageBreakdown:
         trash = totals.DriveSums()
         reserved_bytes = 0
     else:
-        overall = totals.kept(person.account_id)
+        overall = totals.get_totals(person.account_id)
         trash = totals.count_trash(person.account_id)
         reserved_bytes = Account.get_by_id(person.account_id).reserved_bytes
     live = overall.counts - trash.counts

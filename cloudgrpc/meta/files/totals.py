@@ -72,9 +72,9 @@ def day_to_month(day: int) -> str:
     return (_FIRST_DAY + timedelta(day)).isoformat()[:7]
 
 
-def kept(account_id: str) -> DriveSums:
+def get_totals(account_id: str) -> DriveSums:
     """Return a drive's totals, including its trash but excluding detached folders (see `detached`)."""
-    unreachable = _sum_groups(_of_detached(account_id))
+    unreachable = _sum_groups(_sum_detached(account_id))
     totals = DriveSums()
     for kind, name, count, size_bytes in _list_stored(account_id):
         if reachable_count := count - unreachable.counts[kind, name]:
@@ -108,7 +108,9 @@ def recount() -> None:
     for account_id, root_id in rows(Account.select(Account.account_id, Account.root_id).where(Account.root_id != "")):
         _apply_delta(
             account_id,
-            _sum_groups([*_list_subtree_groups([root_id]), *_list_trash_groups(account_id), *_of_detached(account_id)]),
+            _sum_groups(
+                [*_list_subtree_groups([root_id]), *_list_trash_groups(account_id), *_sum_detached(account_id)]
+            ),
             1,
         )
 
@@ -167,7 +169,7 @@ def _list_trash_groups(account_id: str) -> Any:
 
 
 @prepared.rows(_TotalsGroup)
-def _of_detached(account_id: str) -> Any:
+def _sum_detached(account_id: str) -> Any:
     # The concatenation stops the database from using the account index, which would read the whole drive.
     return _group_descendants(
         Entry.entry_id.in_(detached.entry_ids(jobs.COPY, jobs.DELETION)) & (Entry.account.concat("") == account_id)

@@ -203,14 +203,19 @@ def purge(person: Principal, entry_id: str) -> None:
 
 
 def restore(
-    person: Principal, entry_id: str, target: RestoreTarget, limits: DriveLimits, *, along_with: Sequence[Update] = ()
+    person: Principal,
+    entry_id: str,
+    target: RestoreTarget,
+    limits: DriveLimits,
+    *,
+    extra_updates: Sequence[Update] = (),
 ) -> str:
     """Restore an entry from the trash and return its new path. The entry may be inside a deleted folder.
 
     The entry's unexpired shares start working again. Share members can restore what they deleted themselves. If the
     original folder has been given a link or share since the deletion, the entry only returns there if the owner
     specifies that folder. The entry is also removed from albums that have been given a link since then. For
-    `along_with`, see `changes.move`.
+    `extra_updates`, see `changes.move`.
 
     Raises: NotInTrash, PlaceGone, PlacePublished, Missing (the target folder), OtherDrive, ReadOnlyShare, NameTaken,
     TooDeep, PathTooLong.
@@ -231,7 +236,7 @@ def restore(
     original_folder_id = entry.trashed_from_id or entry.parent_id or ""
     is_displaced = target.folder_id is None and folder.entry_id != original_folder_id
     update = RestoreEntry(person, entry, folder, name, trashed_at, is_displaced, target.stays_in_albums)
-    entry_updates.apply([update, *along_with])
+    entry_updates.apply([update, *extra_updates])
     path = changes.join_path(folder.seen_path, name)
     restored = kinds.EntryRestored(path=changes.join_path(folder.owner_path, name), entry_id=entry_id)
     changes.record(

@@ -318,7 +318,8 @@ def resolve_entry(person: Principal, entry_id: str, what: str = "File") -> Acces
     # The chain runs from the entry upwards. `top` is the index in the chain of the user's root folder or the shared
     # entry. The names above that are `hidden` from the user.
     permission, share, top = _find_best_permission(person, entry.account_id, chain)
-    if not is_live or not permission or (entry.account_id != person.account_id and entry.blocked_at is not None):
+    is_blocked_for_person = entry.account_id != person.account_id and entry.blocked_at is not None
+    if not is_live or not permission or is_blocked_for_person:
         raise Missing(what=f"{what} {entry_id}")
     # Skip the root folder, which has no name.
     names = [row.name for row in chain[:-1]]

@@ -138,7 +138,7 @@ def restore(person: Principal, file_id: str, number: int, expected_version: int 
     # A file is limited to `keep` versions, so the new one may push out old ones. The quota check takes the freed bytes
     # into account.
     freed = get_bytes_freed_by_next(file.owner_id, file.entry_id, person, keep)
-    quota.add_items(file.owner_id, item_limits.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
+    quota.add_items(file.owner_id, item_limits.NEW_VERSION, replaces_version=freed > 0, actor_id=person.account_id)
     is_overdrawn = quota.charge(person, file.owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
     new_number = add(person, file.owner_id, file.entry_id, version.version_id, version.wrapped_key)
     restored = kinds.VersionRestored(path=file.owner_path, file_id=file.entry_id, restored=number, version=new_number)

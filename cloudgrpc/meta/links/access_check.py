@@ -87,29 +87,29 @@ def authorise_all(person: Principal, files: Sequence[File]) -> dict[str, Traffic
     owner has shared with by name, and for a public link's visitor, whose bytes are counted by the link's route. For a
     player, the payer is the inviting owner if there is one, and otherwise the account that issued the streaming URL.
     """
-    payers: dict[str, TrafficPayer | None] = {file.file_id: None for file in files}
+    traffic_payers: dict[str, TrafficPayer | None] = {file.file_id: None for file in files}
     is_member = is_invited(person)
     for file in files:
         if is_member:
-            payers[file.file_id] = _get_invitation_payer(person, file.file_id)
+            traffic_payers[file.file_id] = _get_invitation_payer(person, file.file_id)
         if isinstance(person, PlayerPrincipal):
             publisher = _get_streaming_payer(person, file)
-            payers[file.file_id] = payers[file.file_id] or publisher
+            traffic_payers[file.file_id] = traffic_payers[file.file_id] or publisher
 
     # An admin who is reviewing a link needs to see what was taken down.
     is_visitor = isinstance(person, VisitorPrincipal) and not person.is_operator
-    public_files = [file for file in files if is_visitor or payers[file.file_id]]
+    public_files = [file for file in files if is_visitor or traffic_payers[file.file_id]]
     for file in takedowns.find_blocked(public_files):
-        payers.pop(file.file_id, None)
-    return payers
+        traffic_payers.pop(file.file_id, None)
+    return traffic_payers
 
 
 def get_archive_payers(person: Principal, entry_ids: Sequence[str]) -> list[TrafficPayer]:
     """Return the payers for these entries before their archive download starts. Raises: InvitationStopped."""
     if not is_invited(person):
         return []
-    payers = (_get_invitation_payer(person, entry_id) for entry_id in entry_ids)
-    return [payer for payer in payers if payer]
+    traffic_payers = (_get_invitation_payer(person, entry_id) for entry_id in entry_ids)
+    return [payer for payer in traffic_payers if payer]
 
 
 def check_copy(person: Principal, source: AccessibleEntry) -> None:

@@ -110,8 +110,8 @@ def _select_links_to(entry_ids: Any) -> Any:
     """Return a query for the links that show these entries, directly or as members of an album."""
     shows_files = Link.access != "drop"
     direct = Link.select(Link.link_id).where(Link.entry.in_(entry_ids), Link.album.is_null(), shows_files)
-    of_albums = Link.select(Link.link_id).join(AlbumMember, on=(AlbumMember.album == Link.album))
-    return direct.union_all(of_albums.where(AlbumMember.entry.in_(entry_ids), shows_files))
+    album_links = Link.select(Link.link_id).join(AlbumMember, on=(AlbumMember.album == Link.album))
+    return direct.union_all(album_links.where(AlbumMember.entry.in_(entry_ids), shows_files))
 
 
 @prepared.rows(str)

@@ -1,4 +1,4 @@
-"""Read cluster totals and node details for admins. See `census` for file and chunk totals."""
+"""Read cluster totals and node details for admins. See `totals_reader` for file and chunk totals."""
 
 from __future__ import annotations
 

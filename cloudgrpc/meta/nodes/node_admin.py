@@ -216,11 +216,11 @@ def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) ->
     return lost
 
 
-def request_repair(operator: str, *, is_now: bool) -> None:
-    """Record an admin's repair request. If `is_now` is set, repair doesn't wait for offline nodes."""
-    if is_now:
+def request_repair(operator: str, *, is_immediate: bool) -> None:
+    """Record an admin's repair request. If `is_immediate` is set, repair doesn't wait for offline nodes."""
+    if is_immediate:
         Cluster.update(repair_asked_at=now()).execute()
-    events.record(kinds.RepairRequested(now=is_now), operator=operator)
+    events.record(kinds.RepairRequested(now=is_immediate), operator=operator)
 
 
 def _lock_node(node_id: str) -> Any:

@@ -108,7 +108,8 @@ def claim(
     # A claim without an ID gets a key that can't match any transaction or any other claim.
     key = transaction_ids.key(transaction_id) or f"-{payment_id}"
     is_waiting = payment.state == PaymentState.PROCESSING
-    if payment.transaction_key == key and (payment.completed_at or (is_waiting and payment.payer == payer)):
+    has_nothing_to_correct = payment.completed_at or (is_waiting and payment.payer == payer)
+    if payment.transaction_key == key and has_nothing_to_correct:
         return payment
     # The customer can correct an open claim however old it is, because the delay is on the admin's side.
     is_expired = not is_waiting and payment.created_at < confirmed_now() - transfers.CLAIMABLE_US

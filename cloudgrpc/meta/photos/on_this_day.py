@@ -96,8 +96,8 @@ def update_preferences(account_id: str, change: OnThisDayPreferencesUpdate) -> O
     if change.is_enabled is not None:
         Account.update(shows_on_this_day=change.is_enabled).where(Account.account_id == account_id).execute()
     if change.day_to_show:
-        is_that_day = (HiddenDay.account == account_id) & (HiddenDay.day == change.day_to_show.isoformat())
-        HiddenDay.delete().where(is_that_day).execute()
+        is_day_to_show = (HiddenDay.account == account_id) & (HiddenDay.day == change.day_to_show.isoformat())
+        HiddenDay.delete().where(is_day_to_show).execute()
     if change.day_to_hide:
         HiddenDay.insert(account=account_id, day=change.day_to_hide.isoformat()).on_conflict_ignore().execute()
     preferences = choices(account_id)

@@ -72,7 +72,7 @@ def refresh_date(version_id: str, content_dates: Sequence[str] = (), *, imported
     photo = _photo(version_id)
     if photo is None:
         return False
-    sidecar = sidecar_matching.facts_for(
+    sidecar = sidecar_matching.find_sidecar_facts(
         photo.owner_id, photo.parent_id or "", name_key(photo.name), is_motion=photo.is_motion
     )
     is_newly_hidden = sidecar.hides_photo and _hide_if_unmarked(photo.entry_id) > 0
@@ -137,12 +137,14 @@ def record_sidecar(version_id: str, owner_id: str, facts: SidecarMetadata) -> No
         SideFile.version, version_id, is_read=True, taken_at=facts.taken_at, hides_photo=facts.hides_photo
     )
     queue.remove(SIDECAR, version_id)
-    folder_and_name = _place_if_owners_own(version_id)
+    folder_and_name = _find_current_location(version_id)
     if folder_and_name is None:
         return
     parent_id, sidecar_name = folder_and_name
     changed_ids = [
-        photo_id for photo_id in sidecar_matching.photos_of(parent_id, sidecar_name) if refresh_date(photo_id)
+        photo_id
+        for photo_id in sidecar_matching.find_matching_photos(parent_id, sidecar_name)
+        if refresh_date(photo_id)
     ]
     if changed_ids:
         change_tokens.touch(parent_id)
@@ -159,7 +161,7 @@ def queue_if_sidecar(file: media.MediaCandidate, parent_id: str, path: str, *, i
     if not takeout.is_small_json(name, file.size_bytes):
         if is_by_owner and file.size_bytes and name.endswith(".json") and has_sidecar_name(name):
             events.record(kinds.SidecarTooLarge(path=path), account_id=file.owner_id, by="")
-    elif not takeout.is_sidecar(file.name, file.size_bytes) and sidecar_matching.photos_of(parent_id, name):
+    elif not takeout.is_sidecar(file.name, file.size_bytes) and sidecar_matching.find_matching_photos(parent_id, name):
         sidecar_matching.queue_named(file.owner_id, parent_id, [name])
 
 
@@ -222,7 +224,7 @@ def _corrected_at(entry_id: str) -> Any:
 
 
 @prepared.row(tuple[str, str])
-def _place_if_owners_own(version_id: str) -> Any:
+def _find_current_location(version_id: str) -> Any:
     """Return the folder and name of the file that has this as its newest version.
 
     Return nothing if the file came from someone other than the owner.

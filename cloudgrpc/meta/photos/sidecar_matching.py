@@ -50,7 +50,7 @@ class _Neighbour:
         return sidecar_name in takeout.sidecar_names(self.name_key, is_motion=bool(self.is_motion))
 
 
-def facts_for(owner_id: str, folder_id: str, photo_name: str, *, is_motion: bool) -> SidecarMetadata:
+def find_sidecar_facts(owner_id: str, folder_id: str, photo_name: str, *, is_motion: bool) -> SidecarMetadata:
     """Return a photo's metadata from the owner's best-matching sidecar file, ignoring ambiguous matches.
 
     This also queues files such as `a.json`, which can only be recognised as sidecar files by the photo next to them.
@@ -79,7 +79,7 @@ def queue_named(owner_id: str, folder_id: str, names: Sequence[str]) -> list[Can
     return found
 
 
-def photos_of(folder_id: str, sidecar_name: str) -> list[str]:
+def find_matching_photos(folder_id: str, sidecar_name: str) -> list[str]:
     """Return the version IDs of the photos that match a sidecar file's name."""
     neighbours = dict.fromkeys(
         one for first, end in takeout.photo_ranges(sidecar_name) for one in _neighbours(folder_id, first, end)

@@ -144,7 +144,7 @@ def _page_query(
 
 def _count_drive_by_month(root: AccessibleEntry) -> Counter[str]:
     """Count photos per month from the drive's totals, minus the trash, previous versions and hidden photos."""
-    counts = totals.kept(root.owner_id).counts - totals.count_trash(root.owner_id).counts
+    counts = totals.get_totals(root.owner_id).counts - totals.count_trash(root.owner_id).counts
     previous = _join_in_order(Entry, Version, Media).where(
         Entry.account == root.owner_id, trash_and_versions.WAS_REPLACED
     )

@@ -54,10 +54,10 @@ class VideoCopyLimits:
 
 @dataclass(frozen=True)
 class VideoCopyStatus:
-    """The state of a video's copy. `is_worth_asking` is true if a player calling `request` would have any effect."""
+    """The state of a video's copy. `should_request` is true if a player calling `request` would have any effect."""
 
     state: bounds.State
-    is_worth_asking: bool
+    should_request: bool
 
 
 @prepared.row(tuple[str, int])
@@ -77,12 +77,12 @@ def get_status(version_id: str) -> VideoCopyStatus:
     # one or the other.
     job = queue.get_state(VIDEO_COPY, version_id)
     if find_stored(version_id):
-        return VideoCopyStatus("ready", is_worth_asking=False)
+        return VideoCopyStatus("ready", should_request=False)
     if job is None:
-        return VideoCopyStatus("none", is_worth_asking=True)
+        return VideoCopyStatus("none", should_request=True)
     if job.given_up_at is not None:
-        return VideoCopyStatus("none", is_worth_asking=not job.blocks_adding(now()))
-    return VideoCopyStatus("waiting", is_worth_asking=job.priority != PLAYED)
+        return VideoCopyStatus("none", should_request=not job.blocks_adding(now()))
+    return VideoCopyStatus("waiting", should_request=job.priority != PLAYED)
 
 
 def request(version_id: str, priority: int) -> None:

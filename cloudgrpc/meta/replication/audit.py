@@ -96,7 +96,7 @@ def find_overdue_range() -> IdSpan | None:
 
     The range may have newer chunks on that node that don't appear in any tally yet.
     """
-    timestamp_rows = [*_departures(), *_repair_requested_at()]
+    timestamp_rows = [*_select_departure_times(), *_repair_requested_at()]
     current_time = now()
     causes = []
     for timestamps in timestamp_rows:
@@ -192,7 +192,7 @@ def _to_span(row: tuple[str, str] | None) -> IdSpan:
     return IdSpan(*row) if row else ALL
 
 
-def _begins_in(after_id: Any, after: str, last: str) -> Any:
+def _starts_in_span(after_id: Any, after: str, last: str) -> Any:
     return (after_id >= after) & (after_id < last)
 
 
@@ -230,13 +230,13 @@ def _oldest_range(before: int) -> Any:
 @prepared.rows(tuple[str, int])
 def _ranges_in(after: str, last: str) -> Any:
     query = AuditRange.select(AuditRange.after_id, AuditRange.counted_at)
-    return query.where(_begins_in(AuditRange.after_id, after, last)).order_by(AuditRange.after_id)
+    return query.where(_starts_in_span(AuditRange.after_id, after, last)).order_by(AuditRange.after_id)
 
 
 @prepared.rows(tuple[str, str, int | None, *tuple[int, ...]])
 def _tallies_in(after: str, last: str) -> Any:
     columns = (getattr(RangeTally, name) for name in ("after_id", "holders", "shortest_bytes", *TALLY_FIELDS))
-    return RangeTally.select(*columns).where(_begins_in(RangeTally.after_id, after, last))
+    return RangeTally.select(*columns).where(_starts_in_span(RangeTally.after_id, after, last))
 
 
 @prepared.change
@@ -281,7 +281,7 @@ def _lost_chunks() -> Any:
 
 
 @prepared.rows(tuple[int | None, int | None, int | None])
-def _departures() -> Any:
+def _select_departure_times() -> Any:
     return Node.select(Node.offline_since_at, Node.draining_at, Node.distrusted_at)
 
 
@@ -292,7 +292,7 @@ def _repair_requested_at() -> Any:
 
 @prepared.change
 def _delete_ranges(after: str, last: str) -> Any:
-    return AuditRange.delete().where(_begins_in(AuditRange.after_id, after, last))
+    return AuditRange.delete().where(_starts_in_span(AuditRange.after_id, after, last))
 
 
 @prepared.change

@@ -223,17 +223,17 @@ def read_ids(ids: Sequence[str]) -> ChunkIdRange:
     """Return the same data as `read_range` for the given chunk IDs, some of which may not exist."""
     chunks: dict[str, RecordedChunk] = {}
     uploading: set[str] = set()
-    doomed: set[tuple[str, str]] = set()
+    marked_for_deletion: set[tuple[str, str]] = set()
     # A statement can only take a limited number of IDs, so read them in batches and merge the results.
     for batch in split_batches(ids):
         part = _read_range(lambda column, batch=batch: column.in_(batch), "")
         chunks.update(part.chunks)
-        uploading.update(part.on_the_way)
-        doomed.update(part.doomed)
-    return ChunkIdRange("", chunks, frozenset(uploading), frozenset(doomed))
+        uploading.update(part.uploading_ids)
+        marked_for_deletion.update(part.marked_for_deletion)
+    return ChunkIdRange("", chunks, frozenset(uploading), frozenset(marked_for_deletion))
 
 
-def wanted(factor: int) -> int:
+def get_target_copies(factor: int) -> int:
     """Return the current target number of copies per chunk."""
     return wanted_copies(factor, count_staying_nodes())
 
@@ -281,10 +281,10 @@ def _read_range(id_filter: Callable[..., Any], last: str) -> ChunkIdRange:
     for chunk_id, node_id, state in rows(Copy.select(Copy.chunk, Copy.node, Copy.state).where(id_filter(Copy.chunk))):
         chunks[chunk_id].copies[node_id] = state
     planned = rows(UploadChunk.select(UploadChunk.chunk_id).where(id_filter(UploadChunk.chunk_id)))
-    doomed = rows(
+    marked_for_deletion = rows(
         Stray.select(Stray.chunk_id, Stray.node).where(id_filter(Stray.chunk_id) & Stray.doomed_at.is_null(False))
     )
-    return ChunkIdRange(last, chunks, frozenset(chunk_id for (chunk_id,) in planned), frozenset(doomed))
+    return ChunkIdRange(last, chunks, frozenset(chunk_id for (chunk_id,) in planned), frozenset(marked_for_deletion))
 
 
 def _find_wrong_sizes(folder_ids: Sequence[str]) -> list[tuple[str, str]]:

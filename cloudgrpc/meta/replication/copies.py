@@ -82,11 +82,12 @@ def add_good(chunk_id: str, node_id: str) -> bool:
     file may already be on its way to the node.
     """
     chunk = locked(Chunk.select().where((Chunk.chunk_id == chunk_id) & Chunk.unreferenced_at.is_null())).first()
-    doomed_stray = Stray.get_or_none(
+    marked_stray = Stray.get_or_none(
         (Stray.node == node_id) & (Stray.chunk_id == chunk_id) & Stray.doomed_at.is_null(False)
     )
     existing = Copy.get_or_none((Copy.chunk == chunk_id) & (Copy.node == node_id))
-    if chunk is None or doomed_stray is not None or (existing is not None and existing.state == "doomed"):
+    is_marked_for_deletion = marked_stray is not None or (existing is not None and existing.state == "doomed")
+    if chunk is None or is_marked_for_deletion:
         return False
     if Node.get_or_none(Node.node_id == node_id) is None:
         return False
@@ -129,10 +130,10 @@ def find_shortages(
     # search for chunks that fit on some node: `-rank[2]` is `max_free_bytes`, the most free space on a node that could
     # accept a copy.
     chosen = spread.find_chunks([(ranks[rank], -rank[2]) for rank in sorted(ranks)], limit, waiting)
-    barred = _find_barred_nodes([chunk.chunk_id for chunk in chosen]) if chosen else {}
+    excluded_ids = _find_barred_nodes([chunk.chunk_id for chunk in chosen]) if chosen else {}
     return [
         _build_shortage(
-            chunk, by_holders[frozenset(chunk.holders)], survey.members, barred.get(chunk.chunk_id, frozenset())
+            chunk, by_holders[frozenset(chunk.holders)], survey.members, excluded_ids.get(chunk.chunk_id, frozenset())
         )
         for chunk in chosen
         if frozenset(chunk.holders) in by_holders
@@ -140,19 +141,19 @@ def find_shortages(
 
 
 def _build_shortage(
-    chunk: ChunkLocations, lack: CopyDeficit, members: Mapping[str, ReplicaNode], barred: frozenset[str]
+    chunk: ChunkLocations, lack: CopyDeficit, members: Mapping[str, ReplicaNode], excluded_ids: frozenset[str]
 ) -> UnderReplicatedChunk:
     """Combine a chunk with its group's shortfall to build the input for repair planning.
 
-    `barred` is the nodes that can't receive a new copy because they still have to delete their old one. `spread` is the
-    number of missing copies that are only needed to cover more zones.
+    `excluded_ids` is the nodes that can't receive a new copy because they still have to delete their old one. `spread`
+    is the number of missing copies that are only needed to cover more zones.
     """
     return UnderReplicatedChunk(
         chunk_id=chunk.chunk_id,
         length=chunk.length,
         checksum=chunk.checksum,
         holders=chunk.holders,
-        barred=barred | lack.too_full,
+        excluded_ids=excluded_ids | lack.too_full,
         missing=lack.missing,
         spread=lack.missing - lack.copies,
         counted=tuple(node_id for node_id in chunk.holders if node_id in members and members[node_id].counts),
@@ -229,10 +230,10 @@ def _find_barred_nodes(chunk_ids: Sequence[str]) -> dict[str, frozenset[str]]:
     strays = Stray.select(Stray.chunk_id, Stray.node).where(
         Stray.chunk_id.in_(list(chunk_ids)) & Stray.doomed_at.is_null(False)
     )
-    barred: dict[str, frozenset[str]] = {}
+    excluded_ids: dict[str, frozenset[str]] = {}
     for chunk_id, node_id in [*rows(doomed), *rows(strays)]:
-        barred[chunk_id] = barred.get(chunk_id, frozenset()) | {node_id}
-    return barred
+        excluded_ids[chunk_id] = excluded_ids.get(chunk_id, frozenset()) | {node_id}
+    return excluded_ids
 
 
 @prepared.rows(str)

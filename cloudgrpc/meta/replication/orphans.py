@@ -206,7 +206,7 @@ def find_differences(
     }
     absent = copies - on_node
     return InventoryDifferences(
-        missing=sorted(_filter_ids(Copy.chunk, absent, _was_good(node_id, listed_at))) if absent else [],
+        missing=sorted(_filter_ids(Copy.chunk, absent, _good_copy_condition(node_id, listed_at))) if absent else [],
         strays_gone=strays.keys() - on_node,
         new_strays=unrecorded - rescued - strays.keys(),
         rescued=rescued,
@@ -306,7 +306,7 @@ def _has_orphan_older_than(age_us: int) -> bool:
     return _has_unreferenced(confirmed_now() - age_us)
 
 
-def _was_good(node_id: str, listed_at: int) -> Any:
+def _good_copy_condition(node_id: str, listed_at: int) -> Any:
     """Build the SQL condition for a node's good copies that were recorded before it listed its files."""
     # A timestamp in the future comes from a clock that was ahead, so it doesn't make a copy count as newer than the
     # list.
@@ -318,7 +318,7 @@ def _record_missing(node_id: str, ids: set[str], listed_at: int) -> int:
     """Mark copies as bad if they haven't changed since `find_differences` read them. Return the number marked."""
     missing: list[str] = []
     for batch in _batches(ids):
-        query = Copy.select(Copy.chunk).where(Copy.chunk.in_(batch), _was_good(node_id, listed_at))
+        query = Copy.select(Copy.chunk).where(Copy.chunk.in_(batch), _good_copy_condition(node_id, listed_at))
         unchanged = [chunk_id for (chunk_id,) in rows(locked(query.order_by(Copy.chunk)))]
         Copy.update(state="bad").where(Copy.chunk.in_(unchanged), Copy.node == node_id).execute()
         missing += unchanged

@@ -44,11 +44,11 @@ class ScrubPass:
 class ScrubBatchResult:
     """The result of `record_progress`. `bad` is the number of newly discovered bad copies.
 
-    `is_going_on` is False if the pass was restarted or finished in the meantime.
+    `is_same_pass` is False if the pass was restarted or finished in the meantime.
     """
 
     bad: int
-    is_going_on: bool
+    is_same_pass: bool
 
 
 def find_due_passes(span_us: float) -> list[ScrubPass]:

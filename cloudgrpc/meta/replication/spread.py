@@ -98,12 +98,12 @@ def find_unreferenced_on(node_id: str, limit: int) -> list[ChunkLocations]:
     """
     copy_here = Copy.select(Copy.chunk).where((Copy.node == node_id) & (Copy.state != "doomed"))
     good = Copy.alias()
-    some_good = good.select(SQL("1")).where((good.chunk == Chunk.chunk_id) & (good.state == "good"))
+    any_good_copy = good.select(SQL("1")).where((good.chunk == Chunk.chunk_id) & (good.state == "good"))
     query = Chunk.select(Chunk.chunk_id, Chunk.length, Chunk.checksum, tallies.chunk_holders_sql()).where(
         Chunk.unreferenced_at.is_null(False)
         & (Chunk.checksum != "")
         & fn.EXISTS(copy_here.where(Copy.chunk == Chunk.chunk_id))
-        & fn.EXISTS(some_good)
+        & fn.EXISTS(any_good_copy)
     )
     return [
         ChunkLocations(chunk_id, length, checksum, tuple(holders.split(",")))

@@ -33,7 +33,7 @@ def first_visible_number(person: Principal, file: AccessibleEntry) -> int:
     current_time = now()
     # The entry IDs from the root of the owner's drive down to the file.
     path_ids = file.path_ids
-    entered_at = dict(_entered_times(path_ids))
+    entered_at = dict(_select_entry_times(path_ids))
 
     # The person may have several shares along this path. Use the one that has included the file the longest.
     shared_since = []
@@ -58,7 +58,7 @@ def record_move(entry_id: str, from_id: str | None, to: AccessibleEntry) -> None
     if set(shared_above_target) <= set(old_path_ids):
         # The same members already had access, so the move hides nothing new. It mustn't reveal anything either, so the
         # entry inherits the latest timestamp of the folders it's leaving.
-        entered_at = max(timestamp for _, timestamp in _entered_times([entry_id, *old_path_ids]))
+        entered_at = max(timestamp for _, timestamp in _select_entry_times([entry_id, *old_path_ids]))
     else:
         entered_at = now()
     prepared.update_row(Entry.entry_id, entry_id, entered_at=entered_at)
@@ -67,7 +67,7 @@ def record_move(entry_id: str, from_id: str | None, to: AccessibleEntry) -> None
 def has_entered_since(file_id: str, moment: int) -> bool:
     """Return whether a file, or a folder containing it, has been moved into a share since the given time."""
     path_ids = [entry_id for entry_id, _ in tree.get_path_entries(file_id)]
-    return any(entered_at >= moment for _, entered_at in _entered_times(path_ids))
+    return any(entered_at >= moment for _, entered_at in _select_entry_times(path_ids))
 
 
 def hide_previous(file_id: str) -> None:
@@ -81,7 +81,7 @@ def hide_previous(file_id: str) -> None:
 
 
 @prepared.rows(tuple[str, int])
-def _entered_times(ids: Sequence[str]) -> Any:
+def _select_entry_times(ids: Sequence[str]) -> Any:
     return Entry.select(Entry.entry_id, Entry.entered_at).where(Entry.entry_id.in_(ids))
 
 

@@ -243,7 +243,7 @@ def plan_layout(upload: MultipartUpload, parts: Sequence[PartAttempt], quorum: i
 
     # A chunk is ready if it was already assembled in an earlier attempt, or if a part has a chunk with exactly its
     # bytes.
-    arranged = rules.arrange(parts, {slot: piece.chunk_id for slot, piece in pieces.items()})
+    arranged = rules.arrange_chunks(parts, {slot: piece.chunk_id for slot, piece in pieces.items()})
     ready = []
     for slot, chunk in zip(joined.slots, arranged, strict=True):
         in_part = None if chunk.ready_slot is None else usable.get(chunk.ready_slot)

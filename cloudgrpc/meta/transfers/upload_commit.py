@@ -28,7 +28,7 @@ from cloudgrpc.meta.accounts.models import Account, MissingFile
 from cloudgrpc.meta.db import is_postgres, locked, now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import auto_free, entry_updates, new_versions, saves, vacated_names
+from cloudgrpc.meta.files import auto_free, entry_updates, freed_names, new_versions, saves
 from cloudgrpc.meta.files.changes import record
 from cloudgrpc.meta.files.entry_updates import SetVersion, VersionCause
 from cloudgrpc.meta.files.names import name_columns
@@ -392,9 +392,9 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
         quota.settle(owner_id, size_bytes)
     devices.record_stored([_stored_file(item.upload) for item in checked], moment)
     began_at = min((item.upload.created_at for item in checked), default=moment)
-    has_vacated = cache(lambda key_id: vacated_names.has_any(key_id, began_at))
+    has_freed_name = cache(lambda key_id: freed_names.has_any(key_id, began_at))
     responses = {
-        item.upload.upload_id: _merge_with_save(item, *added[item.upload.upload_id], has_vacated) for item in checked
+        item.upload.upload_id: _merge_with_save(item, *added[item.upload.upload_id], has_freed_name) for item in checked
     }
     with batch_inserts(events.insert):
         for item in checked:
@@ -462,17 +462,17 @@ def _add_version(checked: _CheckedUpload, moment: int) -> tuple[str, int]:
 
 
 def _merge_with_save(
-    checked: _CheckedUpload, file_id: str, number: int, has_vacated: Callable[[str], bool]
+    checked: _CheckedUpload, file_id: str, number: int, has_freed_name: Callable[[str], bool]
 ) -> UploadResult:
     """Merge the new version with the earlier steps of an editor's save, and return the upload's response.
 
     The version may be reassigned to a document that had this name until just now, so the file ID and version number can
-    change. `has_vacated` returns whether an access key has recently moved or deleted any file. Most new files aren't
+    change. `has_freed_name` returns whether an access key has recently moved or deleted any file. Most new files aren't
     part of a multi-step save, and don't need a query here.
     """
     upload = checked.upload
     is_save_step = checked.writing.is_placeholder or (
-        upload.key_id and (is_temporary(upload.name) or has_vacated(upload.key_id))
+        upload.key_id and (is_temporary(upload.name) or has_freed_name(upload.key_id))
     )
     if checked.target.existing_id or is_save_step:
         file_id, number = saves.reconcile_version(upload, upload.owner_id, file_id, checked.writing)

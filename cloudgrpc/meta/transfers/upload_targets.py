@@ -60,7 +60,7 @@ class UploadTarget:
     # The same path as the uploader sees it. See `AccessibleEntry.seen_path`.
     seen_path: str
     # The chain of folders down to the file's parent.
-    way_above: EntryPath
+    parent_path: EntryPath
 
     @property
     def folder_id(self) -> str:
@@ -73,7 +73,7 @@ class UploadTarget:
 
     def change(self, file_id: str, version: int) -> FolderHistoryChange:
         """Return the folder history entry for committing this version."""
-        return FolderHistoryChange("changed" if version > 1 else "added", (*self.way_above, (file_id, self.name)))
+        return FolderHistoryChange("changed" if version > 1 else "added", (*self.parent_path, (file_id, self.name)))
 
     def check_version(self, expected: int | None) -> None:
         """Check that the file's latest version number is `expected`.

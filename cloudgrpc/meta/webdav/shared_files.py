@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US
 from cloudgrpc.core.files.temporary_names import is_temporary, parse_lock_name
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import changes, tree, vacated_names
+from cloudgrpc.meta.files import changes, freed_names, tree
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.sharing.models import Share
 
@@ -78,8 +78,8 @@ def is_saving(person: Principal, owner: str) -> bool:
 
 
 def hide(person: Principal, file_id: str) -> None:
-    vacated_names.add(person, file_id, file_id, "")
+    freed_names.add(person, file_id, file_id, "")
 
 
 def is_hidden(person: Principal, file_id: str) -> bool:
-    return vacated_names.find(person, file_id, "", now()) is not None
+    return freed_names.find(person, file_id, "", now()) is not None

@@ -14,7 +14,7 @@ from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.errors import ConditionFailed, DavRefused, LockUnknown, NameTaken, PathLocked
-from cloudgrpc.meta.files import change_tokens, changes, copying, favourites, files, folder_copies, saves, vacated_names
+from cloudgrpc.meta.files import change_tokens, changes, copying, favourites, files, folder_copies, freed_names, saves
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.models import Version
 from cloudgrpc.meta.links import access_check
@@ -110,7 +110,7 @@ def delete(request: DavRequest, limits: DriveLimits, *, is_retry: bool = False) 
     else:
         saves.delete(request.person, _release(request, place).entry_id, changes.NO_CONDITIONS, limits, place.documents)
         if is_retry:
-            vacated_names.expect_retry(place.require_existing().entry_id)
+            freed_names.expect_retry(place.require_existing().entry_id)
         _stop_tracking_save(request, place)
 
 
@@ -279,7 +279,7 @@ def _create_placeholder(request: DavRequest, place: ResolvedDavPath, mime_type: 
     """
     nearest = place.require_writable()
     if place.is_hidden:
-        vacated_names.forget(nearest.entry_id)
+        freed_names.forget(nearest.entry_id)
         return
     upload_id = new_id()
     empty = uploads.UploadRequest(request.person, nearest.entry_id, place.name, 0, mime_type, "")
@@ -288,14 +288,14 @@ def _create_placeholder(request: DavRequest, place: ResolvedDavPath, mime_type: 
     uploads.unwrap_single(upload_commit.commit_all([sent], limits.keep_versions))
 
 
-def _stop_tracking_save(request: DavRequest, vacated: ResolvedDavPath) -> None:
+def _stop_tracking_save(request: DavRequest, freed_path: ResolvedDavPath) -> None:
     """Forget the name that a sync app has just freed by moving or deleting a file.
 
     Otherwise, a later file with that name could be treated as the next version of the old one, as in an editor's
     multi-step save. Sync apps never save that way: they use a single PUT.
     """
-    if request.is_by_app and not vacated.is_single_file_share:
-        vacated_names.forget(vacated.require_existing().entry_id)
+    if request.is_by_app and not freed_path.is_single_file_share:
+        freed_names.forget(freed_path.require_existing().entry_id)
 
 
 def _hide(request: DavRequest, place: ResolvedDavPath) -> None:

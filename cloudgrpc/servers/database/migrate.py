@@ -46,7 +46,7 @@ def run(config: Config, args: argparse.Namespace) -> int | None:
     path = config.data_folder / db.SQLITE_FILE
     check_database(path, "there's no database to copy; set --data-dir to the gateway's data folder")
     try:
-        with lock_data_folder(config.data_folder), closing(SqliteSource(path)) as source, copy_target.opened(target):
+        with lock_data_folder(config.data_folder), closing(SqliteSource(path)) as source, copy_target.connect(target):
             return _copy(source, target, path, args)
     except FolderInUse as error:
         raise DatabaseInUse(database=f"SQLite in {path}", user="a gateway or another copy operation") from error
@@ -83,7 +83,7 @@ def _copy(source: SqliteSource, target: settings.Database, path: Path, args: arg
         return None
     state = None
     try:
-        state = copy_target.begin(source, _describe(target), anew=args.restart)
+        state = copy_target.begin(source, _describe(target), should_restart=args.restart)
         if not state.is_new:
             print(f"resuming: {sum(state.rows.values()):,} rows already copied", flush=True)
         copied = _copy_and_verify(source, counts, sum(state.rows.values()))

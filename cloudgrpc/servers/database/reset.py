@@ -36,7 +36,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
     path = config.data_folder / db.SQLITE_FILE
     if not config.database.host:
         check_database(path, "there's no database to empty")
-    with exclusive_access(config, description), database_reset.opened(config.database, config.data_folder):
+    with exclusive_access(config, description), database_reset.connect(config.database, config.data_folder):
         contents = database_reset.count_contents()
         if reason := _detect_production_use(contents):
             if not args.force:

@@ -39,7 +39,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
     if not config.database.host:
         check_database(config.data_folder / db.SQLITE_FILE, "there's no database to roll back")
     with exclusive_access(config, description):
-        with database_reset.opened(config.database, config.data_folder):
+        with database_reset.connect(config.database, config.data_folder):
             if not upgrade_backup.is_from_newer_version():
                 print(f"CloudGrpc {__version__} can already use this database, so there's nothing to roll back.")
                 return

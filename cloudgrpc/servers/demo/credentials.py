@@ -56,7 +56,7 @@ class DemoCertificates:
         self._roots = authority.bundle
 
     @property
-    def people(self) -> rpc.Tls:
+    def client_tls(self) -> rpc.Tls:
         """Return the TLS settings for clients, which trust the cluster's CA but have no certificate."""
         return rpc.Tls(b"", b"", self._roots)
 
@@ -79,7 +79,7 @@ class DemoCertificates:
         Raises: the gateway's errors.
         """
         # Connect as a regular client. The admin key authorises the request.
-        credentials = rpc.channel_credentials(self.people)
+        credentials = rpc.channel_credentials(self.client_tls)
         with grpc.secure_channel(address, credentials, options=rpc.CHANNEL_OPTIONS) as channel:
             for node_id in node_ids:
                 path = self.code_file(node_id)

@@ -69,7 +69,7 @@ class Plan(Protocol):
 
 class Trust(Protocol):
     @property
-    def people(self) -> rpc.Tls: ...
+    def client_tls(self) -> rpc.Tls: ...
 
     @property
     def gateway(self) -> rpc.Tls:
@@ -103,7 +103,7 @@ def run(cluster: Cluster, secret: AnySecret) -> int:
     started = time.monotonic()
     with (
         tempfile.TemporaryDirectory(prefix="cloudgrpc-self-test-") as scratch,
-        Gateway(cluster.plan.gateway, cluster.trust.people if cluster.trust else None) as gateway,
+        Gateway(cluster.plan.gateway, cluster.trust.client_tls if cluster.trust else None) as gateway,
     ):
         test = _SelfTest(cluster, secret, gateway, Path(scratch))
         test.run()

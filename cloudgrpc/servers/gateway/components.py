@@ -308,7 +308,7 @@ class ClusterComponents:
                 carriers=partial(self.tunnels.peers, (node.host, node.port)),
             ),
             # Decides whether the gateway reaches a node directly at its address or through the node's tunnels.
-            ways=NodeRouter(self.tunnels, partial(node_probe.is_reachable, current_tls=tls)),
+            router=NodeRouter(self.tunnels, partial(node_probe.is_reachable, current_tls=tls)),
         )
         registry.add(
             process_tasks={
@@ -554,7 +554,7 @@ class TransferComponents:
             database,
             drive,
             nodes,
-            is_here=gateway.cluster.is_local,
+            is_local=gateway.cluster.is_local,
             is_key_unsaved=gateway.is_key_unsaved,
             makes_backups=bool(config.upkeep.backup_s),
         )
@@ -639,7 +639,7 @@ class PaymentComponents:
         self.reconciler = PaymentReconciler(database, campay, config.payments.look_s, from_config(config))
         # This task and the next have their own leases, because the leader may not have a Campay account.
         poll = MaintenanceTask(
-            self.reconciler.poll_due, lease=self.reconciler.lease, is_pausable=False, may_rest=campay is None
+            self.reconciler.poll_due, lease=self.reconciler.lease, is_pausable=False, may_sleep=campay is None
         )
         registry.add({self.reconciler.lease: poll}, close=self.reconciler.close)
         self.restored_payments = RestoredPayments(database, campay, self.reconciler, gateway.database.recovery.replay)
@@ -683,20 +683,32 @@ class DatabaseComponents:
         keys = self_backup.sealing_keys(config)
         self.cluster_choice = ClusterChoice(database, nodes, keys)
         store = BackupStore(nodes, keys, gateway.cluster.is_local, config.data_folder)
-        way_back_at = partial(upgrade_backups.earliest_rollback_time, config)
-        is_on_trial = (config.data_folder / UPGRADE_TEST_MARKER).exists()
+        get_earliest_rollback_time = partial(upgrade_backups.earliest_rollback_time, config)
+        is_testing_upgrade = (config.data_folder / UPGRADE_TEST_MARKER).exists()
         self.timelines = Timelines(database, store, nodes, gateway.restore_mode, config.upkeep, keys=keys)
         check_timelines = MaintenanceTask(
             self.timelines.run_once, lease=None, is_pausable=False, wanted=self.timelines.replay_wanted
         )
         registry.add({"timelines": check_timelines}, warnings=self.timelines.get_warnings, close=self.timelines.close)
         self.log_shipper = LogShipper(
-            database, store, nodes, config.upkeep, way_back_at, timelines=self.timelines, is_on_trial=is_on_trial
+            database,
+            store,
+            nodes,
+            config.upkeep,
+            get_earliest_rollback_time,
+            timelines=self.timelines,
+            is_testing_upgrade=is_testing_upgrade,
         )
         # Runs on every gateway, so that changes never have to wait for a dead gateway's lease.
         registry.add({"change log": periodic(self.log_shipper.run_once)}, close=self.log_shipper.close)
         self.log_maintenance = LogMaintenance(
-            database, store, self.log_shipper, nodes, config.upkeep, timelines=self.timelines, way_back_at=way_back_at
+            database,
+            store,
+            self.log_shipper,
+            nodes,
+            config.upkeep,
+            timelines=self.timelines,
+            get_earliest_rollback_time=get_earliest_rollback_time,
         )
         registry.add({"backup copies": MaintenanceTask(self.log_maintenance.run_once)})
         self.backup_scrubber = BackupScrubber(store, nodes, keys, on_loss=self.log_maintenance.compare_soon)

@@ -110,12 +110,12 @@ def build_server(
     secret: AnySecret,
     user_rpcs: Sequence[GuardedRpc],
     *,
-    hears_nodes: bool = True,
+    serves_nodes: bool = True,
 ) -> grpc.aio.Server:
     """Build the gRPC server for clients.
 
-    `user_rpcs` contains the RPCs from `build_services`. If `hears_nodes` is true, the server also serves nodes, because
-    a cluster without certificates has no separate port for them.
+    `user_rpcs` contains the RPCs from `build_services`. If `serves_nodes` is true, the server also serves nodes,
+    because a cluster without certificates has no separate port for them.
     """
     # If `gateway_host` is set, clients can reach this port without going through the proxy, so only listed
     # proxies are trusted.
@@ -134,7 +134,7 @@ def build_server(
         _build_direct_service(components), JoinService(components.cluster.joining)
     )
     add_rpcs(server, [*user_rpcs, *only_grpc, *build_admin_service(components)], config.drive.silence_s)
-    if hears_nodes:
+    if serves_nodes:
         _add_node_service(components, server)
     components.monitoring.health.add_to(server)
     return server
@@ -151,13 +151,13 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
         incoming=components.sales.incoming_transactions,
         has_alerts=bool(alerts.emails or alerts.webhook_url),
         overviews=components.monitoring.status_collector,
-        people=components.users.user_admin,
+        user_admin=components.users.user_admin,
         imports=components.users.imports,
-        operator_links=components.users.sign_in_links,
+        sign_in_links=components.users.sign_in_links,
         site=components.users.site,
         speeds=components.monitoring.speeds,
         feed=components.monitoring.feed,
-        node_care=components.cluster.node_admin,
+        node_admin=components.cluster.node_admin,
         upgrades=components.cluster.upgrades,
         exports=components.transfers.exports,
         shop=components.sales.shop,

@@ -148,7 +148,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         # From here on, failed TLS handshakes go to the audit log.
         cleanup.enter_context(watch_handshakes(lambda failed: _audit_failed_handshake(components, config, failed)))
         user_rpcs = build_services(components)
-        server = build_server(components, config, secret, user_rpcs, hears_nodes=trust is None)
+        server = build_server(components, config, secret, user_rpcs, serves_nodes=trust is None)
         client_credentials = rpc.server_credentials(trust.people, demand=False) if trust else None
         port = rpc.listen(server, listening_host(config, trust), config.gateway.port, "--port", client_credentials)
         cluster_server = build_cluster_server(components, secret) if trust else None

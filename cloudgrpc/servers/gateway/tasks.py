@@ -39,15 +39,15 @@ def build_maintenance(components: GatewayComponents) -> MaintenanceScheduler:
 
     # Every gateway takes the leases in the same order, so that two of them can't deadlock.
     lease_names = dict.fromkeys([MAINTENANCE_LEASE, *(task.lease for task in registry.tasks.values() if task.lease)])
-    leases = Leases(database, list(lease_names), round_s, on_gain=on_lease_gained)
-    node_watch = periodic(FailureDetector(database, components.cluster.nodes, leases, round_s).run_once)
+    leases = Leases(database, list(lease_names), round_s, on_acquired=on_lease_gained)
+    failure_detector = periodic(FailureDetector(database, components.cluster.nodes, leases, round_s).run_once)
 
     tasks = dict(registry.process_tasks)
     if config.gateway.number == 1 and (config.data_folder / UPGRADE_TEST_MARKER).exists():
-        tasks["node watch"] = node_watch
+        tasks["node watch"] = failure_detector
     elif config.gateway.number == 1:
         # These two tasks never go idle, so they also keep the leases renewed.
-        tasks["node watch"] = replace(node_watch, lease=MAINTENANCE_LEASE)
+        tasks["node watch"] = replace(failure_detector, lease=MAINTENANCE_LEASE)
         tasks["alerts"] = periodic(partial(_run_alerts, components.monitoring.alerts, leases))
         tasks |= registry.tasks
     return MaintenanceScheduler(

@@ -37,7 +37,7 @@ class DirectLimits:
     """A node's limits for direct clients. A rejected client falls back to another node or the gateway."""
 
     connections: int = 256
-    connections_of_peer: int = 64
+    connections_per_peer: int = 64
     # Concurrent requests are limited because each write keeps a chunk in memory.
     requests: int = 48
     requests_of_account: int = 32
@@ -53,7 +53,7 @@ class ConcurrencyLimit:
 
     def __init__(self, limit: int, limit_per_holder: int) -> None:
         self._limit = limit
-        self._limit_of_one = limit_per_holder
+        self._limit_per_holder = limit_per_holder
         self._taken: dict[str, int] = {}
         self._total = 0
         self._lock = threading.Lock()
@@ -61,7 +61,7 @@ class ConcurrencyLimit:
     def take(self, holder: str) -> bool:
         with self._lock:
             taken = self._taken.get(holder, 0)
-            is_free = self._total < self._limit and taken < self._limit_of_one
+            is_free = self._total < self._limit and taken < self._limit_per_holder
             if is_free:
                 self._taken[holder] = taken + 1
                 self._total += 1

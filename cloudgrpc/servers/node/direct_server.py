@@ -56,7 +56,7 @@ class DirectServer:
         self._secret = secrets.token_bytes(32)
         self._port = 0
         self._listener: socket.socket | None = None
-        self._connection_limit = ConcurrencyLimit(limits.connections, limits.connections_of_peer)
+        self._connection_limit = ConcurrencyLimit(limits.connections, limits.connections_per_peer)
         self._threads: dict[ChunkConnection, threading.Thread] = {}
 
     def access(self) -> DirectAccess:

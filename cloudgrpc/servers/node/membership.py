@@ -303,7 +303,7 @@ class ClusterMembership:
         if self._kit and response.sealed_kit:
             self._kit.receive(response.sealed_kit)
         if self._upgrader:
-            self._upgrader.hear(
+            self._upgrader.receive_order(
                 UpgradeInstruction(response.upgrade.step, response.upgrade.version, response.upgrade.command)
             )
         self._set_revoked(response.revoked_serials)

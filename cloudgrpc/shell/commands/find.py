@@ -151,7 +151,7 @@ class FindCommands:
 
         folder, name = split_arguments(args.words, args.name)
         now = self._session().now() if args.newer or args.older else datetime.now(UTC)
-        request = wanted(name, args.type or "", args.larger, args.newer, now)
+        request = build_request(name, args.type or "", args.larger, args.newer, now)
         if args.older:
             request.older_than = dates.start(args.older, now)
         searched = self._places().folder(folder)
@@ -250,7 +250,7 @@ def split_arguments(words: Sequence[str], name: str | None) -> tuple[str, str]:
     )
 
 
-def wanted(name: str, kind: str, larger_than: int, newer: str | None, now: datetime) -> pb.SearchFilesRequest:
+def build_request(name: str, kind: str, larger_than: int, newer: str | None, now: datetime) -> pb.SearchFilesRequest:
     """Build the search request for the given `find` options. Raises: UsageWrong.
 
     `kind` is the value of --type: file, folder, a key of `TYPES`, a category or a MIME type. `newer` is a date, or an

@@ -238,7 +238,7 @@ class HistoryCommands:
         folder = None if args.undo else self._places().folder(args.path)
         timestamp = "" if args.undo else dates.start(args.to, session.now())
         preview = history.preview_rewind(session, folder, timestamp, reveal=args.reveal, trash_photos=args.trash_photos)
-        rewinding.rewind(session, preview, is_dry_run=args.dry_run, is_sure=args.yes)
+        rewinding.rewind(session, preview, is_dry_run=args.dry_run, is_confirmed=args.yes)
 
     def _versions(self, args: argparse.Namespace) -> None:
         versions = ShellVersions(self._session(), self._places())
@@ -249,7 +249,7 @@ class HistoryCommands:
 
     def _restore_version(self, args: argparse.Namespace) -> None:
         ShellVersions(self._session(), self._places()).restore(
-            args.path, args.number, args.if_version, is_sure=args.yes
+            args.path, args.number, args.if_version, is_confirmed=args.yes
         )
 
     def _remove_versions(self, args: argparse.Namespace) -> None:

@@ -302,7 +302,7 @@ class PayCommands:
         if saved and saved.email.lower() == email.strip().lower():
             return Session(self._gateway, saved.session_token)
         if not self._user.is_interactive:
-            raise SessionEnded.told(
+            raise SessionEnded.with_message(
                 f"This shell isn't signed in as {email}, and it can't ask for a sign-in code in a script."
             )
         return Session(self._gateway, self._sign_in.login(email).session_token)

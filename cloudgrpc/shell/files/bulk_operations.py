@@ -64,4 +64,4 @@ class BulkOperation:
             raise first
         for failure in self._failures:
             print(render.printable(str(failure)), file=sys.stderr)
-        raise type(first).told(f"{len(self._failures)} of {self._made} couldn't be {verb}.")
+        raise type(first).with_message(f"{len(self._failures)} of {self._made} couldn't be {verb}.")

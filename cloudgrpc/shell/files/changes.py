@@ -141,7 +141,7 @@ def _name_taken_error(path: str, is_final: bool) -> CloudError:
     """Return the error for a name conflict. Set `is_final` if --replace wouldn't help, to avoid suggesting it."""
     if is_final:
         return NameTaken(name=path)
-    return NameTaken.told(f"{path} already exists. Add --replace to save the copy as a new version.")
+    return NameTaken.with_message(f"{path} already exists. Add --replace to save the copy as a new version.")
 
 
 def _summarise_copy(copied: pb.CopyFileResponse) -> str:

@@ -27,7 +27,7 @@ class RemoveOptions:
     is_recursive: bool
     is_permanent: bool
     # Whether to delete without asking for confirmation.
-    is_sure: bool
+    is_confirmed: bool
     if_version: int | None
 
 
@@ -39,7 +39,7 @@ class EntryRemover:
     def remove(self, words: Sequence[str], options: RemoveOptions) -> None:
         """Move files and folders to the trash and print how to restore them, or delete them permanently.
 
-        `options` contains the flags of `rm`, where `is_sure` is --yes.
+        `options` contains the flags of `rm`, where `is_confirmed` is --yes.
 
         Raises: a single error covering all failures.
         """
@@ -48,7 +48,11 @@ class EntryRemover:
         if items:
             check_if_version(options.if_version, items)
         tokens: dict[str, str] | None = {}
-        if options.is_permanent and not options.is_sure and needs_confirmation([format_path(place) for place in items]):
+        if (
+            options.is_permanent
+            and not options.is_confirmed
+            and needs_confirmation([format_path(place) for place in items])
+        ):
             if options.is_recursive:
                 items = _without_nested(items)
             tokens = confirm_entries(

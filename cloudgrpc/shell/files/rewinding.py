@@ -26,14 +26,14 @@ SKIPPED_HEADINGS = {
 }
 
 
-def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: bool, is_sure: bool) -> None:
+def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: bool, is_confirmed: bool) -> None:
     """Print a preview, then run the rewind.
 
     Only interactive users are asked to confirm. They're asked again if the preview has become outdated.
     """
     while True:
         try:
-            _rewind_once(session, preview, is_dry_run=is_dry_run, is_sure=is_sure)
+            _rewind_once(session, preview, is_dry_run=is_dry_run, is_confirmed=is_confirmed)
         except PreconditionFailed:
             print("Something changed while you were deciding, so nothing has been rewound yet.")
             preview = history.refresh_rewind_preview(session, preview)
@@ -41,7 +41,7 @@ def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: b
             return
 
 
-def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: bool, is_sure: bool) -> None:
+def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: bool, is_confirmed: bool) -> None:
     for action, heading in (CHANGE_HEADINGS | SKIPPED_HEADINGS).items():
         if preview.counts.get(action):
             _print_changes(preview, action, heading)
@@ -54,7 +54,7 @@ def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_
         return
     if is_dry_run:
         return
-    must_ask = terminal.can_ask() and not is_sure
+    must_ask = terminal.can_ask() and not is_confirmed
     if must_ask and not terminal.confirm_change(f"Rewind to {moment}?"):
         return
 

@@ -87,7 +87,9 @@ class ShellShares:
                 f"{render.printable(', '.join(report.not_mailed))}"
             )
         if report.not_understood:
-            raise InvalidField.told(f"No email address found in: {render.printable('; '.join(report.not_understood))}")
+            raise InvalidField.with_message(
+                f"No email address found in: {render.printable('; '.join(report.not_understood))}"
+            )
 
     def join(self, link: str) -> None:
         place = self._places.by_id(sharing.join(self._session, link))
@@ -225,7 +227,9 @@ def _check_recipient(who: str, path: str) -> None:
 def _reword_email_error(error: InvalidField, who: str) -> CloudError:
     """Reword the gateway's invalid email error to quote the typed address instead of the request field."""
     is_about_address = error.facts.get("field") == "share_with_email"
-    return InvalidField.told(f"{who} {error.reason}.") if is_about_address and "reason" in error.facts else error
+    return (
+        InvalidField.with_message(f"{who} {error.reason}.") if is_about_address and "reason" in error.facts else error
+    )
 
 
 def _validate_token(text: str) -> str:

@@ -56,13 +56,13 @@ class ShellTrash:
     def print_json(self) -> None:
         render.print_json_list(to_json(entry) for entry in self.entries())
 
-    def empty(self, is_sure: bool) -> None:
-        """Empty the user's own trash. At a terminal, ask for confirmation first unless `is_sure` is set.
+    def empty(self, is_confirmed: bool) -> None:
+        """Empty the user's own trash. At a terminal, ask for confirmation first unless `is_confirmed` is set.
 
         Entries with an `owner_email` were deleted from someone else's shared folder, so they stay in the trash.
         """
         empty = partial(history.empty_trash, self._session)
-        if is_sure or not terminal.can_ask():
+        if is_confirmed or not terminal.can_ask():
             emptied: pb.EmptyTrashResponse | None = empty()
         else:
             preview = partial(losses.preview_trash, self._session)
@@ -80,12 +80,16 @@ class ShellTrash:
         else:
             print("The trash is empty.")
 
-    def remove(self, words: Sequence[str], is_sure: bool) -> None:
+    def remove(self, words: Sequence[str], is_confirmed: bool) -> None:
         """Permanently delete items from the trash. Raises: a single error covering all failures."""
         attempts = BulkOperation()
         matches = self.resolve(words, attempts)
         paths = {entry.file_id: format_entry_path(entry) for entry in matches}
-        if not is_sure and needs_confirmation(list(paths.values())) and confirm_entries(self._session, paths) is None:
+        if (
+            not is_confirmed
+            and needs_confirmation(list(paths.values()))
+            and confirm_entries(self._session, paths) is None
+        ):
             print("Nothing was deleted.")
             return
         # Read the trash again, because an older gateway ignores `if_match` and would delete an item that was restored.
@@ -159,7 +163,7 @@ class ShellTrash:
         parent = next((entry.path for entry in entries if path.startswith(f"{name_key(entry.path)}/")), None)
         if parent is None:
             return NotInTrash(name=query)
-        return NotInTrash.told(f"{query} may be inside {parent}, which is in the trash as a single item.")
+        return NotInTrash.with_message(f"{query} may be inside {parent}, which is in the trash as a single item.")
 
     def _total_bytes(self) -> int:
         return storage_usage(self._session).trash_bytes

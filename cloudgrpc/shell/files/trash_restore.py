@@ -34,7 +34,7 @@ class RestoreOptions:
     name: str = ""
     # Whether to fall back to an unused name if the name is taken, and to the root folder if the folder no longer
     # exists.
-    is_anyway: bool = False
+    ignores_warnings: bool = False
 
 
 class TrashRestorer:
@@ -66,7 +66,7 @@ class TrashRestorer:
                 "history"
             )
         if result.failed:
-            raise PathTooLong.told(
+            raise PathTooLong.with_message(
                 f"Couldn't restore {format_item_count(result.failed)} from the trash because the path would be too "
                 "long."
             )
@@ -78,7 +78,9 @@ class TrashRestorer:
         """
         while True:
             try:
-                path = history.restore(self._session, entry.file_id, options.folder, options.name, options.is_anyway)
+                path = history.restore(
+                    self._session, entry.file_id, options.folder, options.name, options.ignores_warnings
+                )
             except (NameTaken, PlaceGone) as error:
                 new_options = self._ask_for_target(entry, options, error)
             else:
@@ -103,7 +105,7 @@ class TrashRestorer:
         manual = "restore it with a different name" if is_taken else "restore it to a different folder"
         choice = terminal.choose(str(error), [automatic, manual, "leave it in the trash"])
         if choice == 0:
-            return replace(options, is_anyway=True)
+            return replace(options, ignores_warnings=True)
         prompt = "New name: " if is_taken else "Folder: "
         answer = terminal.ask(prompt) if choice == 1 else ""
         if not answer:
@@ -112,7 +114,7 @@ class TrashRestorer:
 
 
 def _name_taken_error(name: str) -> CloudError:
-    return NameTaken.told(
+    return NameTaken.with_message(
         f"{name} already exists. Add --anyway to restore it with an unused name, or --as NAME to choose one."
     )
 

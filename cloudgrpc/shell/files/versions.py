@@ -38,11 +38,11 @@ class ShellVersions:
             _version_to_json(version) for version in history.list_versions(self._session, self._find_file(path))
         )
 
-    def restore(self, path_or_id: str, number: int, if_version: int | None, *, is_sure: bool) -> None:
+    def restore(self, path_or_id: str, number: int, if_version: int | None, *, is_confirmed: bool) -> None:
         """Restore a version. At a terminal, ask first if a link or share would expose it for the first time."""
         file = self._find_file(path_or_id)
         path = render.printable(file.path)
-        if not is_sure and terminal.can_ask() and self._is_unpublished(file, number):
+        if not is_confirmed and terminal.can_ask() and self._is_unpublished(file, number):
             question = (
                 f"People who can access {path} through a link or share will see version {number} for the first time. "
                 "Restore it?"
@@ -65,12 +65,12 @@ class ShellVersions:
                 print(f"Permanently deleted version {number} of {render.printable(file.path)}.")
         attempts.finish("deleted")
 
-    def remove_previous(self, path: str, is_sure: bool) -> None:
+    def remove_previous(self, path: str, is_confirmed: bool) -> None:
         """Permanently delete the previous versions of a file, or of every file under a folder."""
         place = self._places.find(path)
         scope = f"{'in' if place.is_folder else 'of'} {render.printable(place.path)}"
         delete = partial(history.delete_previous_versions, self._session, place)
-        if is_sure or not terminal.can_ask():
+        if is_confirmed or not terminal.can_ask():
             deleted: pb.DeleteOlderVersionsResponse | None = delete()
         else:
             preview = partial(losses.preview_previous_versions, self._session, place)

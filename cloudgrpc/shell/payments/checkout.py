@@ -61,7 +61,7 @@ class PurchaseOptions:
     provider: str | None
     phone: str | None
     # Whether to buy without asking for confirmation.
-    is_sure: bool
+    is_confirmed: bool
     quantity: int = 1
     # The payment number to send a transfer to, or its name.
     place: str | None = None
@@ -82,7 +82,7 @@ class PurchaseOptions:
                 missing.append(f"--to (one of {', '.join(repr(place.name) for place in offer.places)})")
         elif self.phone is None and self.place is None:
             missing.append("--phone (the mobile number to charge)")
-        if not self.is_sure:
+        if not self.is_confirmed:
             missing.append("--yes (to skip confirmation)")
         if missing:
             raise UsageWrong(reason=f"can't prompt for input without a terminal; add {' and '.join(missing)}")
@@ -140,7 +140,7 @@ class Checkout:
         charged = (
             f"{format_money(tier.amount_xaf, tier.currency)} will be charged to {phone} ({network_name(provider)})."
         )
-        if options.is_sure:
+        if options.is_confirmed:
             self._user.tell(charged)
         elif not terminal.confirm(f"{charged} Continue?"):
             raise PurchaseCancelled
@@ -251,12 +251,12 @@ def build_renewal_options(offer: pb.GetStorageTiersResponse, options: PurchaseOp
     if place is None and options.phone is None and options.provider is None:
         place = next((number.name for number in offer.places if number.name == plan.place_name), None)
     if place is not None:
-        return PurchaseOptions(plan.tier_id, None, None, options.is_sure, plan.quantity, place)
+        return PurchaseOptions(plan.tier_id, None, None, options.is_confirmed, plan.quantity, place)
     provider = options.provider
     if options.phone is None and provider is None:
         provider = next((key for key, name in PROVIDERS.items() if name == plan.provider), None)
     phone = options.phone or plan.phone_number or None
-    return PurchaseOptions(plan.tier_id, provider, phone, options.is_sure, plan.quantity)
+    return PurchaseOptions(plan.tier_id, provider, phone, options.is_confirmed, plan.quantity)
 
 
 def parse_tier_choice(offer: pb.GetStorageTiersResponse, typed: str) -> pb.StorageTier:

@@ -86,9 +86,9 @@ def raise_unless_paid(payment: pb.PaymentRecord) -> None:
     Raises: PaymentRefused, PaymentEnded, PaymentUnclear, PaymentPending.
     """
     if payment.status == PaymentState.FAILED:
-        raise PaymentRefused.told(f"Payment {short(payment)}: {payment.message}")
+        raise PaymentRefused.with_message(f"Payment {short(payment)}: {payment.message}")
     if payment.status in {PaymentState.CANCELLED, PaymentState.REFUNDED}:
-        raise PaymentEnded.told(f"Payment {short(payment)}: {payment.message}")
+        raise PaymentEnded.with_message(f"Payment {short(payment)}: {payment.message}")
     if payment.status in OPEN:
         raise PaymentUnclear(short=short(payment)) if payment.is_unclear else _pending_error(payment)
 
@@ -102,4 +102,4 @@ def _pending_error(payment: pb.PaymentRecord) -> PaymentPending:
         message = f"Payment {short_id} hasn't been confirmed yet. Once it has, get the gift link with: pay gift"
     else:
         return PaymentPending(short=short_id)
-    return PaymentPending.told(message, {"short": short_id})
+    return PaymentPending.with_message(message, {"short": short_id})

@@ -47,7 +47,7 @@ class PurchaseFlow:
             return
         is_transfer = started.mode == TRANSFER
         if is_transfer:
-            started = self._continue_transfer(started, may_ask=not options.is_sure)
+            started = self._continue_transfer(started, may_ask=not options.is_confirmed)
         elif started.status == PaymentState.PROCESSING:
             self._user.tell(receipt.UNCLEAR_MESSAGE if started.is_unclear else receipt.confirmation_message(started))
         # Don't wait for a transfer, because the admin may take hours to confirm it.
@@ -161,6 +161,6 @@ def show_gift(voucher: pb.IssueGiftVoucherResponse) -> None:
 
 def _can_replace(payment: pb.PaymentRecord, options: PurchaseOptions) -> bool:
     """Return whether to offer to cancel a pending payment. --yes authorises one charge, never a second."""
-    if options.is_sure or not terminal.can_ask():
+    if options.is_confirmed or not terminal.can_ask():
         return False
     return options.phone is None or mask(normalise(options.phone)) != payment.phone_number

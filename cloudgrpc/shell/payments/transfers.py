@@ -72,7 +72,7 @@ def find_order_to_claim(payments: PaymentClient) -> str:
     orders = [payment for payment in unsettled if payment.status == PaymentState.PENDING]
     candidates = orders or unsettled
     if not candidates:
-        raise PaymentUnknown.told(
+        raise PaymentUnknown.with_message(
             "You don't have any orders waiting for a transaction ID. To place an order, run: pay buy"
         )
     if len(candidates) > 1:

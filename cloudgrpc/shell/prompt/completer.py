@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.address import SHARED
 from cloudgrpc.client.history import trash_pages
 from cloudgrpc.client.payments import PaymentClient, tiers
-from cloudgrpc.client.places import PAGE, natural_key, sure_start
+from cloudgrpc.client.places import PAGE, get_literal_prefix, natural_key
 from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.errors import CloudError
@@ -299,9 +299,9 @@ def _list_by_prefix(places: Places, folder: RemotePlace, start: str) -> Iterator
     if first := next(exact, None):
         yield first
         yield from exact
-    elif sure_start(start) != start:
+    elif get_literal_prefix(start) != start:
         # Only request one page, because the user is waiting.
-        similar = islice(places.children(folder, sure_start(start)), PAGE)
+        similar = islice(places.children(folder, get_literal_prefix(start)), PAGE)
         yield from (place for place in similar if loose_key(place.name).startswith(loose_key(start)))
 
 

@@ -85,7 +85,7 @@ class ShellPrompt(cmd2.Cmd):
         # duplicate.
         self.sigint_handler = debounce_signal(self.sigint_handler)  # type: ignore[method-assign]
         self.termination_signal_handler = debounce_signal(self.termination_signal_handler)  # type: ignore[method-assign]
-        self._completer = Completer(shell.commands, lambda: shell.places(is_patient=False))
+        self._completer = Completer(shell.commands, lambda: shell.places(waits_for_connection=False))
         self.statement_parser = CommandLineParser()
         self._refresh_prompt_text()
         self._replace_commands()

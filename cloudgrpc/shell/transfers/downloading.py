@@ -34,7 +34,7 @@ from cloudgrpc.shell.transfers.outcomes import (
     print_note,
     raise_failures,
 )
-from cloudgrpc.shell.transfers.resume_hints import format_command, format_resume_hint, resumable
+from cloudgrpc.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
 from cloudgrpc.system.files import HAS_LINKS, SEPARATORS
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.progress_bar import metered
@@ -84,9 +84,9 @@ class DownloadCommand:
         if len(items) > 1 or items[0].is_folder:
             if output_path == STDOUT:
                 raise UsageWrong(reason="only one file can be written to stdout")
-            # If the download is interrupted, `resumable` tells the user what was saved and that `command` will resume
-            # it.
-            with resumable(self._transfers, command, goes_on=True):
+            # If the download is interrupted, `explain_how_to_resume` tells the user what was saved and that `command`
+            # will resume it.
+            with explain_how_to_resume(self._transfers, command, is_resumable=True):
                 self._download_many(items, target)
             return
         if self._excludes.matches(PurePosixPath(items[0].name), PurePosixPath(), is_folder=False):
@@ -99,7 +99,7 @@ class DownloadCommand:
         elif self._options.range:
             self._download_range(items[0], target)
         else:
-            with resumable(self._transfers, command):
+            with explain_how_to_resume(self._transfers, command):
                 self._download_one(items[0], target)
 
     def _split_output(self, words: Sequence[str], output: str | None) -> tuple[Sequence[str], str]:
@@ -249,10 +249,14 @@ class DownloadCommand:
 
     def _compare(self, tree: RemoteTree) -> tuple[list[RemoteEntry], list[RemoteEntry]]:
         """Split the files into those that already exist locally with the same content, and the rest."""
-        behind_links = tree.behind_links()
+        list_folders_behind_links = tree.list_folders_behind_links()
         to_compare = []
         for entry in tree.files:
-            if not entry.is_different and os.path.lexists(entry.path) and entry.path.parent not in behind_links:
+            if (
+                not entry.is_different
+                and os.path.lexists(entry.path)
+                and entry.path.parent not in list_folders_behind_links
+            ):
                 to_compare.append(entry)
 
         equal_by_path = {}
@@ -273,7 +277,7 @@ class DownloadCommand:
         overwriting = DownloadConflictResolver(
             self._options.existing, (entry.path for entry in (*tree.folders, *tree.files))
         )
-        blocked = tree.behind_links()
+        blocked = tree.list_folders_behind_links()
         wanted = []
         for entry in files:
             if blocked and entry.path.parent in blocked:

@@ -76,4 +76,4 @@ def raise_failures(failures: Sequence[CloudError], words: str, resume_hint: str 
         return
     for failure in failures:
         print_note(str(failure))
-    raise type(failures[0]).told(f"{words}; {resume_hint}." if resume_hint else f"{words}.")
+    raise type(failures[0]).with_message(f"{words}; {resume_hint}." if resume_hint else f"{words}.")

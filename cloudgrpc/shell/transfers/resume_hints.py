@@ -21,12 +21,14 @@ SAME_COMMAND = "the same command"
 
 
 @contextmanager
-def resumable(transfers: Transfers, command: str, how: str = SAME_COMMAND, *, goes_on: bool = False) -> Iterator[None]:
+def explain_how_to_resume(
+    transfers: Transfers, command: str, how: str = SAME_COMMAND, *, is_resumable: bool = False
+) -> Iterator[None]:
     """Tell the user what was saved and how to resume if the block's transfers fail or are interrupted.
 
     `command` is the command line that resumes the transfers, shown after Ctrl-C. `how` is a short description of that
-    command for error messages. If `goes_on` is set, `command` is shown even if no file was partly transferred, because
-    running it again skips finished files.
+    command for error messages. If `is_resumable` is set, `command` is shown even if no file was partly transferred,
+    because running it again skips finished files.
 
     Raises: TransferStopped on Ctrl-C, or KeyboardInterrupt if there's nothing to resume. Other errors are re-raised
     with a note about what was saved added to the message.
@@ -35,14 +37,14 @@ def resumable(transfers: Transfers, command: str, how: str = SAME_COMMAND, *, go
         yield
     except KeyboardInterrupt:
         kept = _describe_saved_progress(transfers)
-        if not kept and not goes_on:
+        if not kept and not is_resumable:
             raise
         raise TransferStopped(kept=kept or "completed files have been kept", command=command) from None
     except CloudError as error:
         hint = format_resume_hint(transfers, how)
         if not hint:
             raise
-        raise error.told(f"{str(error).rstrip('.')}; {hint}.", error.facts) from error
+        raise error.with_message(f"{str(error).rstrip('.')}; {hint}.", error.facts) from error
 
 
 def format_resume_hint(transfers: Transfers, how: str = SAME_COMMAND) -> str:

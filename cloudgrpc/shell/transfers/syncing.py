@@ -14,13 +14,13 @@ from cloudgrpc.client.address import SHARED
 from cloudgrpc.client.transfers.attributes import (
     supports_attributes,
 )
-from cloudgrpc.client.transfers.sync import Done, Down, Up, carry_out, compared, doubts, left_out_words, would_empty
+from cloudgrpc.client.transfers.sync import Done, Down, Up, compared, doubts, left_out_words, run_sync, would_empty
 from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
 from cloudgrpc.core.files.sync import SyncAction, SyncItemKind
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import LocalFile, SyncClash, UsageWrong
 from cloudgrpc.shell.transfers.outcomes import describe_totals, raise_failures
-from cloudgrpc.shell.transfers.resume_hints import format_command, format_resume_hint, resumable
+from cloudgrpc.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.progress_bar import metered
 
@@ -52,7 +52,7 @@ class SyncOptions:
     # Whether to read local files even if their digests are cached.
     is_checking: bool = False
     # Whether to delete files in the target even if the source is empty.
-    is_sure: bool = False
+    is_confirmed: bool = False
     is_json: bool = False
 
 
@@ -94,9 +94,9 @@ class SyncCommand:
         for step in comparison.steps:
             if step.action in {SyncAction.CLASH, SyncAction.LEAVE}:
                 print(_format_step(way, step), file=sys.stderr)
-        with resumable(self._transfers, self._build_resume_command(source, target), goes_on=True):
+        with explain_how_to_resume(self._transfers, self._build_resume_command(source, target), is_resumable=True):
             started = time.monotonic()
-            done = carry_out(way, comparison, metered)
+            done = run_sync(way, comparison, metered)
         if self._options.is_json:
             render.print_json(self._to_json((source, target), way, comparison, done))
         else:
@@ -140,7 +140,8 @@ class SyncCommand:
             comparison = compared(way, meter, to_hash, is_deleting=self._options.is_deleting)
         if not self._keeps_attributes:
             comparison.steps = [step for step in comparison.steps if step.action is not SyncAction.UPDATE]
-        if self._options.is_deleting and would_empty(way) and not (self._options.is_sure or self._options.is_dry):
+        may_empty_target = self._options.is_confirmed or self._options.is_dry
+        if self._options.is_deleting and would_empty(way) and not may_empty_target:
             reason = (
                 f"{way.source.path} is empty, so --delete would delete everything in {way.target.path}; add --yes to "
                 "confirm"
@@ -207,7 +208,7 @@ class SyncCommand:
     def _build_resume_command(self, source: str, target: str) -> str:
         """Return the command line that resumes this sync."""
         options = ["--delete"] if self._options.is_deleting else []
-        options += ["--yes"] if self._options.is_sure else []
+        options += ["--yes"] if self._options.is_confirmed else []
         return format_command("sync", options + self._common.words(), [source, target])
 
 

@@ -103,7 +103,7 @@ class UploadArguments:
             return self._places.find(arg)
         except Missing as error:
             if ID.fullmatch(arg) or self._places.address(arg).is_shared:
-                raise Missing.told(f"{arg} is {reason}.") from error
+                raise Missing.with_message(f"{arg} is {reason}.") from error
             raise FolderUnknown(path=arg, reason=reason, folder=render.printable(shell_quote(arg))) from error
 
     def _expand_pattern(self, arg: str) -> list[str]:

@@ -30,7 +30,7 @@ from cloudgrpc.shell.transfers.outcomes import (
     raise_failures,
     warn_file_grew,
 )
-from cloudgrpc.shell.transfers.resume_hints import format_command, format_resume_hint, resumable
+from cloudgrpc.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
 from cloudgrpc.shell.transfers.upload_arguments import STDIN, UploadArguments
 from cloudgrpc.system import console
 from cloudgrpc.terminal import render
@@ -98,10 +98,13 @@ class UploadCommand:
             else self._build_resume_command(words, to)
         )
         if not is_single or self._excludes.matches(Path(local[0].name), Path(), is_folder=False):
-            with resumable(self._transfers, command, RESUME_FLAG, goes_on=True):
+            with explain_how_to_resume(self._transfers, command, RESUME_FLAG, is_resumable=True):
                 self._upload_many(local, target)
             return
-        with resumable(self._transfers, command, RESUME_FLAG), self._open_source(paths[0], target) as source:
+        with (
+            explain_how_to_resume(self._transfers, command, RESUME_FLAG),
+            self._open_source(paths[0], target) as source,
+        ):
             self._upload_one(source, target)
 
     def _check_stdin(self, paths: Sequence[str]) -> None:

@@ -127,9 +127,9 @@ def test_tier_is_chosen_by_number_or_id() -> None:
 
 def test_usage_error_lists_all_missing_purchase_options() -> None:
     with pytest.raises(UsageWrong) as caught:
-        PurchaseOptions(None, None, None, is_sure=False).check(OFFERS)
+        PurchaseOptions(None, None, None, is_confirmed=False).check(OFFERS)
     assert [option for option in ("--tier", "starter", "--phone", "--yes") if option not in str(caught.value)] == []
-    PurchaseOptions("starter", None, "670000001", is_sure=True).check(OFFERS)
+    PurchaseOptions("starter", None, "670000001", is_confirmed=True).check(OFFERS)
 
 
 def test_mobile_network_is_detected_from_number() -> None:

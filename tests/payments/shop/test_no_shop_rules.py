@@ -28,8 +28,8 @@ def is_payment_error(kind):
 def format_like_shell(kind, **facts):
     error = kind(**facts)
     if isinstance(error, errors.Limit) and error.is_of_quota:
-        error.refer_to_operator(FAMILY.admin_contact)
-    arrived = rpc.reported_error(error.code, error.status, str(error), "the gateway", rpc.facts_of(error))
+        error.suggest_asking_admin(FAMILY.admin_contact)
+    arrived = rpc.reported_error(error.code, error.status, str(error), "the gateway", rpc.encode_facts(error))
     return f"{arrived}\n{arrived.advice}"
 
 

@@ -246,7 +246,7 @@ def begin_purchase(flaky: Flaky) -> pb.InitiatePaymentResponse:
     offers = pb.GetStorageTiersResponse(mode="production")
     try:
         with Gateway(f"{HOST}:{port}") as gateway:
-            options = PurchaseOptions("basic", None, INSTANT, is_sure=True)
+            options = PurchaseOptions("basic", None, INSTANT, is_confirmed=True)
             return Checkout(Session(gateway, "token"), StdinPrompts()).begin(
                 offers, pb.StorageTier(tier_id="basic"), options
             )

@@ -171,7 +171,7 @@ def test_balance_step_needs_balance_and_allows_fee_on_either_side():
 def test_statement_verifies_all_its_steps_and_duplicate_sms_is_not_held():
     steps = [step("first", 0, 100, NOW), step("after a gap", 300, 400, NOW + 1)]
     balance = RunningBalance(waiting=list(steps))
-    assert keys(balance.vouch_for(["first", "after a gap"])) == ["first", "after a gap"]
+    assert keys(balance.trust_balances(["first", "after a gap"])) == ["first", "after a gap"]
     balance.add(steps[-1:])
     assert not balance.waiting
 
@@ -180,7 +180,7 @@ def test_early_guess_or_old_confirmation_does_not_change_trusted_balance():
     balance = RunningBalance(trusted=step("first", 0, 100, NOW))
     assert keys(balance.add([step("guess", 100, 600, NOW - REORDERING_US - 1)])) == []
     assert keys(balance.add([step("old", 40, 50, NOW - DAY_US)])) == []
-    assert keys(balance.vouch_for(["old"])) == ["old"]
+    assert keys(balance.trust_balances(["old"])) == ["old"]
     assert keys(balance.add([step("reordered", 100, 200, NOW - REORDERING_US)])) == ["reordered"]
     assert keys(balance.add([step("next", 200, 300, NOW)])) == ["next"]
 

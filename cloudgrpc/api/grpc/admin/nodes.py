@@ -17,15 +17,15 @@ if TYPE_CHECKING:
 
 @dataclass(kw_only=True)
 class AdminNodes:
-    node_care: NodeAdmin
+    node_admin: NodeAdmin
     overviews: StatusCollector
 
     async def DrainNode(self, request: pb.DrainNodeRequest, operator: AdminIdentity) -> pb.DrainNodeResponse:
-        draining = await self.node_care.drain(operator, request.node_id, is_back=request.undrain)
+        draining = await self.node_admin.drain(operator, request.node_id, should_undrain=request.undrain)
         node = await self.overviews.node(request.node_id)
         return pb.DrainNodeResponse(
             success=True,
-            message=_drain_message(request.node_id, draining, is_back=request.undrain),
+            message=_drain_message(request.node_id, draining, should_undrain=request.undrain),
             node=views.node_info(node) if node else None,
             copies_wanted=draining.copies_wanted,
             copies_before=draining.copies_before,
@@ -34,7 +34,7 @@ class AdminNodes:
     async def ChangeNode(self, request: pb.ChangeNodeRequest, operator: AdminIdentity) -> pb.ChangeNodeResponse:
         limit_bytes = request.limit_bytes if request.HasField("limit_bytes") else None
         upgrade = request.upgrade if request.HasField("upgrade") else None
-        await self.node_care.change(operator, request.node_id, limit_bytes, trusts=request.trust, upgrade=upgrade)
+        await self.node_admin.change(operator, request.node_id, limit_bytes, trusts=request.trust, upgrade=upgrade)
         node = await self.overviews.node(request.node_id)
         return pb.ChangeNodeResponse(
             success=True, message=f"{request.node_id} was updated.", node=views.node_info(node) if node else None
@@ -43,9 +43,9 @@ class AdminNodes:
     async def RemoveNode(self, request: pb.RemoveNodeRequest, operator: AdminIdentity) -> pb.RemoveNodeResponse:
         """Remove a node, or with `dry_run` only report what would be lost. `lost` allows a non-empty node."""
         if request.dry_run:
-            loss = await self.node_care.calculate_loss(request.node_id, is_lost=request.lost)
+            loss = await self.node_admin.calculate_loss(request.node_id, is_lost=request.lost)
         else:
-            loss = await self.node_care.remove(operator, request.node_id, is_lost=request.lost)
+            loss = await self.node_admin.remove(operator, request.node_id, is_lost=request.lost)
         return pb.RemoveNodeResponse(
             success=True,
             message=_loss_message(request.node_id, loss, is_dry=request.dry_run),
@@ -56,7 +56,7 @@ class AdminNodes:
         )
 
     async def StartRepair(self, request: pb.StartRepairRequest, operator: AdminIdentity) -> pb.StartRepairResponse:
-        missing, lost = await self.node_care.repair(operator, is_now=request.now)
+        missing, lost = await self.node_admin.repair(operator, is_immediate=request.now)
         return pb.StartRepairResponse(
             success=True,
             message=f"Chunks with too few copies: {missing}. Chunks with no intact copy: {lost}.",
@@ -65,14 +65,14 @@ class AdminNodes:
         )
 
     async def StartScrub(self, request: pb.StartScrubRequest, operator: AdminIdentity) -> pb.StartScrubResponse:
-        node_ids = await self.node_care.scrub(operator, request.node_id)
+        node_ids = await self.node_admin.scrub(operator, request.node_id)
         return pb.StartScrubResponse(
             success=True, message=f"Scrub requested for {', '.join(node_ids) or 'no nodes'}.", node_ids=node_ids
         )
 
 
-def _drain_message(node_id: str, draining: DrainResult, *, is_back: bool) -> str:
-    if is_back:
+def _drain_message(node_id: str, draining: DrainResult, *, should_undrain: bool) -> str:
+    if should_undrain:
         return f"{node_id} will receive new chunks again." if draining.is_new else f"{node_id} wasn't being drained."
     message = (
         f"{node_id} won't receive new chunks. {draining.copies_left} copies still need to be moved to other nodes."

@@ -22,24 +22,24 @@ if TYPE_CHECKING:
 @dataclass(kw_only=True)
 class AdminUsers:
     overviews: StatusCollector
-    people: UserAdmin
+    user_admin: UserAdmin
     imports: ImportSessions
-    operator_links: SignInLinks
+    sign_in_links: SignInLinks
 
     async def ListAllUsers(self, request: pb.ListUsersRequest, _admin: AdminIdentity) -> pb.ListUsersResponse:
-        users, token = await self.people.list(request.search, request.page_size, request.page_token)
+        users, token = await self.user_admin.list(request.search, request.page_size, request.page_token)
         reply = pb.ListUsersResponse(success=True, users=map(views.user_info, users), next_page_token=token)
         if reply.ByteSize() > rpc.MESSAGE_BYTES:
             raise ListTooLong
         return reply
 
     async def GetUserDetails(self, request: pb.UserDetailsRequest, _admin: AdminIdentity) -> pb.UserDetailsResponse:
-        return views.user_details(await self.people.get_details(request.user_id))
+        return views.user_details(await self.user_admin.get_details(request.user_id))
 
     async def SetQuota(self, request: pb.SetQuotaRequest, operator: AdminIdentity) -> pb.SetQuotaResponse:
         expected = request.expected_bytes if request.HasField("expected_bytes") else None
         quota_bytes = None if request.follows_disks else request.quota_bytes
-        changed = await self.people.set_quota(request.user, quota_bytes, expected, operator)
+        changed = await self.user_admin.set_quota(request.user, quota_bytes, expected, operator)
         user = views.user_info(changed.user)
         return pb.SetQuotaResponse(
             success=True,
@@ -47,23 +47,23 @@ class AdminUsers:
             user=user,
             promised_bytes=changed.promised_bytes,
             promisable_bytes=changed.promisable_bytes,
-            has_shared_space=self.people.has_shared_space,
+            has_shared_space=self.user_admin.has_shared_space,
         )
 
     async def SetUserDisabled(
         self, request: pb.SetUserDisabledRequest, operator: AdminIdentity
     ) -> pb.SetUserDisabledResponse:
         if request.disabled:
-            user = views.user_info(await self.people.disable(request.user, request.reason, operator))
+            user = views.user_info(await self.user_admin.disable(request.user, request.reason, operator))
             message = f"{user.email} has been signed out everywhere and can no longer sign in."
         else:
-            user = views.user_info(await self.people.enable(request.user, operator))
+            user = views.user_info(await self.user_admin.enable(request.user, operator))
             message = f"{user.email} can now sign in."
         return pb.SetUserDisabledResponse(success=True, message=message, user=user)
 
     async def CreateUser(self, request: pb.CreateUserRequest, operator: AdminIdentity) -> pb.CreateUserResponse:
         quota = request.quota_bytes if request.HasField("quota_bytes") else None
-        user = await self.people.create(request.email, request.full_name, quota, operator, notify=request.notify)
+        user = await self.user_admin.create(request.email, request.full_name, quota, operator, notify=request.notify)
         return pb.CreateUserResponse(success=True, user=views.user_info(user))
 
     async def BeginImport(self, request: pb.BeginImportRequest, operator: AdminIdentity) -> pb.BeginImportResponse:
@@ -73,7 +73,7 @@ class AdminUsers:
     async def MakeSignInLink(
         self, request: pb.MakeSignInLinkRequest, operator: AdminIdentity
     ) -> pb.MakeSignInLinkResponse:
-        link = await self.operator_links.create(request.email, request.full_name, operator)
+        link = await self.sign_in_links.create(request.email, request.full_name, operator)
         return pb.MakeSignInLinkResponse(
             success=True,
             email=link.email,
@@ -85,9 +85,9 @@ class AdminUsers:
         )
 
     async def RenameUser(self, request: pb.RenameUserRequest, operator: AdminIdentity) -> pb.RenameUserResponse:
-        user = await self.people.rename(request.user, request.full_name, request.new_email, operator)
+        user = await self.user_admin.rename(request.user, request.full_name, request.new_email, operator)
         return pb.RenameUserResponse(success=True, user=views.user_info(user))
 
     async def RemoveUser(self, request: pb.RemoveUserRequest, operator: AdminIdentity) -> pb.RemoveUserResponse:
-        await self.people.remove(request.user, request.confirmation, operator, request.if_match)
+        await self.user_admin.remove(request.user, request.confirmation, operator, request.if_match)
         return pb.RemoveUserResponse(success=True)

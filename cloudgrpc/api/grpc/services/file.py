@@ -120,7 +120,8 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
         )
         if change_token and change_token == request.known_stamp:
             return pb.ListFilesResponse(success=True, stamp=change_token)
-        if request.is_brief and request.page_size and not (request.include_deleted or request.name_prefix):
+        needs_full_listing = request.include_deleted or request.name_prefix
+        if request.is_brief and request.page_size and not needs_full_listing:
             brief, token = await self._files.list_brief(
                 caller, folder_id, request.page_size, request.page_token, is_natural=request.natural_order
             )

@@ -42,4 +42,4 @@ def check_prices(request: CurrencyAwareRequest, currency: str) -> None:
     Raises: SessionNeeded, with the message of CurrencyUnsupported.
     """
     if currency != DEFAULT_CURRENCY and is_old_shell(request):
-        raise SessionNeeded.told(str(CurrencyUnsupported(currency=currency)))
+        raise SessionNeeded.with_message(str(CurrencyUnsupported(currency=currency)))

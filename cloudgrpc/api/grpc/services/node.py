@@ -89,7 +89,7 @@ class NodeService(NodeServiceServicer):
             metrics_address=request.metrics_address,
             machine=request.clock_id,
         )
-        await self._cluster_choice.consider(request.cluster_id, registration.instance_id)
+        await self._cluster_choice.consider_node(request.cluster_id, registration.instance_id)
         pool, way = await self._nodes.register(registration, request.cluster_id, opens_tunnels=request.opens_tunnels)
         await self._upgrades.handle_report(request.node_id, _parse_upgrade_report(request.program))
         return pb.RegisterNodeResponse(

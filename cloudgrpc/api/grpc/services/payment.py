@@ -49,7 +49,9 @@ class PaymentService:
             return response
         offering = await self._payments.get_overview(caller, min(max(0, request.waiting_bytes), 1 << 60))
         response.tiers.extend(
-            _tier(offer, offering.bought.get(offer.tier_id, 0), offering.under_way.get(offer.tier_id, ""))
+            _tier(
+                offer, offering.purchase_counts.get(offer.tier_id, 0), offering.open_payment_ids.get(offer.tier_id, "")
+            )
             for offer in offering.offers
         )
         if settings.sells:

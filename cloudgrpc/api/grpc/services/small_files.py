@@ -55,7 +55,7 @@ def downloaded_file(file: File, content: bytes) -> pb.DownloadedFile:
 def upload_outcome(result: UploadResult | CloudError) -> pb.UploadOutcome:
     if isinstance(result, CloudError):
         return pb.UploadOutcome(
-            error_code=result.code, status=result.status, message=rpc.short(str(result)), facts=rpc.facts_of(result)
+            error_code=result.code, status=result.status, message=rpc.short(str(result)), facts=rpc.encode_facts(result)
         )
     return pb.UploadOutcome(
         file_id=result.file_id, chunks_stored=result.chunks_stored, checksum=result.digest, version=result.version

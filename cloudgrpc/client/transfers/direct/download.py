@@ -60,7 +60,7 @@ class DirectDownload:
         """
         threads = ThreadPoolExecutor(MAX_CONCURRENT_CHUNKS, thread_name_prefix="fetch")
         try:
-            with calls.under_way(self._connections):
+            with calls.track_call(self._connections):
                 for chunk in self._iter_chunks(threads, offset, end):
                     wanted = chunk[offset % CHUNK_BYTES :][: end - offset]
                     for start in range(0, len(wanted), piece_bytes):

@@ -69,7 +69,7 @@ class DirectUpload:
         self._running: dict[Future[pb.ChunkReceipts], _OutgoingChunk] = {}
         self._plain = memoryview(LargeBuffer(CHUNK_BYTES))
         self._buffers: list[memoryview] = []
-        self._at_once = 1
+        self._concurrency = 1
 
     def run(self, calls: Calls, positions: range) -> bool:
         """Send the chunks at `positions`, and return whether the gateway recorded all of them.
@@ -84,13 +84,13 @@ class DirectUpload:
             # NotOffered means that requests now reach an older gateway, which doesn't support direct uploads.
             suppress(NotOffered),
             ThreadPoolExecutor(MAX_CONCURRENT_CHUNKS, thread_name_prefix="send") as threads,
-            calls.under_way(self._connections),
-            calls.under_way(self._receipts),
+            calls.track_call(self._connections),
+            calls.track_call(self._receipts),
         ):
             for seal, chunk in self._iter_tickets(positions):
                 sending = self._encrypt(seal, chunk)
                 self._running[threads.submit(self._send, sending)] = sending
-                while len(self._running) >= self._at_once:
+                while len(self._running) >= self._concurrency:
                     self._collect()
             while self._running:
                 self._collect()
@@ -117,7 +117,9 @@ class DirectUpload:
                     session_token=self._session.token,
                     upload_id=self._upload_id,
                     first=position,
-                    count=min(PAGE_CHUNKS if self._at_once > 1 else MAX_CONCURRENT_CHUNKS, positions.stop - position),
+                    count=min(
+                        PAGE_CHUNKS if self._concurrency > 1 else MAX_CONCURRENT_CHUNKS, positions.stop - position
+                    ),
                     avoided_node_ids=self._session.gateway.node_reach.skipped_node_ids,
                 )
                 reply = self._session.gateway.call(self._session.gateway.direct.GetUploadTickets, request)
@@ -168,6 +170,6 @@ class DirectUpload:
         for future in done:
             sending = self._running.pop(future)
             self._buffers.append(sending.buffer)
-            self._at_once = MAX_CONCURRENT_CHUNKS if time.monotonic() - sending.began < SLOW_CHUNK_S else 1
+            self._concurrency = MAX_CONCURRENT_CHUNKS if time.monotonic() - sending.began < SLOW_CHUNK_S else 1
             self._receipts.add(future.result())
         self._receipts.send_if_due()

@@ -172,7 +172,7 @@ class BalanceDrop(Struct, frozen=True):
 class RunningBalance(Struct):
     """An account's last trusted step, its recent verified steps, and the steps that don't match yet.
 
-    `add` and `vouch_for` return the newly verified steps, in order.
+    `add` and `trust_balances` return the newly verified steps, in order.
     """
 
     trusted: BalanceChange | None = None
@@ -196,11 +196,11 @@ class RunningBalance(Struct):
         layout_ids = {step.layout_id for step in known}
         new = [step if step.layout_id in layout_ids else replace(step, layout="") for step in alternatives]
         new = [step for step in new if step not in known]
-        misfits = {step.sms_id for step in self.waiting if not step.is_excused}
-        if not misfits:
+        inconsistent_ids = {step.sms_id for step in self.waiting if not step.is_excused}
+        if not inconsistent_ids:
             new = self._allow_unnamed_fee(new)
         self.waiting = [*self.waiting, *new][-MAX_WAITING_STEPS:]
-        return self._extend_chain(self.trusted) if self.trusted and len(misfits) < MAX_MISFITS else []
+        return self._extend_chain(self.trusted) if self.trusted and len(inconsistent_ids) < MAX_MISFITS else []
 
     def _allow_unnamed_fee(self, alternatives: list[BalanceChange]) -> list[BalanceChange]:
         """Make the most likely debit fit the trusted balance, if only a small fee is missing.
@@ -216,7 +216,9 @@ class RunningBalance(Struct):
             return [replace(debit, before=frozenset([trusted.after]), unnamed_fee=fee)]
         return alternatives
 
-    def vouch_for(self, transaction_keys: Collection[str], learned_ids: Collection[str] = ()) -> list[BalanceChange]:
+    def trust_balances(
+        self, transaction_keys: Collection[str], learned_ids: Collection[str] = ()
+    ) -> list[BalanceChange]:
         """Trust the balances that these transactions' messages reported.
 
         In an unknown layout, what looks like the balance could be the payer's note, so it isn't trusted.

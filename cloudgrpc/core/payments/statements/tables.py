@@ -342,13 +342,13 @@ def _direction_by_column(row: _StatementRow) -> StatementEntryKind:
         return StatementEntryKind.PAID_OUT
     # A commission is always smaller than its transaction. So if another debit column is at least as large as the
     # credit, the credit itself is the commission.
-    credit = _rough_value(row.amount(StatementColumn.CREDIT))
+    credit = _estimate_absolute_value(row.amount(StatementColumn.CREDIT))
     debits = [amounts.parse(cell) for index, cell in enumerate(row.cells) if index in row.header.debit_places]
-    is_commission = any(_rough_value(debit) >= credit > 0 for debit in debits)
+    is_commission = any(_estimate_absolute_value(debit) >= credit > 0 for debit in debits)
     return StatementEntryKind.UNCLEAR if is_commission else StatementEntryKind.RECEIVED
 
 
-def _rough_value(amount: StatementAmount | None) -> Decimal:
+def _estimate_absolute_value(amount: StatementAmount | None) -> Decimal:
     """Return an amount's absolute value for comparisons, or 0. An ambiguous separator marks thousands."""
     if amount is None:
         return Decimal(0)
@@ -380,7 +380,7 @@ def _direction_without_sign(row: _StatementRow, description: str, own_numbers: S
 
 
 def _direction_by_balance(before: StatementAmount, after: StatementAmount) -> StatementEntryKind:
-    growth = _rough_value(after) - _rough_value(before)
+    growth = _estimate_absolute_value(after) - _estimate_absolute_value(before)
     if not growth or before.is_negative or after.is_negative:
         return StatementEntryKind.UNCLEAR
     return StatementEntryKind.RECEIVED if growth > 0 else StatementEntryKind.PAID_OUT

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.payments.incoming.wallets import LoadedWallet
 
 
-def vouch_for(keys: Collection[str]) -> list[str]:
+def trust_balances(keys: Collection[str]) -> list[str]:
     """Trust these transactions' SMS messages, and return the keys of the transactions verified as a result."""
     released = []
     for wallet in wallets.load_all():
@@ -43,7 +43,7 @@ def vouch_for(keys: Collection[str]) -> list[str]:
                 verified += [step for step in balance.verified if step.layout_id == layout_id]
                 _hold_for_balance([step for step in balance.waiting if step.layout_id == layout_id])
         learned_ids = forwarder.load().list_layout_ids(wallet.sender)
-        chain = balance.vouch_for(vouched_keys, learned_ids)
+        chain = balance.trust_balances(vouched_keys, learned_ids)
         wallet.save()
         wallet.list_payments(chain, learned_ids)
         released += wallets.release([*verified, *chain], learned_ids)

@@ -49,7 +49,7 @@ def confirm(confirmation: ClaimConfirmation, visitor: PeerInfo, operator: str) -
     for transaction in transactions.get_by_keys([payment.transaction_key or ""]).values():
         # If the admin found a different amount from the one in the SMS, they aren't vouching for that SMS.
         if transaction.sender and int(transaction.amount or 0) == payment.received_amount:
-            confirm_matches(learning.vouch_for([transaction.transaction_key]))
+            confirm_matches(learning.trust_balances([transaction.transaction_key]))
     return payment
 
 

@@ -40,7 +40,7 @@ def import_entries(entries: Sequence[Entry], visitor: PeerInfo, operator: str) -
     transactions.save([item.with_alarm(PaymentAlarm.MISSING) for item in report.find_missing(unchecked, senders)])
 
     verified_keys = {row.transaction_key for row in rows if row.amount == known[row.transaction_key].amount}
-    auto_confirm.confirm_matches(learning.vouch_for(verified_keys))
+    auto_confirm.confirm_matches(learning.trust_balances(verified_keys))
     added = len(report.transactions) - len(known)
     events.record(kinds.TransactionsImported(count=added), visitor=visitor, operator=operator)
     return added

@@ -5,20 +5,20 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files.paths import name_key
-from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US, MAX_WAIT_US, vacated_time_range
+from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US, MAX_WAIT_US, freed_name_time_range
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import VacatedName
+from cloudgrpc.meta.files.models import FreedName
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Principal
 
 
 def add(person: Principal, file_id: str, folder_id: str, name: str) -> None:
-    """Record that a file has vacated a name.
+    """Record that a file has freed a name.
 
-    If a different key or a session moved or deleted the file, the names it vacated earlier are forgotten.
+    If a different key or a session moved or deleted the file, the names it freed earlier are forgotten.
     """
     name_and_key = folder_id, name_key(name), tree.get_key_id(person)
     _clear(file_id, now() - MAX_WAIT_US, *name_and_key)
@@ -27,18 +27,18 @@ def add(person: Principal, file_id: str, folder_id: str, name: str) -> None:
 
 
 def find(person: Principal, folder_id: str, name: str, filled_at: int) -> tuple[str, bool] | None:
-    """Return (file ID, `is_retry`) if the user's key vacated this name just before `filled_at`, or None."""
-    return _find(folder_id, name_key(name), tree.get_key_id(person), *vacated_time_range(filled_at, now()))
+    """Return (file ID, `is_retry`) if the user's key freed this name just before `filled_at`, or None."""
+    return _find(folder_id, name_key(name), tree.get_key_id(person), *freed_name_time_range(filled_at, now()))
 
 
 def has_any(key_id: str, filled_at: int) -> bool:
     """Return whether `find` could return a result for this key at `filled_at` or later."""
-    return _has_recent(key_id, *vacated_time_range(filled_at, now()))
+    return _has_recent(key_id, *freed_name_time_range(filled_at, now()))
 
 
 def set_successor(folder_id: str, name: str, file_id: str) -> None:
-    is_match = (VacatedName.folder_id == folder_id) & (VacatedName.name_key == name_key(name))
-    VacatedName.update(successor_id=file_id).where(is_match).execute()
+    is_match = (FreedName.folder_id == folder_id) & (FreedName.name_key == name_key(name))
+    FreedName.update(successor_id=file_id).where(is_match).execute()
 
 
 def find_successor(person: Principal, file_id: str) -> str:
@@ -48,7 +48,7 @@ def find_successor(person: Principal, file_id: str) -> str:
     uses this function to recognise that last step. The successor only counts as long as it still has that name.
     """
     candidates = _list_with_successor(
-        file_id, tree.get_key_id(person), *vacated_time_range(now(), now(), MAX_SAVE_DURATION_US)
+        file_id, tree.get_key_id(person), *freed_name_time_range(now(), now(), MAX_SAVE_DURATION_US)
     )
     for folder_id, name, successor_id in candidates:
         child = tree.find_live_child(folder_id, name)
@@ -59,49 +59,49 @@ def find_successor(person: Principal, file_id: str) -> str:
 
 @prepared.change
 def expect_retry(file_id: str) -> Any:
-    return VacatedName.update(is_retry=True).where(VacatedName.entry == file_id)
+    return FreedName.update(is_retry=True).where(FreedName.entry == file_id)
 
 
 @prepared.change
 def forget(file_id: str) -> Any:
-    return VacatedName.delete().where(VacatedName.entry == file_id)
+    return FreedName.delete().where(FreedName.entry == file_id)
 
 
 @prepared.change
 def _clear(entry_id: str, before: int, folder_id: str, name_key: str, key_id: str) -> Any:
-    return VacatedName.delete().where(
-        ((VacatedName.folder_id == folder_id) & (VacatedName.name_key == name_key))
-        | ((VacatedName.entry == entry_id) & ~(VacatedName.key_id == key_id))
-        | ((VacatedName.key_id == key_id) & (VacatedName.vacated_at < before))
+    return FreedName.delete().where(
+        ((FreedName.folder_id == folder_id) & (FreedName.name_key == name_key))
+        | ((FreedName.entry == entry_id) & ~(FreedName.key_id == key_id))
+        | ((FreedName.key_id == key_id) & (FreedName.vacated_at < before))
     )
 
 
 @prepared.change
 def _add(entry_id: str, moment: int, folder_id: str, name_key: str, key_id: str) -> Any:
-    return VacatedName.insert(folder_id=folder_id, name_key=name_key, entry=entry_id, key_id=key_id, vacated_at=moment)
+    return FreedName.insert(folder_id=folder_id, name_key=name_key, entry=entry_id, key_id=key_id, vacated_at=moment)
 
 
 @prepared.row(tuple[str, bool])
 def _find(folder_id: str, name_key: str, key_id: str, first_at: int, last_at: int) -> Any:
-    return VacatedName.select(VacatedName.entry, VacatedName.is_retry).where(
-        (VacatedName.folder_id == folder_id)
-        & (VacatedName.name_key == name_key)
-        & (VacatedName.key_id == key_id)
-        & VacatedName.vacated_at.between(first_at, last_at)
+    return FreedName.select(FreedName.entry, FreedName.is_retry).where(
+        (FreedName.folder_id == folder_id)
+        & (FreedName.name_key == name_key)
+        & (FreedName.key_id == key_id)
+        & FreedName.vacated_at.between(first_at, last_at)
     )
 
 
 @prepared.exists
 def _has_recent(key_id: str, first_at: int, last_at: int) -> Any:
-    query = VacatedName.select(VacatedName.entry)
-    return query.where((VacatedName.key_id == key_id) & VacatedName.vacated_at.between(first_at, last_at)).limit(1)
+    query = FreedName.select(FreedName.entry)
+    return query.where((FreedName.key_id == key_id) & FreedName.vacated_at.between(first_at, last_at)).limit(1)
 
 
 @prepared.rows(tuple[str, str, str])
 def _list_with_successor(entry_id: str, key_id: str, first_at: int, last_at: int) -> Any:
-    return VacatedName.select(VacatedName.folder_id, VacatedName.name_key, VacatedName.successor_id).where(
-        (VacatedName.entry == entry_id)
-        & (VacatedName.key_id == key_id)
-        & VacatedName.vacated_at.between(first_at, last_at)
-        & (VacatedName.successor_id != "")
+    return FreedName.select(FreedName.folder_id, FreedName.name_key, FreedName.successor_id).where(
+        (FreedName.entry == entry_id)
+        & (FreedName.key_id == key_id)
+        & FreedName.vacated_at.between(first_at, last_at)
+        & (FreedName.successor_id != "")
     )
