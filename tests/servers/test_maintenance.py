@@ -62,6 +62,8 @@ class Gateway:
             # Tasks woken by the first check will have run by the end of the second.
             await self._upkeep.run_round("activity")
             await self._upkeep.run_round("activity")
+            # A task's interval only starts once its outcome has been recorded.
+            await self._upkeep.wait_for_busy_tasks()
         return self.runs - before
 
     async def wait_until_idle(self) -> None:
