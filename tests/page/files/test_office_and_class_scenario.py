@@ -12,20 +12,12 @@ import pytest
 import requests
 from playwright.sync_api import expect
 
-from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.file_transfers import new_user
+from support.clients.sharing_tab import CAPTURE_WHATSAPP, new_person, sent_on_whatsapp
 from support.media_files import DOUALA, encode_image, jpeg, scene
 
 pytestmark = pytest.mark.slow
 
 SCREENS = [("phone", "fr"), ("desktop", "en")]
-CAPTURE_WHATSAPP = "() => void (window.open = (url) => (window.opened = url, {}))"
-
-
-def new_person(cluster, name):
-    person = new_user(cluster)
-    cluster.auth.ChangeName(pb.ChangeNameRequest(session_token=person.token, full_name=name))
-    return person
 
 
 @pytest.fixture
@@ -38,11 +30,6 @@ def review(tmp_path):
         assert tab.page.locator("dialog").last.locator(".button.main").count() <= 1
 
     return check
-
-
-def sent_on_whatsapp(tab):
-    message = tab.page.wait_for_function("window.opened").json_value()
-    return requests.utils.unquote(message.partition("text=")[2])
 
 
 def expect_open_tab(tab, name):
@@ -87,6 +74,8 @@ def test_colleagues_work_in_one_folder_and_send_client_a_copy(visit, idle_cluste
         )
         member.sees("Their links and shares will stop working, and previous versions won't be moved.")
         member.press("Move here")
+        member.sees("Change who has access?")
+        member.press("Move")
         member.lists("Notes.txt")
         if is_undone:
             member.press("Undo")
@@ -97,6 +86,8 @@ def test_colleagues_work_in_one_folder_and_send_client_a_copy(visit, idle_cluste
     member.touch(team_button)
     member.sees("Files you put here will belong to {owner}, and everyone with access will see them.", owner=anna.email)
     member.press("Copy here")
+    member.sees("Change who has access?")
+    member.press("Copy")
     member.expire_toast()
 
     member.page.goto("/recent")

@@ -53,6 +53,7 @@ def test_shares_reach_users_and_links_reach_visitors_until_disabled(visit, user,
     alice.field("Access").select_option("write")
     alice.field("Expires").first.select_option("date")
     alice.press("Invite")
+    alice.press("Invite anyway")
     expect(alice.page.locator(".people li")).to_contain_text(bob.email)
     assert [(share.permission, bool(share.until)) for share in bob.shared_with_me()] == [("write", True)]
     assert idle_cluster.rows(f"SELECT line FROM notice WHERE email = '{bob.email}'") == [(user.email,)]

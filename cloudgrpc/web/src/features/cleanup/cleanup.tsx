@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { call } from "../../lib/api.ts";
+import { type Answers, call } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { formatList, size } from "../../lib/format.ts";
 import { type Message, msg, plural, t, translate } from "../../lib/language.ts";
@@ -109,20 +109,24 @@ function FileList({ list }: { list: ListName }): JSX.Element {
     : groups.flat().filter(({ id }) => picked.has(id));
   const extras = groups.flatMap(getExtraCopies);
 
-  const trashOne = (file: CleanupFile) => {
+  const trashOne = async (file: CleanupFile): Promise<Answers["StorageService/TrashDuplicate"]> => {
     // Pass the version so that the file isn't deleted if someone has overwritten it since it was listed.
-    if (!isOfCopies) return call("FileService/DeleteFile", { fileId: file.id, expectedVersion: file.version });
+    if (!isOfCopies) return await call("FileService/DeleteFile", { fileId: file.id, expectedVersion: file.version });
     // The server checks that the kept copy still exists, because it may have been deleted in another tab.
     const kept = getCopyToKeep(groups.find((group) => group.includes(file))!, picked);
-    return call("StorageService/TrashDuplicate", { fileId: file.id, keptFileId: kept.id });
+    return await call("StorageService/TrashDuplicate", { fileId: file.id, keptFileId: kept.id });
   };
   const trashChosen = () =>
     work.run(async () => {
       if (!await confirmEmptyFolders(chosen)) return;
-      const outcome = await runForEach(chosen, trashOne);
+      let note = "";
+      const outcome = await runForEach(chosen, async (file) => {
+        const { keepsCaption } = await trashOne(file);
+        if (keepsCaption) note = t("A caption is in the trash too, because more people can see the copy you kept.");
+      });
       pick([]);
       loaded.set(removeDeleted({ groups, nextPageToken }, outcome.done, isOfCopies ? 2 : 1));
-      await reportTrashed({ ...outcome, done: withLiveVideos(outcome.done) });
+      await reportTrashed({ ...outcome, done: withLiveVideos(outcome.done) }, note);
     });
   const showMore = () =>
     work.run(() => loadNextPage(list, { groups, nextPageToken }).then(loaded.set, (error) => toast(errorText(error))));

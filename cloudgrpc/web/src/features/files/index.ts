@@ -3,6 +3,7 @@ export { createFolder, reportTrashed } from "./actions/changes.ts";
 export { download, downloadUrl } from "./actions/download.ts";
 export { runForEach } from "./actions/bulk_operations.ts";
 export { type FileAction, registerSharingActions } from "./actions/file_actions.tsx";
+export { formatPerson, hasReaders, listReaders } from "./audience/readers.ts";
 export { FolderPage } from "./browse/folder.tsx";
 export { SelectionBar } from "./browse/list_header.tsx";
 export { FileThumbnail } from "./browse/item.tsx";

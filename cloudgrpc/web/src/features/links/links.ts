@@ -4,6 +4,7 @@ import { copyText } from "../../lib/clipboard.ts";
 import { errorText } from "../../lib/errors.ts";
 import { plural, t } from "../../lib/language.ts";
 import type { LinkInfo } from "../../lib/rpc_types.ts";
+import { serverNow } from "../../lib/session.ts";
 import { toast } from "../../ui/dialogs.tsx";
 import { type Entry, refresh } from "../files/index.ts";
 
@@ -39,6 +40,16 @@ export function isInvitation({ access = "" }: LinkInfo): boolean {
   return access.startsWith("join_");
 }
 
+/** A folder's file request can't be changed into a link that shows files, because everyone who uploads has it. */
+export function isRequest({ access, albumId }: LinkInfo): boolean {
+  return access === "drop" && !albumId;
+}
+
+/** Return whether a link would open now. It may have expired since it was fetched. */
+export function isWorking({ state, until }: LinkInfo): boolean {
+  return state === "active" && !(until && Date.parse(until) <= serverNow());
+}
+
 export function toShareable(entries: Entry[]): Shareable {
   const [{ id, name, isFolder }, n] = [entries[0], entries.length];
   return n > 1
@@ -46,7 +57,14 @@ export function toShareable(entries: Entry[]): Shareable {
     : { fileId: id, name, isFolder };
 }
 
-/** Ask what sharing would reveal. `withWithheld` also finds the files that a link would withhold, which takes longer. */
+/** Ask who can open an item, and what is shared inside it. */
+export function fetchAudience(
+  { fileId, fileIds = [fileId!], albumId }: Partial<Shareable>,
+): Promise<Answers["SharingService/GetAudience"]> {
+  return call("SharingService/GetAudience", albumId ? { albumId } : { fileIds: fileIds.slice(0, MAX_PREVIEWED_IDS) });
+}
+
+/** Ask whether an item has photos. `withWithheld` also finds the files that a link would withhold, which takes longer. */
 export async function previewSharing(
   { fileId, fileIds = [fileId!], albumId }: Partial<Shareable>,
   { withWithheld = false } = {},
@@ -62,7 +80,7 @@ export async function previewSharing(
  */
 export async function copyLinkTo(fileId: string, show: () => void): Promise<void> {
   const options = { hidePosition: true };
-  const link = Promise.all([fetchLinks({ fileId }), previewSharing({ fileId })]).then(
+  const link = Promise.all([fetchLinks({ fileId }), fetchAudience({ fileId })]).then(
     async ([{ links, enabled }, { hasFileRequest }]) => {
       if (hasFileRequest) return {};
       return (enabled && links.find(isReusable)) ||

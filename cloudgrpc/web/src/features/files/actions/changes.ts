@@ -61,11 +61,15 @@ export async function moveToTrash(entries: Entry[]): Promise<void> {
   await reportTrashed(outcome);
 }
 
-/** Show a toast saying what was moved to the trash, with an Undo button. */
-export async function reportTrashed(outcome: BulkOutcome): Promise<void> {
+/** Show a toast saying what was moved to the trash, with an Undo button. `note` is added to its text. */
+export async function reportTrashed(outcome: BulkOutcome, note = ""): Promise<void> {
   const { done } = outcome;
   const words = done.length === 1
     ? t("“{name}” moved to trash.", { name: done[0].name })
     : t(plural("{n} item moved to trash.", "{n} items moved to trash."), { n: done.length });
-  await reportOutcome(outcome, words, ({ id }) => call("HistoryService/RestoreFile", { fileId: id, makeRoom: true }));
+  await reportOutcome(
+    outcome,
+    `${words} ${note}`.trim(),
+    ({ id }) => call("HistoryService/RestoreFile", { fileId: id, makeRoom: true }),
+  );
 }

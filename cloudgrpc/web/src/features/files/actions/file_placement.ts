@@ -3,6 +3,7 @@ import { call, isError } from "../../../lib/api.ts";
 import { freeName, normalizeName, numberedName, numberedPrefix } from "../../../lib/free_names.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { toast } from "../../../ui/dialogs.tsx";
+import { confirmAccessChange } from "../audience/access_change.tsx";
 import type { Destination } from "../dialogs/folders.tsx";
 import { askAboutConflicts, type ConflictChoice } from "../dialogs/name_conflicts.tsx";
 import { drive, type ExistingItem } from "../drive.ts";
@@ -29,6 +30,7 @@ export async function moveTo(entries: Entry[], folder: Destination): Promise<voi
   };
   const elsewhere = entries.filter(({ parentId }) => parentId !== folder.id);
   if (!elsewhere.length) return toast(t("Already in “{folder}”.", { folder: folder.name }));
+  if (!await confirmPlacing("move", elsewhere, folder)) return;
   const outcome = await putInFolder(elsewhere, folder.id, ({ id }, name) => put(id, folder.id, name), t("Move"), [
     "both",
     "skip",
@@ -38,6 +40,12 @@ export async function moveTo(entries: Entry[], folder: Destination): Promise<voi
     folder: folder.name,
   });
   await reportOutcome(outcome, words, undo);
+}
+
+/** Return whether to go ahead with a move or copy. Ask first if it would change who has access. */
+export function confirmPlacing(action: "move" | "copy", entries: Entry[], folder: Destination): Promise<boolean> {
+  const hasPhotos = entries.some(({ media, kind }) => media && kind !== "pdf");
+  return confirmAccessChange(action, entries.map(({ id }) => id), { targetFolderId: folder.id, hasPhotos });
 }
 
 export async function putInFolder(

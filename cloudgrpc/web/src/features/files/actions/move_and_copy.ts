@@ -4,7 +4,7 @@ import { plural, t } from "../../../lib/language.ts";
 import { askForFolder } from "../dialogs/folders.tsx";
 import type { Entry } from "../entries.ts";
 import { reportOutcome, runForEach } from "./bulk_operations.ts";
-import { moveTo, type PutEntry, putInFolder, putNumbered } from "./file_placement.ts";
+import { confirmPlacing, moveTo, type PutEntry, putInFolder, putNumbered } from "./file_placement.ts";
 
 export async function move(entries: Entry[]): Promise<void> {
   const folder = await askForFolder(
@@ -22,7 +22,7 @@ export async function copy(entries: Entry[]): Promise<void> {
     t("Copy here"),
     entries,
   );
-  if (!folder) return;
+  if (!folder || !await confirmPlacing("copy", entries, folder)) return;
   const put: PutEntry = ({ id }, newName, expectedVersion) =>
     call("FileService/CopyFile", {
       fileId: id,

@@ -14,6 +14,7 @@ import { Link } from "../../../ui/link.tsx";
 import { openMenu } from "../../../ui/menu.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
 import { createFolder } from "../actions/changes.ts";
+import { SharedWith } from "../audience/shared_with.tsx";
 import { sharedItemUrl } from "../entries.ts";
 import { crumbDropHandlers } from "./dragging.ts";
 import { LayoutButtons } from "./list_header.tsx";
@@ -35,7 +36,7 @@ const QUICK_LINKS = [
 
 /** Show the current folder. `addFiles` handles the "Add files" button in an empty folder. */
 export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element {
-  const { permission, error, path, id, hasMembers, entries } = listing.value;
+  const { permission, error, path, id, hasMembers, audience, entries } = listing.value;
   return (
     <>
       <div class="head">
@@ -62,6 +63,7 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
           )}
         </div>
       </div>
+      {!error && <SharedWith audience={audience} />}
       {path === "/" && !isDriveUnused() && (
         <div class="chips tab-only">
           {QUICK_LINKS.map(({ href, icon, name }) => (

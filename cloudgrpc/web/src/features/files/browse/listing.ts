@@ -3,7 +3,7 @@ import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import { ApiError, call, isError, isOnline } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { address, navigate, parse, pathTo } from "../../../lib/router.ts";
-import type { AlbumInfo, SharedFileEntry } from "../../../lib/rpc_types.ts";
+import type { AlbumInfo, Audience, SharedFileEntry } from "../../../lib/rpc_types.ts";
 import { isSignedIn, refreshStorage } from "../../../lib/session.ts";
 import { type Entry, type Parent, splitPath, withoutClutter } from "../entries.ts";
 import { order } from "./layout.ts";
@@ -20,6 +20,8 @@ export interface Listing extends Parent {
   id?: string;
   stamp?: string;
   hasMembers?: boolean;
+  /** Who else can open the folder. */
+  audience?: Audience | undefined;
   /** The newest items shared with the user. Only set for the user's root folder. */
   shares?: SharedFileEntry[];
   hasWaitingShares?: boolean;

@@ -2,7 +2,7 @@
 import { type Answers, call, paginate } from "../../../lib/api.ts";
 import { callWithCache } from "../../../lib/offline.ts";
 import { type Address, pathTo } from "../../../lib/router.ts";
-import { type AlbumInfo, CLUTTER, type SharedFileEntry } from "../../../lib/rpc_types.ts";
+import { type AlbumInfo, type Audience, CLUTTER, type SharedFileEntry } from "../../../lib/rpc_types.ts";
 import {
   type Entry,
   fromFoundEntry,
@@ -37,6 +37,7 @@ export interface Part {
       shared: SharedRoot;
       album: AlbumInfo;
       hasMembers: boolean;
+      audience: Audience | undefined;
       shares: SharedFileEntry[];
       hasWaitingShares: boolean;
       sideFileCount: number;
@@ -84,6 +85,7 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
     naturalOrder: true, // Makes the first page match the top of the list.
   });
   let [folderId, hasMembers] = ["", false];
+  let audience: Audience | undefined;
   let firstPage: Answers["FileService/ListFiles"] | undefined;
   if (address.parts.length) {
     const from = address.place === "shared" ? address.parts[0] : "";
@@ -96,6 +98,7 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
     firstPage = found.listing;
     folderId = found.folder?.folderId ?? found.file?.fileId ?? "";
     hasMembers = !!found.hasMembers;
+    audience = found.audience;
     parent.permission = found.permission as Permission;
     if (from) parent.top = splitPath(found.path).at(-parent.names.length - 1) ?? found.ownerEmail ?? "";
   }
@@ -106,7 +109,7 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
   for await (const page of listed) {
     const { folders = [], files = [], stamp, newestShares: shares = [], hasWaitingShares = false } = page;
     const entries = [...folders, ...files].map((found) => toEntry(found, parent));
-    const ofFirstPage = stamp ? { ...parent, id: folderId, stamp, hasMembers, shares, hasWaitingShares } : {};
+    const ofFirstPage = stamp ? { ...parent, id: folderId, stamp, hasMembers, audience, shares, hasWaitingShares } : {};
     sideFileCount += page.sideFileCount ?? 0;
     clutterCount += files.filter(({ filename = "" }) => CLUTTER.test(filename)).length;
     yield { entries, about: { ...ofFirstPage, sideFileCount, clutterCount } };

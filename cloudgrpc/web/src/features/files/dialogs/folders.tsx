@@ -5,10 +5,11 @@ import { call, paginate } from "../../../lib/api.ts";
 import { sortByName } from "../../../lib/collation.ts";
 import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import type { SharedFileEntry } from "../../../lib/rpc_types.ts";
+import type { Audience, SharedFileEntry } from "../../../lib/rpc_types.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
+import { SharedWith } from "../audience/shared_with.tsx";
 import { createComparator } from "../browse/sorting.ts";
 import { drive } from "../drive.ts";
 import { type Entry, isChangeable, OWN_ROOT, splitPath, toEntry } from "../entries.ts";
@@ -26,6 +27,7 @@ interface OpenFolder extends Destination {
   shared: SharedFileEntry[];
   /** The owner's email address, if the folder is someone else's. */
   owner?: string | undefined;
+  audience: Audience | undefined;
 }
 interface Props {
   title: string;
@@ -48,8 +50,8 @@ export function askForFolder(
 }
 
 async function fetchFolder(folderId: string, shares: Promise<SharedFileEntry[]>): Promise<OpenFolder> {
-  const [{ folder = {}, path, permission, ownerEmail }, folders] = await Promise.all([
-    call("FileService/ResolvePath", { folderId }),
+  const [{ folder = {}, path, permission, ownerEmail, audience }, folders] = await Promise.all([
+    call("FileService/ResolvePath", { folderId, withMembers: true }),
     foldersIn(folderId),
   ]);
   const above = { id: folder.parentFolderId ?? "", name: splitPath(path).at(-2) ?? t("Files") };
@@ -61,6 +63,7 @@ async function fetchFolder(folderId: string, shares: Promise<SharedFileEntry[]>)
     folders,
     shared: isTop ? await shares : [],
     owner: permission === "own" ? undefined : ownerEmail,
+    audience,
   };
 }
 
@@ -124,7 +127,7 @@ function FolderPicker({ title, button, entries, isMove, close }: Props): JSX.Ele
       </header>
       <div ref={body} class="body chooser" tabIndex={-1}>
         <Shown of={opened}>
-          {({ name, above, folders, shared, owner }) => (
+          {({ name, above, folders, shared, owner, audience }) => (
             <>
               <div class="buttons">
                 {above && (
@@ -137,6 +140,7 @@ function FolderPicker({ title, button, entries, isMove, close }: Props): JSX.Ele
                   <FileName name={name} isFolder />
                 </h3>
               </div>
+              <SharedWith audience={audience} />
               {owner && entries.some(({ parent }) => parent.permission === "own") && (
                 <p class="hint">
                   {t("Files you put here will belong to {owner}, and everyone with access will see them.", { owner })}

@@ -17,6 +17,7 @@ import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
 import { reportOutcome, runForEach } from "../actions/bulk_operations.ts";
+import { confirmAccessChange } from "../audience/access_change.tsx";
 import { addToSelection, extendSelection, NO_SELECTION, toggleSelection } from "../browse/selection.ts";
 import { pictureUrl } from "../entries.ts";
 import { restoreSince } from "./restore_since.ts";
@@ -89,7 +90,7 @@ export function TrashPage(): JSX.Element {
         <h1 class="title">{t("Trash")}</h1>
         {entries.length > 0 && (
           <div class="buttons">
-            <button type="button" class="button" onClick={() => change(restoreSince)}>{t("Restore all")}</button>
+            <button type="button" class="button" onClick={() => change(restoreAll)}>{t("Restore all")}</button>
             {(entries.some(isOwn) || !!trash.data?.next) && (
               <button type="button" class="button bad" onClick={empty}>{t("Empty trash")}</button>
             )}
@@ -267,8 +268,14 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
   );
 }
 
+async function restoreAll(): Promise<unknown> {
+  return await confirmAccessChange("restore", []) ? restoreSince() : CANCELLED;
+}
+
 /** Restore the most recent deletion first, so that a folder is back before the files that were deleted from it. */
-async function restore(entries: TrashedEntry[]): Promise<void> {
+async function restore(entries: TrashedEntry[]): Promise<unknown> {
+  const ownIds = entries.filter(isOwn).map(({ fileId = "" }) => fileId);
+  if (ownIds.length && !await confirmAccessChange("restore", ownIds)) return CANCELLED;
   let folder = "";
   let displaced = 0;
   const isInRoot = (path: string) => path.lastIndexOf("/") === 0;

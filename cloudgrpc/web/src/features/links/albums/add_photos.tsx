@@ -6,13 +6,13 @@ import { navigate } from "../../../lib/router.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { selectedEntries } from "../../files/index.ts";
-import { addEntries, describeCopies } from "./copies.ts";
+import { addEntries, useCopiesNote } from "./copies.ts";
 
 export function AddingBar({ albumId }: { albumId: string }): JSX.Element {
   const work = useAsyncAction();
   const oldestFirst = [...selectedEntries.value].reverse();
   const n = oldestFirst.length;
-  const note = describeCopies(oldestFirst);
+  const note = useCopiesNote(oldestFirst);
   const leave = () => navigate(`/albums/${encodeURIComponent(albumId)}`, { replace: true });
   const add = () => work.run(() => addEntries(albumId, oldestFirst).then(leave, (error) => toast(errorText(error))));
   return (

@@ -14,7 +14,7 @@ import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError, IconButton } from "../../../ui/parts.tsx";
 import { type Entry, refresh, selection } from "../../files/index.ts";
 import { changeMembers } from "../album_items.ts";
-import { addEntries, describeCopies } from "./copies.ts";
+import { addEntries, useCopiesNote } from "./copies.ts";
 import { AlbumSummary, allAlbums } from "./parts.tsx";
 
 export function addToAlbum(entries: Entry[]): Promise<unknown> {
@@ -37,7 +37,7 @@ function AlbumPicker({ entries, close }: { entries: Entry[]; close: () => void }
   // so that retrying after a lost connection doesn't create a second album
   const created = useRef<AlbumInfo | undefined>(undefined);
   const dated = [...entries].sort((one, other) => getEntryDate(one).getTime() - getEntryDate(other).getTime());
-  const note = describeCopies(entries);
+  const note = useCopiesNote(entries);
   const create = ({ name }: Record<string, string>) =>
     work.run(async () => {
       created.current ??= (await call("SharingService/CreateAlbum", { name })).album;

@@ -1,17 +1,21 @@
 /** Copy other people's files to the user's drive, because albums and links can only contain their owner's files. */
-import { call, isError } from "../../../lib/api.ts";
+import { call } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { numberedName } from "../../../lib/free_names.ts";
 import { plural, t } from "../../../lib/language.ts";
+import { useLoaded } from "../../../lib/loading.ts";
 import { refreshStorage } from "../../../lib/session.ts";
 import { drive, type Entry, runForEach, withLiveVideos } from "../../files/index.ts";
 import { changeMembers } from "../album_items.ts";
+import type { Shareable } from "../links.ts";
+import { findPrivateFolder, lookUp } from "../private_folders.ts";
 
-/** Every released translation of `copyFolderName`. They're listed here because only the current language is loaded. */
+/** Every released name of the folder for copies. They're listed here because only the current language is loaded. */
 const KNOWN_FOLDER_NAMES = ["Saved from others", "Photos reçues"];
 
 /** Return a message saying how many photos will be copied, or "" if no copies are needed. */
-export function describeCopies(entries: Entry[]): string {
+export function useCopiesNote(entries: Entry[]): string {
+  const folder = useCopyFolderName(entries);
   const foreign = entries.filter(isOwnedByOther);
   if (!foreign.length) return "";
   const bytes = withLiveVideos(foreign).reduce((sum, entry) => sum + entry.size, 0);
@@ -20,7 +24,7 @@ export function describeCopies(entries: Entry[]): string {
       "{n} shared photo will be copied to your “{folder}” folder and use {size} of your storage.",
       "{n} shared photos will be copied to your “{folder}” folder and use {size} of your storage.",
     ),
-    { n: foreign.length, folder: copyFolderName(), size: size(bytes) },
+    { n: foreign.length, folder, size: size(bytes) },
   );
 }
 
@@ -51,18 +55,21 @@ export function isOwnedByOther({ parent }: Entry): boolean {
   return parent.permission !== "own";
 }
 
-/** The folder for copies is outside "Photos", which the user may have shared with someone else. */
-export function copyFolderName(): string {
-  return t("Saved from others");
+/** Return the name of the folder that copies would go to. It's only looked up if any of the entries needs a copy. */
+export function useCopyFolderName(entries: Entry[]): string {
+  const isNeeded = entries.some(isOwnedByOther);
+  const { data } = useLoaded(async () => isNeeded ? await findCopyFolder() : undefined, isNeeded);
+  return data?.name ?? t("Saved from others");
 }
 
-/** Reuse the folder even if it was created in another language. */
+/** Reuse the folder even if it was created in another language, but never one that anyone else can open. */
+function findCopyFolder(): Promise<Shareable> {
+  return findPrivateFolder([...new Set([t("Saved from others"), ...KNOWN_FOLDER_NAMES])]);
+}
+
 async function ensureCopyFolder(): Promise<string> {
-  for (const name of new Set([copyFolderName(), ...KNOWN_FOLDER_NAMES])) {
-    const folderId = (await lookUp("", name))?.folder?.folderId;
-    if (folderId) return folderId;
-  }
-  return await drive.create("", copyFolderName());
+  const { fileId, name } = await findCopyFolder();
+  return fileId ?? await drive.create("", name);
 }
 
 /**
@@ -90,12 +97,4 @@ async function findExistingCopy(original: Entry, folderId: string, name: string)
   if (!existing) return "";
   const { file } = await call("FileService/ResolvePath", { folderId: original.id });
   return file?.checksum && file.checksum === existing.file?.checksum ? existing.file.fileId : undefined;
-}
-
-async function lookUp(folderId: string, name: string) {
-  try {
-    return await call("FileService/ResolvePath", { folderId, path: `/${name}` });
-  } catch (error) {
-    if (!isError(error, "not_found")) throw error;
-  }
 }

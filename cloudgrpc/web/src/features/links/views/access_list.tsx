@@ -1,50 +1,112 @@
-/** The Share dialog's list of everyone who has access to the item, directly or indirectly. */
+/** The Share dialog's list of everyone who has access to the item, and where each access comes from. */
 import type { JSX } from "preact";
-import { plural, t } from "../../../lib/language.ts";
+import { formatList } from "../../../lib/format.ts";
+import { t } from "../../../lib/language.ts";
 import type { Loaded } from "../../../lib/loading.ts";
-import type { ShareEntry } from "../../../lib/rpc_types.ts";
+import type { AccessGrant, Audience } from "../../../lib/rpc_types.ts";
 import { Icon } from "../../../ui/parts.tsx";
-import type { Shareable } from "../links.ts";
+import { formatPerson, hasReaders, listReaders } from "../../files/index.ts";
+import { isWorking, type Shareable } from "../links.ts";
+import type { Access } from "./access.ts";
 import type { ItemLinks } from "./item_links.ts";
 import { PeopleList } from "./people.tsx";
+import { describeState } from "./summary.ts";
 
 interface Props {
   file: Shareable;
   links: ItemLinks;
-  shares: Loaded<ShareEntry[]>;
-  /** Whether to list each person with their permission, rather than count them. */
-  listsPeople: boolean;
+  access: Loaded<Access>;
+  /** Whether the item's own members can be changed here. */
+  editsPeople: boolean;
 }
 
-export function AccessList({ file, links, shares, listsPeople }: Props): JSX.Element | null {
-  // A link that has reached its limit or expired is listed in its tab, but gives no one access.
-  const working = Object.values(links.byWay).flat().filter(({ state }) => state === "active");
-  const has = (...kinds: string[]) => working.some(({ access = "" }) => kinds.includes(access));
-  const n = shares.data?.length ?? 0;
-  const rows = [
-    has("upload")
-      ? ["link", t("Anyone with the link can download and upload")]
-      : has("read") && ["link", t("Anyone with the link can download")],
-    has("drop") && ["upload", t("Anyone with the file request link can upload")],
-    has("join_read", "join_write") && ["link", t("Anyone with the invitation link can join")],
-    links.preview.isSharedIndirectly && ["folder", t("Anyone who can open a folder or album that contains it")],
-    n > 0 && !listsPeople && ["people", t(plural("{n} person you invited", "{n} people you invited"), { n })],
-  ].filter((row) => !!row);
-  const isPrivate = !rows.length && !n;
-  // The files of an album or a selection may each be shared in other ways, so "Only you" could be wrong.
-  if (isPrivate && !file.fileId) return null;
+interface Row {
+  icon: string;
+  text: string;
+  details?: string;
+}
+
+export function AccessList({ file, links, access, editsPeople }: Props): JSX.Element | null {
+  const { audience = {}, inside = {} } = access.data!;
+  const isDirect = ({ fileId }: AccessGrant) => !!file.albumId || fileId === file.fileId;
+  const ownLinkIds = new Set(Object.values(links.byWay).flat().map(({ linkId }) => linkId));
+  const rows = (audience.grants ?? [])
+    .filter((grant) => !(editsPeople && grant.email && isDirect(grant)))
+    .map((grant) =>
+      ownLinkIds.has(grant.linkId)
+        ? toRow({ ...grant, kind: grant.kind === "album_link" ? "public_link" : grant.kind })
+        : toRow(grant, !isDirect(grant) && t("from “{name}”", { name: grant.filename ?? "" }))
+    );
+  if (Object.values(links.byWay).flat().some((link) => link.access === "drop" && isWorking(link))) {
+    rows.push({ icon: "upload", text: t("Anyone with the file request link can upload") });
+  }
+  if (!hasReaders(audience) && !hasReaders(inside)) {
+    // Only the first files of a very large selection are checked.
+    if (file.fileId) rows.unshift({ icon: "person", text: t("Only you") });
+    if (!rows.length) return null;
+  } else if (!hasReaders(audience)) {
+    rows.unshift({ icon: "person", text: t("You") });
+  }
+  const insideRows = (inside.grants ?? []).map((grant) =>
+    toRow(grant, t("in “{name}”", { name: grant.filename ?? "" }))
+  );
   return (
     <section class="access">
       <h3>{t("Who has access")}</h3>
-      <ul>
-        {(isPrivate ? [["person", t("Only you")]] : rows).map(([icon, text]) => (
-          <li key={text}>
-            <Icon name={icon} />
-            {text}
-          </li>
-        ))}
-      </ul>
-      {listsPeople && <PeopleList fileId={file.fileId!} shares={shares} />}
+      <Rows rows={[...rows, ...describeUnlisted(audience)]} />
+      {editsPeople && <PeopleList fileId={file.fileId!} access={access} />}
+      {hasReaders(inside) && (
+        <>
+          <h3>{t("Who has access to items inside")}</h3>
+          <Rows rows={[...insideRows, ...describeUnlisted(inside)]} />
+        </>
+      )}
     </section>
   );
+}
+
+function Rows({ rows }: { rows: Row[] }): JSX.Element {
+  const distinct = new Map(rows.map((row) => [`${row.text}\n${row.details}`, row]));
+  return (
+    <ul>
+      {[...distinct].map(([key, { icon, text, details }]) => (
+        <li key={key}>
+          <Icon name={icon} />
+          <div>
+            <bdi>{text}</bdi>
+            {details && <small>{details}</small>}
+          </div>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function toRow(grant: AccessGrant, source: string | false = false): Row {
+  const { kind, email, canWrite, label, albumName, state } = grant;
+  const details = [
+    email && t(canWrite ? "can edit" : "can view"),
+    kind === "invited" && t("hasn't accepted yet"),
+    label,
+    albumName && kind === "album_link" && t("album “{name}”", { name: albumName }),
+    source,
+    describeState(state),
+  ].filter(Boolean).join(" · ");
+  if (email) return { icon: "person", text: formatPerson(grant), details };
+  if (kind === "invitation_link") return { icon: "link", text: t("Anyone with the invitation link can join"), details };
+  const text = t(canWrite ? "Anyone with the link can download and upload" : "Anyone with the link can download");
+  return { icon: kind === "album_link" ? "album" : "link", text, details };
+}
+
+/** The server lists a limited number of grants, but counts them all. */
+function describeUnlisted({ people = 0, publicLinks = 0, invitationLinks = 0, grants = [] }: Audience): Row[] {
+  const count = (...kinds: string[]) =>
+    new Set(grants.filter(({ kind = "" }) => kinds.includes(kind)).map(({ email, linkId }) => email ?? linkId)).size;
+  const rest = {
+    people: people - count("member", "invited"),
+    publicLinks: publicLinks - count("public_link", "album_link"),
+    invitationLinks: invitationLinks - count("invitation_link"),
+  };
+  if (!hasReaders(rest)) return [];
+  return [{ icon: "people", text: t("Shared with {who}", { who: formatList(listReaders(rest)) }) }];
 }

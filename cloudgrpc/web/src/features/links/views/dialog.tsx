@@ -5,7 +5,6 @@
 import type { JSX, TargetedKeyboardEvent } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { msg, t, translate } from "../../../lib/language.ts";
-import { useFresh } from "../../../lib/loading.ts";
 import type { ShareEntry } from "../../../lib/rpc_types.ts";
 import { startupData } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
@@ -13,11 +12,13 @@ import { openDialog } from "../../../ui/dialogs.tsx";
 import { FileName, Icon, IconButton } from "../../../ui/parts.tsx";
 import { refresh } from "../../files/index.ts";
 import type { Shareable } from "../links.ts";
+import { useAccess } from "./access.ts";
 import { AccessList } from "./access_list.tsx";
 import { waitForSaves } from "./link.tsx";
-import { InvitationLinks, LinkPanel, RequestPanel } from "./link_panels.tsx";
+import { InvitationLinks, LinkPanel } from "./link_panels.tsx";
 import { type ItemLinks, useItemLinks, type Way } from "./item_links.ts";
-import { fetchShares, InviteForm } from "./people.tsx";
+import { InviteForm } from "./people.tsx";
+import { RequestPanel } from "./request_panel.tsx";
 
 const TABS = {
   link: { icon: "link", text: msg("Send a link") },
@@ -29,7 +30,7 @@ export async function share(file: Shareable): Promise<void> {
   // On Escape, blur the field first so that its value is saved.
   const leaveField = ({ key, target }: KeyboardEvent) =>
     key === "Escape" && target instanceof HTMLInputElement && target.blur();
-  await openDialog((close) => (
+  const next = await openDialog<Shareable>((close) => (
     <>
       <header>
         <h2>
@@ -38,40 +39,41 @@ export async function share(file: Shareable): Promise<void> {
         <IconButton icon="close" name={t("Close")} onClick={() => close()} />
       </header>
       <div class="body share" onKeyDown={leaveField}>
-        <SharingOptions file={file} />
+        <SharingOptions file={file} switchTo={close} />
       </div>
     </>
   ));
   await waitForSaves();
   refresh();
+  if (next) await share(next);
 }
 
-function SharingOptions({ file }: { file: Shareable }): JSX.Element {
-  const links = useItemLinks(file);
-  const shares = useFresh(async () => file.fileId ? await fetchShares(file.fileId) : []);
+function SharingOptions({ file, switchTo }: { file: Shareable; switchTo: (file: Shareable) => void }): JSX.Element {
+  const access = useAccess(file);
+  const links = useItemLinks(file, access.reload);
   const [chosen, choose] = useState<Way>();
   const first = useRef<Way | undefined>(undefined);
   // Show nothing until we know what's in use. Otherwise a quick tap could land on a button for the wrong way to share.
   if (!links.loaded.data) return <Shown of={links.loaded}>{() => null}</Shown>;
-  if (!shares.data) return <Shown of={shares}>{() => null}</Shown>;
+  if (!access.data) return <Shown of={access}>{() => null}</Shown>;
   const ways = listWays(file, links);
-  first.current ??= chooseFirstWay(ways, links, shares.data);
+  first.current ??= chooseFirstWay(ways, links, access.data.shares);
   const way = ways.find((one) => one === (chosen ?? first.current)) ?? ways[0];
   const hasTabs = ways.length > 1;
   return (
     <>
       {hasTabs && <Tabs ways={ways} current={way} choose={choose} />}
       <div key={way} class="stack near" {...hasTabs && { role: "tabpanel", "aria-labelledby": `share-${way}` }}>
-        {way === "link" && <LinkPanel file={file} links={links} />}
-        {way === "request" && <RequestPanel links={links} />}
+        {way === "link" && <LinkPanel file={file} links={links} access={access} />}
+        {way === "request" && <RequestPanel file={file} links={links} access={access} switchTo={switchTo} />}
         {way === "people" && (
           <>
-            <InviteForm fileId={file.fileId!} shares={shares} />
-            {file.isFolder && <InvitationLinks links={links} />}
+            <InviteForm fileId={file.fileId!} access={access} />
+            {file.isFolder && <InvitationLinks links={links} access={access} />}
           </>
         )}
       </div>
-      <AccessList file={file} links={links} shares={shares} listsPeople={way === "people"} />
+      <AccessList file={file} links={links} access={access} editsPeople={way === "people"} />
     </>
   );
 }

@@ -23,7 +23,8 @@ export interface ItemLinks {
 
 type Known = Links & { preview: SharingPreview };
 
-export function useItemLinks(file: Shareable): ItemLinks {
+/** `onChange` is called after a link has been created, changed or disabled. */
+export function useItemLinks(file: Shareable, onChange: () => unknown): ItemLinks {
   // The current links, for handlers that finish after a later render. On a slow connection, two links may be created at
   // the same time, and the second to finish mustn't drop the first from the list.
   const latest = useRef<Known | undefined>(undefined);
@@ -39,6 +40,7 @@ export function useItemLinks(file: Shareable): ItemLinks {
   const change = (edit: (links: LinkInfo[]) => LinkInfo[]) => {
     latest.current = { ...latest.current!, links: edit(latest.current!.links) };
     loaded.set(latest.current);
+    onChange();
   };
   const create = async (options: LinkOptions) => {
     const { fileId, fileIds = [] } = file;

@@ -12,10 +12,11 @@ import { startupData } from "../../../lib/session.ts";
 import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { End, Option } from "../../../ui/options.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
-import { copyLink, isInvitation } from "../links.ts";
+import { copyLink, isInvitation, isRequest, isWorking } from "../links.ts";
+import { AccessSelect } from "./access_select.tsx";
 import type { ItemLinks } from "./item_links.ts";
 import { HideLocation } from "./locations.tsx";
-import { summariseLink } from "./summary.ts";
+import { describeKind, summariseLink } from "./summary.ts";
 
 const OUTCOMES = { saved: msg("Saved"), copied: msg("Copied") };
 
@@ -82,9 +83,14 @@ export function LinkEditor({ link, links, hasPhotos, copyIsMain, children }: Pro
           readOnly
           value={link.url}
           placeholder={t("This link can no longer be displayed.")}
-          aria-label={t(isInvitation(link) ? "Invitation link" : isRequest(link) ? "File request" : "Public link")}
+          aria-label={describeKind(link)}
         />
-        <button type="button" class={copyIsMain ? "button main" : "button"} disabled={!link.url} onClick={copy}>
+        <button
+          type="button"
+          class={copyIsMain ? "button main" : "button"}
+          disabled={!link.url || !isWorking(link)}
+          onClick={copy}
+        >
           <Icon name={outcome.done === "copied" ? "check" : "copy"} />
           {t("Copy")}
         </button>
@@ -119,11 +125,6 @@ export function LinkEditor({ link, links, hasPhotos, copyIsMain, children }: Pro
   );
 }
 
-/** A folder's file request can't be changed into a link that shows files, because everyone who uploads has it. */
-function isRequest({ access, albumId }: LinkInfo): boolean {
-  return access === "drop" && !albumId;
-}
-
 interface FieldsProps {
   end: () => void;
   link: LinkInfo;
@@ -137,15 +138,10 @@ function InvitationFields({ link, maxDays, save, end }: FieldsProps): JSX.Elemen
       {/* Translators: The choices are “can view” and “can edit”. */}
       <Option label={t("Anyone who joins")}>
         {(id) => (
-          <select
-            class="input"
-            id={id}
-            value={link.access}
-            onChange={(e) => save({ access: e.currentTarget.value })}
-          >
+          <AccessSelect id={id} value={link.access} save={(access) => save({ access })}>
             <option value="join_read">{t("can view")}</option>
             <option value="join_write">{t("can edit")}</option>
-          </select>
+          </AccessSelect>
         )}
       </Option>
       <End until={link.until ?? ""} maxDays={maxDays} choose={(until) => save({ until })} />
@@ -182,16 +178,11 @@ function LinkFields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
         // Translators: The choices are “download”, “download and upload” and “only upload”.
         <Option label={t("Visitors can")}>
           {(id) => (
-            <select
-              class="input"
-              id={id}
-              value={link.access}
-              onChange={(e) => save({ access: e.currentTarget.value })}
-            >
+            <AccessSelect id={id} value={link.access} save={(access) => save({ access })}>
               <option value="read">{t("download")}</option>
               <option value="upload">{t("download and upload")}</option>
               {link.albumId && <option value="drop">{t("only upload")}</option>}
-            </select>
+            </AccessSelect>
           )}
         </Option>
       )}

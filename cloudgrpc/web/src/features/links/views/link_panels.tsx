@@ -1,28 +1,32 @@
-/** The parts of the Share dialog that create and send links: public links, file requests and invitation links. */
+/** The parts of the Share dialog that create and send links: public links and invitation links. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { t } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { type Loaded, useLoaded } from "../../../lib/loading.ts";
 import type { LinkInfo } from "../../../lib/rpc_types.ts";
 import { startupData } from "../../../lib/session.ts";
-import { confirmAction } from "../../../ui/dialogs.tsx";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
-import { previewSharing, type Shareable } from "../links.ts";
+import { isWorking, previewSharing, type Shareable } from "../links.ts";
+import { type Access, confirmRevealingUploads } from "./access.ts";
 import type { ItemLinks } from "./item_links.ts";
 import { LinkEditor, waitForSaves } from "./link.tsx";
 import { HideLocation, WithheldFiles } from "./locations.tsx";
 import { Sending } from "./share_buttons.tsx";
 
-export function LinkPanel({ file, links }: { file: Shareable; links: ItemLinks }): JSX.Element {
+interface Props {
+  links: ItemLinks;
+  access: Loaded<Access>;
+}
+
+export function LinkPanel({ file, links, access }: Props & { file: Shareable }): JSX.Element {
   const { byWay, isEnabled, preview } = links;
   // Whether the next link hides photo locations. It's reset after each link, because the next is for someone else.
   const [hidePosition, setHidePosition] = useState(true);
   const { data: withheld, error } = useLoaded(() => previewSharing(file, { withWithheld: true }));
   const hasPhotos = preview.hasPhotos || !!withheld?.withheldCount;
-  const hasFileRequest = preview.hasFileRequest || byWay.request.length > 0;
   const create = async () => {
-    if (hasFileRequest && !await confirmRevealingUploads()) return;
+    if (!await confirmRevealingUploads(access, "link")) return;
     const link = await links.create({ access: "read", hidePosition });
     setHidePosition(true);
     return link;
@@ -31,7 +35,7 @@ export function LinkPanel({ file, links }: { file: Shareable; links: ItemLinks }
   const hidesAny = first ? byWay.link.some((link) => link.hidePosition && link.access !== "drop") : hidePosition;
   const isHome = !!startupData.isAtHome;
   // Keep the send buttons mounted after they create the first link, so they can report if the browser blocked them.
-  const sendsOne = isEnabled && byWay.link.length < 2 && (!first || !!first.url);
+  const sendsOne = isEnabled && byWay.link.length < 2 && (!first || (!!first.url && isWorking(first)));
   return (
     <>
       <p class="hint">
@@ -43,7 +47,7 @@ export function LinkPanel({ file, links }: { file: Shareable; links: ItemLinks }
       </p>
       {isEnabled && isHome && <HomeOnlyNote />}
       {isEnabled && hasPhotos && !first && <HideLocation isChecked={hidePosition} change={setHidePosition} />}
-      {sendsOne && <Sending isMain={!isHome} link={async () => (await waitForSaves(), first ?? create())} />}
+      {sendsOne && <Sending isMain={!isHome} link={() => first ? getSendable(first, links) : create()} />}
       {byWay.link.map((link) => (
         <LinkEditor
           key={link.linkId}
@@ -52,7 +56,7 @@ export function LinkPanel({ file, links }: { file: Shareable; links: ItemLinks }
           hasPhotos={hasPhotos}
           copyIsMain={isHome && link === first}
         >
-          {byWay.link.length > 1 && <SendLink link={link} isMain={!isHome && link === first} />}
+          {!sendsOne && <SendLink link={link} links={links} isMain={!isHome && link === byWay.link.find(isWorking)} />}
         </LinkEditor>
       ))}
       {isEnabled && (first
@@ -63,55 +67,16 @@ export function LinkPanel({ file, links }: { file: Shareable; links: ItemLinks }
   );
 }
 
-function confirmRevealingUploads(): Promise<boolean> {
-  return confirmAction({
-    title: t("Let others see the files you've received?"),
-    text: t(
-      "Anyone with this link can download the files that people sent to your file request. To collect more files, send the file request instead.",
-    ),
-    button: t("Create link anyway"),
-  });
-}
-
-export function RequestPanel({ links }: { links: ItemLinks }): JSX.Element {
-  const { byWay, isEnabled, preview } = links;
-  const [first] = byWay.request;
-  const isPublic = byWay.link.some(({ state }) => state === "active");
-  const create = () => links.create({ access: "drop" });
-  return (
-    <>
-      <p class="hint">{t("Visitors can upload files to this folder but can't see what's in it.")}</p>
-      {(isPublic || preview.isSharedIndirectly) && (
-        <div class="note warn">
-          <Icon name="warning" />
-          <p>
-            {t("This folder is also shared in another way. Anyone who can open it will see the files you receive.")}
-          </p>
-        </div>
-      )}
-      {isEnabled && startupData.isAtHome && <HomeOnlyNote />}
-      {byWay.request.map((link) => (
-        <LinkEditor key={link.linkId} link={link} links={links}>
-          <SendLink link={link} isMain={link === first} label={t("Send request on WhatsApp")} />
-        </LinkEditor>
-      ))}
-      {isEnabled && (first
-        ? <CreateButton look="plain" icon="plus" text={t("Add another file request")} create={create} />
-        : <CreateButton look="main wide" icon="upload" text={t("Create file request")} create={create} />)}
-    </>
-  );
-}
-
-export function InvitationLinks({ links }: { links: ItemLinks }): JSX.Element {
+export function InvitationLinks({ links, access }: Props): JSX.Element {
   const invitations = links.byWay.people;
-  const create = () => links.create({ access: "join_read" });
+  const create = async () => await confirmRevealingUploads(access, "people") && links.create({ access: "join_read" });
   return (
     <>
       {invitations.length > 0 && <h3>{t("Invitation link")}</h3>}
       {invitations.map((link) => (
         <LinkEditor key={link.linkId} link={link} links={links}>
           <p class="hint">{t("Anyone with this link can sign in and join the folder, even people you've removed.")}</p>
-          <SendLink link={link} isMain={false} label={t("Send invitation on WhatsApp")} />
+          <SendLink link={link} links={links} isMain={false} label={t("Send invitation on WhatsApp")} />
         </LinkEditor>
       ))}
       {links.isEnabled && !invitations.length && (
@@ -121,11 +86,21 @@ export function InvitationLinks({ links }: { links: ItemLinks }): JSX.Element {
   );
 }
 
-function SendLink({ link, ...look }: { link: LinkInfo; isMain: boolean; label?: string }): JSX.Element | null {
-  return link.url ? <Sending {...look} link={async () => (await waitForSaves(), link)} /> : null;
+export function SendLink(
+  { link, links, ...look }: { link: LinkInfo; links: ItemLinks; isMain: boolean; label?: string },
+): JSX.Element | null {
+  if (!isWorking(link)) return <p class="hint">{t("This link doesn't work at the moment, so you can't send it.")}</p>;
+  return link.url ? <Sending {...look} link={() => getSendable(link, links)} /> : null;
 }
 
-function HomeOnlyNote(): JSX.Element {
+/** Return a link once its options are saved, unless it has expired while the dialog was open. */
+async function getSendable(link: LinkInfo, links: ItemLinks): Promise<LinkInfo | undefined> {
+  await waitForSaves();
+  if (isWorking(link)) return link;
+  links.update({ ...link, state: "expired" });
+}
+
+export function HomeOnlyNote(): JSX.Element {
   return (
     <div class="note warn">
       <Icon name="warning" />
@@ -147,7 +122,7 @@ interface CreateProps {
 }
 
 /** A button that creates a link. Errors appear directly below it, where the user is looking. */
-function CreateButton({ look, icon, text, create }: CreateProps): JSX.Element {
+export function CreateButton({ look, icon, text, create }: CreateProps): JSX.Element {
   const work = useAsyncAction();
   return (
     <div class="buttons">

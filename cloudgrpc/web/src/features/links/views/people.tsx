@@ -1,26 +1,20 @@
 /** Invite people to a file or folder, and list those who have access. */
 import type { JSX, TargetedKeyboardEvent } from "preact";
 import { useState } from "preact/hooks";
-import { type Answers, call, paginate } from "../../../lib/api.ts";
+import { type Answers, call } from "../../../lib/api.ts";
 import { sortByName } from "../../../lib/collation.ts";
 import { formatList, shortDateTime } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { type Loaded, useLoaded } from "../../../lib/loading.ts";
 import type { HouseholdMember, ShareEntry } from "../../../lib/rpc_types.ts";
-import { NO_EMAIL_SUFFIX, startupData } from "../../../lib/session.ts";
-import { Shown } from "../../../ui/loading_states.tsx";
+import { startupData } from "../../../lib/session.ts";
 import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { End, Option } from "../../../ui/options.tsx";
-import { FieldError, Icon } from "../../../ui/parts.tsx";
-
-/** Return a file's shares, or all shares if `fileId` is "". */
-export async function fetchShares(fileId: string): Promise<ShareEntry[]> {
-  const rows: ShareEntry[] = [];
-  for await (const page of paginate((pageToken) => call("SharingService/ListShares", { fileId, pageToken }))) {
-    rows.push(...page.shares ?? []);
-  }
-  return sortByName(rows, ({ sharedWithEmail }) => sharedWithEmail);
-}
+import { FieldError, Icon, IconButton } from "../../../ui/parts.tsx";
+import { formatPerson } from "../../files/index.ts";
+import { type Access, confirmRevealingUploads } from "./access.ts";
+import { AccessSelect } from "./access_select.tsx";
+import { describeState } from "./summary.ts";
 
 /** Return the other users of a home server. */
 async function fetchHousehold(): Promise<HouseholdMember[]> {
@@ -35,30 +29,31 @@ const MAX_LINES = 6;
 
 interface Props {
   fileId: string;
-  shares: Loaded<ShareEntry[]>;
+  access: Loaded<Access>;
 }
 
-export function InviteForm({ fileId, shares }: Props): JSX.Element {
+export function InviteForm({ fileId, access }: Props): JSX.Element {
   const work = useAsyncAction();
   const [addresses, setAddresses] = useState("");
   const [report, setReport] = useState<Report>({});
   const [until, setUntil] = useState("");
   const { data: members = [] } = useLoaded(fetchHousehold);
-  // Don't suggest anyone until the shares have loaded, because sharing again would overwrite the existing share's
-  // settings.
-  const offered = members.filter(({ email }) => shares.data?.every((share) => share.sharedWithEmail !== email));
+  // Don't suggest a member, because sharing again would overwrite their share's settings.
+  const offered = members.filter(({ email }) => access.data!.shares.every((share) => share.sharedWithEmail !== email));
   const add = ({ email }: HouseholdMember) =>
     work.run(async () => {
+      if (!await confirmRevealingUploads(access, "people")) return;
       setReport(await call("SharingService/ShareWithList", { fileId, addresses: email, notify: true }));
-      await shares.reload();
+      await access.reload();
     });
   const invite = ({ permission }: Record<string, string>) =>
     work.run(async () => {
+      if (!await confirmRevealingUploads(access, "people")) return;
       setReport({});
       const done = await call("SharingService/ShareWithList", { fileId, addresses, permission, until, notify: true });
       setReport(done);
       setAddresses(done.notUnderstood?.join("\n") ?? "");
-      await shares.reload();
+      await access.reload();
     });
   return (
     <div class="stack near people">
@@ -69,12 +64,12 @@ export function InviteForm({ fileId, shares }: Props): JSX.Element {
               key={member.email}
               type="button"
               class="button"
-              aria-label={t("Share with {name}", { name: formatMember(member) })}
+              aria-label={t("Share with {name}", { name: formatPerson(member) })}
               aria-disabled={work.isBusy}
               onClick={() => add(member)}
             >
               <Icon name="plus" />
-              {formatMember(member)}
+              {formatPerson(member)}
             </button>
           ))}
         </div>
@@ -123,53 +118,79 @@ export function InviteForm({ fileId, shares }: Props): JSX.Element {
   );
 }
 
-export function PeopleList({ fileId, shares }: Props): JSX.Element {
+export function PeopleList({ fileId, access }: Props): JSX.Element {
   const work = useAsyncAction();
-  const change = ({ shareToken, sharedWithEmail: shareWithEmail, until }: ShareEntry, permission: string) =>
+  // A toast would be behind the dialog, so Undo is shown here.
+  const [last, setLast] = useState<{ text: string; before: ShareEntry }>();
+  const { shares, audience } = access.data!;
+  const grants = new Map(audience?.grants?.map((grant) => [grant.email, grant]));
+  const getName = ({ sharedWithEmail: email }: ShareEntry) => formatPerson(grants.get(email) ?? { email });
+  const shareAs = ({ sharedWithEmail: shareWithEmail, until }: ShareEntry, permission?: string) =>
+    call("FileService/ShareFile", { fileId, shareWithEmail, permission, until });
+  const apply = (request: () => Promise<unknown>, outcome?: typeof last) =>
     work.run(async () => {
-      if (permission) await call("FileService/ShareFile", { fileId, shareWithEmail, permission, until });
-      else await call("SharingService/UnshareFile", { shareToken });
-      await shares.reload();
+      await request();
+      setLast(outcome);
+      await access.reload();
+    });
+  const change = (share: ShareEntry, permission: string) => {
+    const who = getName(share);
+    const text = permission === "write" ? t("{who} can now edit.", { who }) : t("{who} can now only view.", { who });
+    apply(() => shareAs(share, permission), { text, before: share });
+  };
+  const remove = (share: ShareEntry) =>
+    apply(() => call("SharingService/UnshareFile", { shareToken: share.shareToken }), {
+      text: t("You removed {who}.", { who: getName(share) }),
+      before: share,
     });
   return (
     <div class="people">
       {!!work.error && <FieldError id="access-error" error={work.error} />}
-      <Shown of={shares}>
-        {(rows) => (
-          <ul class="items">
-            {rows.map((share) => (
-              <li key={share.shareToken}>
-                <Icon name="person" />
-                <div>
-                  <b>
-                    {startupData.hasNoCodes
-                      ? share.sharedWithEmail?.replace(NO_EMAIL_SUFFIX, "")
-                      : share.sharedWithEmail}
-                  </b>
-                  {share.until && <small>{t("until {day}", { day: shortDateTime(new Date(share.until)) })}</small>}
-                </div>
-                <select
-                  class="input role"
-                  value={share.permission}
-                  aria-label={`${t("Access")}: ${share.sharedWithEmail}`}
-                  onChange={({ currentTarget }) => change(share, currentTarget.value)}
-                >
-                  <PermissionOptions />
-                  <option value="">{t("remove")}</option>
-                </select>
-              </li>
-            ))}
-          </ul>
+      <ul class="items">
+        {shares.map((share) => (
+          <li key={share.shareToken}>
+            <Icon name="person" />
+            <div>
+              <b>
+                <bdi>{getName(share)}</bdi>
+              </b>
+              <small>
+                {[
+                  grants.get(share.sharedWithEmail)?.kind === "invited" && t("hasn't accepted yet"),
+                  share.until && t("until {day}", { day: shortDateTime(new Date(share.until)) }),
+                  share.isSuspended && describeState("suspended"),
+                ].filter(Boolean).join(" · ")}
+              </small>
+            </div>
+            <AccessSelect
+              class="input role"
+              value={share.permission}
+              isBusy={work.isBusy}
+              aria-label={`${t("Access")}: ${share.sharedWithEmail}`}
+              save={(permission) => change(share, permission)}
+            >
+              <PermissionOptions />
+            </AccessSelect>
+            <IconButton icon="close" name={`${t("Remove")}: ${share.sharedWithEmail}`} onClick={() => remove(share)} />
+          </li>
+        ))}
+      </ul>
+      <div class="last-change" role="status">
+        {last && (
+          <div class="note">
+            <p>{last.text}</p>
+            <button
+              type="button"
+              class="button"
+              onClick={() => apply(() => shareAs(last.before, last.before.permission))}
+            >
+              {t("Undo")}
+            </button>
+          </div>
         )}
-      </Shown>
+      </div>
     </div>
   );
-}
-
-/** Anyone can choose any name, so the label includes the username or email address unless it matches the name. */
-function formatMember({ email = "", fullName = "" }: HouseholdMember): string {
-  const userName = email.replace(NO_EMAIL_SUFFIX, "");
-  return userName === fullName.toLowerCase() ? fullName : `${fullName} (${userName})`;
 }
 
 function submitOnEnter(event: TargetedKeyboardEvent<HTMLTextAreaElement>): void {

@@ -3,14 +3,15 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
-import { useFresh, useLoaded } from "../../../lib/loading.ts";
+import { useLoaded } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { IconButton } from "../../../ui/parts.tsx";
 import { splitPath } from "../../files/index.ts";
 import { foldersIn } from "../../files/later.ts";
-import { fetchShares, InviteForm, PeopleList } from "./people.tsx";
+import { useAccess } from "./access.ts";
+import { InviteForm, PeopleList } from "./people.tsx";
 
 // The destination folder for web app backups and Google Photos imports.
 const DEFAULT_PHOTO_FOLDER = "Photos";
@@ -66,11 +67,12 @@ function PhotoSharing({ close }: { close: () => void }): JSX.Element {
 }
 
 function Members({ folderId }: { folderId: string }): JSX.Element {
-  const shares = useFresh(() => fetchShares(folderId));
+  const access = useAccess({ fileId: folderId });
+  if (!access.data) return <Shown of={access}>{() => null}</Shown>;
   return (
     <>
-      <InviteForm fileId={folderId} shares={shares} />
-      <PeopleList fileId={folderId} shares={shares} />
+      <InviteForm fileId={folderId} access={access} />
+      <PeopleList fileId={folderId} access={access} />
     </>
   );
 }

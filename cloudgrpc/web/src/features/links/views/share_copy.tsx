@@ -6,7 +6,7 @@ import { openDialog } from "../../../ui/dialogs.tsx";
 import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError } from "../../../ui/parts.tsx";
 import { type Entry, withLiveVideos } from "../../files/index.ts";
-import { copyFolderName, copyToOwnDrive, isOwnedByOther } from "../albums/copies.ts";
+import { copyToOwnDrive, isOwnedByOther, useCopyFolderName } from "../albums/copies.ts";
 import { toShareable } from "../links.ts";
 import { share } from "./dialog.tsx";
 
@@ -17,6 +17,7 @@ export async function shareCopy(entries: Entry[]): Promise<void> {
 
 function CopyForm({ entries, close }: { entries: Entry[]; close: (ids?: string[]) => void }): JSX.Element {
   const work = useAsyncAction();
+  const folder = useCopyFolderName(entries);
   const foreign = entries.filter(isOwnedByOther);
   const bytes = withLiveVideos(foreign).reduce((sum, entry) => sum + entry.size, 0);
   const copy = async () => {
@@ -41,7 +42,7 @@ function CopyForm({ entries, close }: { entries: Entry[]; close: (ids?: string[]
         </p>
         <p class="hint">
           {t("Copies are saved in your “{folder}” folder. This will use {size} of your storage.", {
-            folder: copyFolderName(),
+            folder,
             size: size(bytes),
           })}
         </p>

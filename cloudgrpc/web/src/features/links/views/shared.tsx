@@ -15,11 +15,11 @@ import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { FileName, Icon, KindIcon } from "../../../ui/parts.tsx";
 import { pollCount, sharedItemUrl, splitPath } from "../../files/index.ts";
-import { copyLink, fetchLinks, isInvitation, type Shareable } from "../links.ts";
-import { summariseLink } from "./summary.ts";
+import { copyLink, fetchLinks, isRequest, isWorking, type Shareable } from "../links.ts";
+import { fetchShares } from "./access.ts";
+import { describeKind, summariseLink } from "./summary.ts";
 import { ActionButton, block, FormerSharesAndBlocked, readConsent, Waiting } from "./consent.tsx";
 import { share } from "./dialog.tsx";
-import { fetchShares } from "./people.tsx";
 
 type IncomingShare = NonNullable<Answers["FileService/GetSharedFiles"]["sharedFiles"]>[number];
 type OutgoingShare = NonNullable<Answers["SharingService/ListShares"]["shares"]>[number];
@@ -236,14 +236,13 @@ function OutgoingShareRow(
       <ul>
         {links.map((link) => (
           <li key={link.linkId}>
-            <Icon name="link" />
+            <Icon name={isRequest(link) ? "upload" : "link"} />
             <div>
-              <bdi>{link.label || t(isInvitation(link) ? "Invitation link" : "Public link")}</bdi>{" "}
-              <small>{summariseLink(link)}</small>
+              <bdi>{link.label || describeKind(link)}</bdi> <small>{summariseLink(link)}</small>
             </div>
             {link.state === "suspended"
               ? resumeButton(link.label || name, () => call("SharingService/ChangeLink", { linkId: link.linkId }))
-              : (
+              : isWorking(link) && (
                 <button
                   type="button"
                   class="button plain"

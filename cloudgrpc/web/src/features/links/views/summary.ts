@@ -2,7 +2,7 @@
 import { shortDateTime, size } from "../../../lib/format.ts";
 import { type Message, msg, plural, t, translate } from "../../../lib/language.ts";
 import type { LinkInfo } from "../../../lib/rpc_types.ts";
-import { isInvitation } from "../links.ts";
+import { isInvitation, isRequest } from "../links.ts";
 
 const STATE_LABELS: Record<string, Message> = {
   expired: msg("expired"),
@@ -13,20 +13,29 @@ const STATE_LABELS: Record<string, Message> = {
   all_suspended: msg("disabled by an admin"),
 };
 
+export function describeKind(link: LinkInfo): string {
+  return t(isInvitation(link) ? "Invitation link" : isRequest(link) ? "File request" : "Public link");
+}
+
+/** Return why a link or share doesn't work, or "" if it does. */
+export function describeState(state = ""): string {
+  return state in STATE_LABELS ? translate(STATE_LABELS[state]) : "";
+}
+
 /** Return a one-line summary of a link's state, limits and usage. */
 export function summariseLink(link: LinkInfo): string {
   const { access, until, maxDownloads } = link;
-  const [state, done] = [STATE_LABELS[link.state ?? ""], Number(link.downloads ?? 0)];
+  const [state, done] = [describeState(link.state), Number(link.downloads ?? 0)];
   const end = until && t("until {day}", { day: shortDateTime(new Date(until)) });
   if (isInvitation(link)) {
     const joined = t(plural("{n} person joined", "{n} people joined"), { n: Number(link.visits ?? 0) });
-    return [state && translate(state), t(access === "join_write" ? "can edit" : "can view"), end, joined].filter(
+    return [state, t(access === "join_write" ? "can edit" : "can view"), end, joined].filter(
       Boolean,
     )
       .join(" · ");
   }
   return [
-    state && translate(state),
+    state,
     access === "drop" && t("upload only"),
     access === "upload" && t("download and upload"),
     end,

@@ -1,0 +1,42 @@
+/** Find or create a top-level folder that only the user can read. A root folder can't be shared, so a new one is private. */
+import { call, isError } from "../../lib/api.ts";
+import { drive, hasReaders } from "../files/index.ts";
+import type { Shareable } from "./links.ts";
+
+/**
+ * Return the first private folder with one of these names. If there's none, return the first name, numbered if it's in
+ * use, without an ID.
+ */
+export async function findPrivateFolder(names: string[]): Promise<Shareable> {
+  for (let number = 1;; number++) {
+    const candidates = names.map((name) => withNumber(name, number));
+    const found = await Promise.all(candidates.map((name) => lookUp("", name)));
+    const at = found.findIndex((one) => one?.folder && !hasReaders(one.audience));
+    if (at >= 0) return { name: candidates[at], fileId: found[at]!.folder!.folderId!, isFolder: true };
+    if (!found[0]) return { name: candidates[0], isFolder: true };
+  }
+}
+
+/** Create a new folder, with a number after its name if necessary. */
+export async function createPrivateFolder(wantedName: string): Promise<Shareable> {
+  for (let number = 1;; number++) {
+    const name = withNumber(wantedName, number);
+    try {
+      return { name, fileId: await drive.create("", name), isFolder: true };
+    } catch (error) {
+      if (!isError(error, "name_taken")) throw error;
+    }
+  }
+}
+
+export async function lookUp(folderId: string, name: string) {
+  try {
+    return await call("FileService/ResolvePath", { folderId, path: `/${name}`, withMembers: true });
+  } catch (error) {
+    if (!isError(error, "not_found")) throw error;
+  }
+}
+
+function withNumber(name: string, number: number): string {
+  return number > 1 ? `${name} (${number})` : name;
+}

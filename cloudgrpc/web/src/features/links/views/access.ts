@@ -1,0 +1,44 @@
+/** Load who has access to an item, for the sharing dialogs. */
+import { type Answers, call, paginate } from "../../../lib/api.ts";
+import { sortByName } from "../../../lib/collation.ts";
+import { t } from "../../../lib/language.ts";
+import { type Loaded, useFresh } from "../../../lib/loading.ts";
+import type { ShareEntry } from "../../../lib/rpc_types.ts";
+import { confirmAction } from "../../../ui/dialogs.tsx";
+import { fetchAudience, type Shareable } from "../links.ts";
+
+export type Access = Answers["SharingService/GetAudience"] & {
+  /** The item's own shares, which can be changed here. */
+  shares: ShareEntry[];
+};
+
+export function useAccess(file: Partial<Shareable>): Loaded<Access> {
+  return useFresh(async () => {
+    const [report, shares] = await Promise.all([fetchAudience(file), file.fileId ? fetchShares(file.fileId) : []]);
+    return { ...report, shares };
+  });
+}
+
+/** Return a file's shares, or all shares if `fileId` is "". */
+export async function fetchShares(fileId: string): Promise<ShareEntry[]> {
+  const rows: ShareEntry[] = [];
+  for await (const page of paginate((pageToken) => call("SharingService/ListShares", { fileId, pageToken }))) {
+    rows.push(...page.shares ?? []);
+  }
+  return sortByName(rows, ({ sharedWithEmail }) => sharedWithEmail);
+}
+
+/** Return whether to go ahead with a new link or invitation. Ask first if it would reveal a file request's uploads. */
+export async function confirmRevealingUploads(access: Loaded<Access>, way: "link" | "people"): Promise<boolean> {
+  if (!access.data!.hasFileRequest) return true;
+  const isLink = way === "link";
+  return await confirmAction({
+    title: t("Let others see the files you've received?"),
+    text: t(
+      isLink
+        ? "Anyone with this link can download the files that people sent to your file request. To collect more files, send the file request instead."
+        : "Everyone you invite can open all the files that people send to your file request. To collect files privately, send them the file request instead.",
+    ),
+    button: t(isLink ? "Create link anyway" : "Invite anyway"),
+  });
+}
