@@ -344,7 +344,7 @@ def test_shortage_is_reported_once_node_is_offline_longer_than_delay(database: M
     database.set_offline("node2", for_us=HOUR)
     assert shortages(database, delay_us=HOUR + 60 * SECOND) == {}
     short = shortages(database, delay_us=HOUR - SECOND)[chunk_id]
-    assert (short.missing, set(short.holders), short.barred) == (1, {"node1", "node2"}, frozenset())
+    assert (short.missing, set(short.holders), short.excluded_ids) == (1, {"node1", "node2"}, frozenset())
     assert (short.length, short.checksum) == (10 + TAG_BYTES, f"sum-{chunk_id}")
     heartbeat(database, "node2")
     assert shortages(database, delay_us=0) == {}
@@ -354,7 +354,7 @@ def test_bad_copy_is_immediate_shortage_and_its_node_can_get_new_copy(database: 
     chunk_id = put(database, alice, "node1", "node2")
     database.mark_copy_bad(chunk_id, "node2")
     short = shortages(database)[chunk_id]
-    assert (short.missing, short.holders, short.barred) == (1, ("node1",), frozenset())
+    assert (short.missing, short.holders, short.excluded_ids) == (1, ("node1",), frozenset())
 
 
 def test_wanted_copies_are_capped_by_node_count(database: Meta, alice: Caller) -> None:
@@ -413,7 +413,7 @@ def test_node_with_pending_deletion_cannot_get_new_copy(database: Meta, alice: C
     database.sql(
         f"INSERT INTO stray (node_id, chunk_id, first_seen_at, doomed_at) VALUES ('node3', '{chunk_id}', 1, 2)"
     )
-    assert shortages(database)[chunk_id].barred == {"node2", "node3"}
+    assert shortages(database)[chunk_id].excluded_ids == {"node2", "node3"}
 
 
 # Rechecking and dropping bad copies

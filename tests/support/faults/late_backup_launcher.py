@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from cloudgrpc import cli
-from cloudgrpc.servers.gateway import tasks
+from cloudgrpc.servers.gateway.components import GatewayComponents
 
-original_database_tasks = tasks._database_tasks
-
-
-def make_backups_unpausable(built):
-    by_name = original_database_tasks(built)
-    by_name["backups"].is_pausable = False
-    by_name["backup copies"].is_pausable = False
-    return by_name
+original_init = GatewayComponents.__init__
 
 
-tasks._database_tasks = make_backups_unpausable
+def init_with_unpausable_backups(components, dependencies):
+    original_init(components, dependencies)
+    components.registry.tasks["backups"].is_pausable = False
+    components.registry.tasks["backup copies"].is_pausable = False
+
+
+GatewayComponents.__init__ = init_with_unpausable_backups
 
 if __name__ == "__main__":
     cli.main()
