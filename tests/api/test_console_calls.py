@@ -33,6 +33,13 @@ def gateway(make_shared_cluster):
     return make_shared_cluster(nodes=0, web_port=free_port(), limits_admin_tries_per_hour=5, **IDLE)
 
 
+@pytest.fixture(scope="module")
+def proxied_gateway(make_shared_cluster):
+    return make_shared_cluster(
+        nodes=0, web_port=free_port(), limits_admin_tries_per_hour=2, gateway_trusted_proxies="127.0.0.1", **IDLE
+    )
+
+
 @pytest.fixture
 def owner(idle_cluster):
     return ConsoleClient(idle_cluster, admin_key(idle_cluster))
@@ -111,3 +118,17 @@ def test_console_can_be_disabled_by_setting(tmp_path):
         assert browser.post("SignIn", json={"adminKey": admin_key(cluster)}).status_code == 404
     finally:
         cluster.close()
+
+
+@pytest.mark.parametrize("forwarded", ["203.0.113.10:{}", "[2001:db8::1]:{}", "not-an-address-{}"])
+def test_wrong_admin_keys_share_one_limit_whatever_the_forwarded_port(proxied_gateway, forwarded):
+    def sign_in(key, address):
+        # A new client has no cookie, so only its address identifies it.
+        reply = ConsoleClient(proxied_gateway).post(
+            "SignIn", json={"adminKey": key}, headers={"X-Forwarded-For": address}
+        )
+        return reply.json().get("error", "ok")
+
+    errors = [sign_in("wrong", forwarded.format(port)) for port in range(50001, 50005)]
+    assert errors == ["admin_key_wrong"] * 2 + ["too_many_tries"] * 2
+    assert sign_in(admin_key(proxied_gateway), "198.51.100.7:50001") == "ok"
