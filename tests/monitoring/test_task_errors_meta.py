@@ -4,15 +4,19 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
+from unittest import mock
 
 import pytest
 
 from cloudgrpc import errors
+from cloudgrpc.actions.accounts.access_keys import AccessKeys
 from cloudgrpc.actions.activity import ActivityMonitor
 from cloudgrpc.actions.leases import MAINTENANCE_LEASE, Leases
 from cloudgrpc.actions.maintenance import MaintenanceScheduler, MaintenanceTask
 from cloudgrpc.actions.monitoring.task_errors import TaskErrorRecorder
+from cloudgrpc.actions.payments.shop import Shop
+from cloudgrpc.config import Config
 from cloudgrpc.core import jobs
 from cloudgrpc.core.monitoring.admin_warnings import NodeOfflineWarning, ServerDiskFull
 from cloudgrpc.core.monitoring.task_errors import TaskError, list_warnings
@@ -145,3 +149,17 @@ def test_warning_is_left_out_only_if_another_explains_that_error(database: Meta,
 )
 def test_error_description_leaves_out_private_details(error: Exception) -> None:
     assert "secret" not in TaskError.from_exception(error).message
+
+
+@on_sqlite
+@pytest.mark.parametrize("task", ["device backups", "shop"])
+def test_failed_scan_is_not_skipped_as_if_it_had_succeeded(database: Meta, task: str) -> None:
+    unused: Any = mock.Mock(new_account_bytes=0)
+    step, table = {
+        "device backups": (AccessKeys(database.database, str, unused, is_at_home=False).watch_backups, "missing_file"),
+        "shop": (Shop(database.database, unused, Config(), unused, unused).run_maintenance, "countdown"),
+    }[task]
+    database.sql(f"ALTER TABLE {table} RENAME TO hidden")
+    for _ in range(2):
+        with pytest.raises(Exception, match="no such table"):
+            asyncio.run(step())

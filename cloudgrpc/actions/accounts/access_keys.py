@@ -58,11 +58,12 @@ class AccessKeys:
 
     async def watch_backups(self) -> None:
         if clock.monotonic() >= self._next_check_s:
-            self._next_check_s = clock.monotonic() + CHECK_INTERVAL_S
             for account_id in await self._db.read(devices.list_accounts_to_check):
                 await self._db.run(devices.check, account_id)
             if self._is_at_home:
                 await self._db.run(backup_reminders.queue_due)
+            # Only wait after a success, because a skipped check would look like a recovery.
+            self._next_check_s = clock.monotonic() + CHECK_INTERVAL_S
 
     async def end(self, user: str, name: str, operator: str = "", *, with_links: bool = False) -> None:
         """Revoke the key with this ID or name. Raises: UserUnknown, AccessKeyUnknown."""

@@ -72,13 +72,14 @@ class Shop:
         for account_id in await self._db.read(plans.list_due, PLAN_BATCH_SIZE):
             await self._db.run(plans.settle, account_id)
         if clock.monotonic() >= self._next_countdown_s:
-            self._next_countdown_s = clock.monotonic() + self._countdown_s
             days = await self._db.read(self._countdown_days)
             for account_id, kind in await self._db.read(
                 deletion_countdowns.find_candidates, days, self._promise.new_account_bytes
             ):
                 while await self._db.run(self._advance_countdown, account_id, kind):
                     pass
+            # Only wait after a success, because a skipped scan would look like a recovery.
+            self._next_countdown_s = clock.monotonic() + self._countdown_s
 
     def _countdown_days(self) -> dict[str, float]:
         """Map each kind of countdown to how long its condition must last, or to 0 if it's disabled.
