@@ -38,6 +38,9 @@ log = logging.getLogger(__name__)
 SLEEP_INTERVALS = 12
 MAX_SLEEP_S = 60.0
 
+# An error that keeps happening is logged this often, so that it neither fills the log nor gets rotated out of it.
+LOG_INTERVAL_S = 3600.0
+
 
 @dataclass(eq=False)
 class MaintenanceTask:
@@ -102,8 +105,8 @@ class MaintenanceScheduler:
         # Each task's event is set while the task is waiting for its next run.
         self._idle = {name: asyncio.Event() for name in self._tasks}
         self._resting: set[MaintenanceTask] = set()
-        # The error code for each task whose last step failed.
-        self._failures: dict[str, str] = {}
+        # For each task whose last step failed: the error's code, and when it was last logged.
+        self._failures: dict[str, tuple[str, float]] = {}
 
     async def run(self) -> None:
         """Run all tasks until cancelled."""
@@ -169,22 +172,29 @@ class MaintenanceScheduler:
         return self._activity.is_active or any(map(self._activity.is_due, task.jobs)) or task.has_work()
 
     async def _run_and_log_failure(self, name: str, task: MaintenanceTask) -> bool:
-        """Run one step and return whether to run the next immediately. A persistent failure is only logged once."""
+        """Run one step and return whether to run the next immediately."""
         has_more = False
         try:
             async with self._locks[name]:
                 if task.lease is None or await self._leases.holds(task.lease):
                     has_more = await self._run_and_record(name, task)
         except CloudError as error:
-            if self._failures.get(name) != error.code:
+            if self._note_failure(name, error.code):
                 log.warning("maintenance (%s): %s", name, error)
-            self._failures[name] = error.code
         except Exception as error:
-            log.exception("maintenance (%s): run failed; will retry", name)
-            self._failures[name] = type(error).__name__
+            if self._note_failure(name, type(error).__name__):
+                log.exception("maintenance (%s): run failed; will retry", name)
         else:
             self._failures.pop(name, None)
         return has_more
+
+    def _note_failure(self, name: str, code: str) -> bool:
+        """Remember that a task has failed, and return whether to log the error."""
+        last_code, logged_s = self._failures.get(name, (None, 0.0))
+        should_log = code != last_code or clock.monotonic() - logged_s >= LOG_INTERVAL_S
+        if should_log:
+            self._failures[name] = code, clock.monotonic()
+        return should_log
 
     async def _run_and_record(self, name: str, task: MaintenanceTask) -> bool:
         """Run one step unless the task is paused, and record the outcome for the admin."""

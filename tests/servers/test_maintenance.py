@@ -33,7 +33,7 @@ class Gateway:
 
     def __init__(self, database: Meta, clock: MovedClock) -> None:
         self.runs: Counter[str] = Counter()
-        self.is_failing = False
+        self.error: Exception | None = None
         self._clock = clock
         self._activity = ActivityMonitor(database.database, ROUND_S)
         tasks = {
@@ -78,8 +78,8 @@ class Gateway:
 
     async def _count(self, name: str) -> None:
         self.runs[name] += 1
-        if self.is_failing:
-            raise DatabaseUnavailable(reason="a test")
+        if self.error:
+            raise self.error.with_traceback(None)
 
 
 def test_tasks_still_run_once_a_minute_when_idle(database: Meta, clock: MovedClock) -> None:
@@ -105,15 +105,21 @@ def test_new_job_wakes_its_worker_and_data_change_wakes_all_tasks(database: Meta
     asyncio.run(work())
 
 
-def test_failing_task_keeps_retrying_and_is_logged_once(
-    database: Meta, clock: MovedClock, caplog: pytest.LogCaptureFixture
+@pytest.mark.parametrize(
+    "error", [DatabaseUnavailable(reason="a test"), PermissionError()], ids=["known", "unexpected"]
+)
+def test_failing_task_keeps_retrying_and_is_logged_once_an_hour(
+    database: Meta, clock: MovedClock, caplog: pytest.LogCaptureFixture, error: Exception
 ) -> None:
     async def work() -> None:
         gateway = Gateway(database, clock)
-        gateway.is_failing = True
+        gateway.error = error
         await gateway.wait_until_idle()
         assert (await gateway.advance(5))["chore"] >= 4
         assert caplog.text.count("maintenance (chore)") == 1
+        clock.advance(3600)
+        await gateway.advance(2)
+        assert caplog.text.count("maintenance (chore)") == 2
 
     asyncio.run(work())
 

@@ -109,7 +109,11 @@ class BackgroundEncryptor:
         )
         chunk_count = await self._encrypt_chunks(until)
         if self._failures:
-            log.warning("couldn't encrypt %d items yet; last error: %s", len(self._failures), self._failures[-1])
+            log.warning(
+                "maintenance (sealing): couldn't encrypt %d items yet; last error: %s",
+                len(self._failures),
+                self._failures[-1],
+            )
         return version_count + upload_count + chunk_count
 
     async def _encrypt_chunks(self, until: float) -> int:
