@@ -108,6 +108,8 @@ def test_member_gets_counts_and_nothing_about_folders_above(anna):
     assert not [word for word in ("Secret", secret, cleo.email, "Cleo", "bank") if word in told]
     with rejected("NOT_FOUND"):
         ben.audience(secret)
+    with rejected("NOT_FOUND"):
+        ben.audience(team, anna.mkdir("Beside", secret))
 
     request = pb.ResolvePathRequest(session_token=ben.token, folder_id=team, with_members=True)
     assert anna.cluster.files.ResolvePath(request).audience == pb.Audience(people=2, public_links=1)

@@ -64,6 +64,18 @@ class AccessChange:
     leaves_albums: bool = False
 
 
+@dataclass(frozen=True)
+class _Subject:
+    """An entry that the user asked about, and can read."""
+
+    owner_id: str
+    owner_email: str
+    is_own: bool
+    is_folder: bool
+    # The IDs of the folders above the entry, followed by its own.
+    path_ids: tuple[str, ...]
+
+
 def report(person: Principal, entry_ids: Sequence[str]) -> AccessReport:
     """Return who can read any of these entries, and what is shared inside them. Raises: Missing."""
     grants: list[Grant] = []
@@ -141,22 +153,30 @@ def preview_restore(person: Principal, entry_ids: Sequence[str]) -> AccessChange
     return AccessChange(_describe(person, gained), _describe(person, []))
 
 
-def _resolve_by_drive(person: Principal, entry_ids: Sequence[str]) -> list[list[AccessibleEntry]]:
+def _resolve_by_drive(person: Principal, entry_ids: Sequence[str]) -> list[list[_Subject]]:
+    """Check that the user can read the entries, and group them by owner. Raises: Missing."""
+    places = {row[0]: row for row in _entry_places(sorted(map(tree.replace_nul, entry_ids)))}
+    # An entry that the user can read through its folder proves access to its siblings, which saves a query for each.
+    siblings: dict[str | None, AccessibleEntry] = {}
     by_owner = defaultdict(list)
     for entry_id in dict.fromkeys(entry_ids):
-        entry = tree.resolve_entry(person, entry_id)
-        by_owner[entry.owner_id].append(entry)
+        _, parent_id, kind = places.get(entry_id, (entry_id, None, ""))
+        resolved = siblings.get(parent_id) or tree.resolve_entry(person, entry_id)
+        if not resolved.is_top:
+            siblings[resolved.parent_id] = resolved
+        path_ids = (*resolved.path_ids[:-1], entry_id)
+        subject = _Subject(resolved.owner_id, resolved.owner_email, resolved.is_own, kind == "folder", path_ids)
+        by_owner[resolved.owner_id].append(subject)
     return list(by_owner.values())
 
 
-def _find_with_inside(entries: list[AccessibleEntry]) -> readers.Readers:
+def _find_with_inside(entries: list[_Subject]) -> readers.Readers:
     has_folder = any(entry.is_folder for entry in entries)
     return readers.find(entries[0].owner_id, _get_paths(entries), with_inside=has_folder)
 
 
-def _get_paths(entries: list[AccessibleEntry]) -> list[tuple[str, ...]]:
-    # A root folder isn't part of any path, not even its own.
-    return [entry.path_ids or (entry.entry_id,) for entry in entries]
+def _get_paths(entries: list[_Subject]) -> list[tuple[str, ...]]:
+    return [entry.path_ids for entry in entries]
 
 
 def _load_paths(entry_ids: Sequence[str]) -> list[list[str]]:
@@ -165,7 +185,7 @@ def _load_paths(entry_ids: Sequence[str]) -> list[list[str]]:
     return [ancestry.ids_to_root(entry_id)[::-1] for entry_id in entry_ids]
 
 
-def _list_combinations(entries: list[AccessibleEntry], grants: list[Grant]) -> list[tuple[list[Grant], list[Grant]]]:
+def _list_combinations(entries: list[_Subject], grants: list[Grant]) -> list[tuple[list[Grant], list[Grant]]]:
     """Return the inherited and direct grants of the entries. Entries that have the same ones only count once."""
     by_entry = defaultdict(list)
     for grant in grants:
@@ -181,7 +201,7 @@ def _list_combinations(entries: list[AccessibleEntry], grants: list[Grant]) -> l
     return [(collect(above_ids), collect(own_ids)) for above_ids, own_ids in combinations]
 
 
-def _owner_grant(entry: AccessibleEntry) -> Grant:
+def _owner_grant(entry: AccessibleEntry | _Subject) -> Grant:
     return Grant(GrantKind.OWNER, entry.owner_id, "", entry.owner_email, can_write=True)
 
 
@@ -223,6 +243,11 @@ def _trashed_among(ids: Sequence[str], owner_id: str) -> Any:
 @prepared.rows(str)
 def _filter_existing(ids: Sequence[str]) -> Any:
     return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids))
+
+
+@prepared.rows(tuple[str, str | None, str])
+def _entry_places(ids: Sequence[str]) -> Any:
+    return Entry.select(Entry.entry_id, Entry.parent, Entry.kind).where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(tuple[str, str])

@@ -167,6 +167,11 @@ def test_copy_for_client_and_private_caption_stay_out_of_shared_folders(visit, i
     assert [ben.names(folder) for folder in family_folders] == [[], []]
     assert ben.resolve(f"/{private_name}/Contract.txt").HasField("file")
 
+    ben.link(ben.mkdir("Photos"))
+    tab.page.goto("/backup")
+    tab.sees("Your “{folder}” folder is shared with {who}.", folder="Photos", who=tab.say("anyone with a public link"))
+    review(tab, "backup")
+
     shared_id, private_id = (anna.upload("Party.jpg", jpeg(), folder=folder).file_id for folder in (office, ""))
     caption = pb.PhotoCaption(file_id=private_id, text="Before I resigned")
     idle_cluster.files.SetCaptions(pb.SetCaptionsRequest(session_token=anna.token, captions=[caption]))

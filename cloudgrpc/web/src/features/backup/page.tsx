@@ -18,6 +18,7 @@ import { DataSaverForm } from "./preferences_form.tsx";
 import { Estimate } from "./estimate.tsx";
 import { FreeUpPhone } from "./free_up_phone.tsx";
 import { SkippedFiles } from "./skipped_files.tsx";
+import { FolderAudience } from "./folder_audience.tsx";
 import { backupTitle, Button, Note, Progress } from "./parts.tsx";
 import { BackupProgress } from "./progress.tsx";
 import { forgetFolder, rememberedFolders } from "./saved_state.ts";
@@ -107,6 +108,7 @@ function Start(): JSX.Element {
           folder: FOLDER,
         })}
       </p>
+      <FolderAudience name={FOLDER} />
       <RememberedFolders />
       <div class="buttons">
         {canReadAgain && (

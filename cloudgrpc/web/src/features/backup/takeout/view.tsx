@@ -11,6 +11,7 @@ import { Estimate } from "../estimate.tsx";
 import { chooseFolder } from "../folder.ts";
 import type { Item } from "../staged_files.ts";
 import { SkippedFiles } from "../skipped_files.tsx";
+import { FolderAudience } from "../folder_audience.tsx";
 import { Button, Note, Progress } from "../parts.tsx";
 import { FOLDER } from "../active_backup.ts";
 import { filterByState, type Photo } from "../missing_files.ts";
@@ -83,6 +84,8 @@ function Start(): JSX.Element {
           },
         )}
       </p>
+      <FolderAudience name={FOLDER} />
+      <FolderAudience name={LOCKED_FOLDER} />
       {canChooseFolder()
         ? (
           <div class="buttons">
