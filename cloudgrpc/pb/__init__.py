@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 8d9b225026b4663b3d8269e55ee8d05a14f57ba9bdadb52a928a2f71a227573d
+# sha256 of the proto: b64413e8067f2dd80f0788b23cf123124d5be8de9fe59936ad587b733b018c2c

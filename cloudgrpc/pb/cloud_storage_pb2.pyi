@@ -3476,7 +3476,8 @@ class MoveFileRequest(_message.Message):
     """files only; see FileMetadata"""
     between_drives: _builtins.bool
     """Allow a move to another person's drive, instead of failing with other_drive. The latest versions are copied there,
-    and the original goes to its owner's trash, along with its previous versions, links and shares.
+    and the original goes to its owner's trash, along with its previous versions, links and shares. The copies
+    become favourites of everyone who had marked the originals and can access the copies.
     """
     def __init__(
         self,
@@ -8820,6 +8821,8 @@ class MassDeletion(_message.Message):
     ENTRIES_FIELD_NUMBER: _builtins.int
     TOTAL_BYTES_FIELD_NUMBER: _builtins.int
     OVERWRITTEN_FIELD_NUMBER: _builtins.int
+    MOVED_TO_FIELD_NUMBER: _builtins.int
+    IS_ALL_MOVED_FIELD_NUMBER: _builtins.int
     key_id: _builtins.str
     """ID of an access key or a shell session"""
     device: _builtins.str
@@ -8830,6 +8833,12 @@ class MassDeletion(_message.Message):
     total_bytes: _builtins.int
     overwritten: _builtins.int
     """number of files"""
+    is_all_moved: _builtins.bool
+    """all of `entries` were moved, so there is nothing to restore"""
+    @_builtins.property
+    def moved_to(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """Names of the shares that some of `entries` were moved to. RestoreSince with `key_id` leaves those in the trash."""
+
     def __init__(
         self,
         *,
@@ -8839,10 +8848,12 @@ class MassDeletion(_message.Message):
         entries: _builtins.int = ...,
         total_bytes: _builtins.int = ...,
         overwritten: _builtins.int = ...,
+        moved_to: _abc.Iterable[_builtins.str] | None = ...,
+        is_all_moved: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["device", b"device", "entries", b"entries", "key_id", b"key_id", "overwritten", b"overwritten", "since", b"since", "total_bytes", b"total_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["device", b"device", "entries", b"entries", "is_all_moved", b"is_all_moved", "key_id", b"key_id", "moved_to", b"moved_to", "overwritten", b"overwritten", "since", b"since", "total_bytes", b"total_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -21,7 +21,9 @@ from cloudgrpc.meta.files import (
     auto_free,
     changes,
     copying,
+    cross_drive_moves,
     displaced_entries,
+    favourites,
     file_search,
     folder_copies,
     large_deletions,
@@ -327,12 +329,49 @@ def test_imported_mark_hides_all_copies_in_steps(database: Meta, alice: Caller) 
     assert len(applied.hidden_ids) == count(database, "entry WHERE is_hidden") == 256
 
 
-def test_move_between_drives_notices_files_added_during_its_copy(database: Meta, alice: Caller) -> None:
+def move_into_share(
+    database: Meta, person: Caller, folder_id: str, meanwhile: Callable[[], object] | None = None
+) -> str:
+    """Move a folder into a folder that a new account shares with `person`, and return the copy's ID."""
+    owner = database.enroll()
+    shared_id = database.mkdir(owner, "shared")
+    database.run(sharing.share, owner, shared_id, person.email, sharing.Terms("write", None))
+    operations = LargeOperations(Interrupted(database, meanwhile), LIMITS, Jobs(database.database))
+    move = partial(cross_drive_moves.move, person, folder_id, MoveTarget(shared_id, ""), LIMITS)
+    return asyncio.run(operations.run_copying(move))[0]
+
+
+@pytest.mark.parametrize("change", ["add", "trash file", "trash folder", "purge", "move away"])
+def test_move_between_drives_is_cancelled_if_contents_change_during_its_copy(
+    database: Meta, alice: Caller, change: str
+) -> None:
     folder_id = make_folder(database, alice, TWO_STEPS)
-    with pytest.raises(folder_copies.CopyNeedsSteps) as large:
-        database.run(copying.copy, alice, folder_id, CopyTarget("", "copy"), LIMITS, KEEP)
-    database.put(alice, "elsewhere", 1)
-    database.run(folder_copies.check_source_unchanged, large.value.request)
-    database.put(alice, "new", 1, parent_id=find(database, folder_id, "inner"))
+    inner_id = find(database, folder_id, "inner")
+    file_id = find(database, inner_id, "last.jpg")
+
+    def purge_copied_file() -> None:
+        copied_names = f"SELECT name FROM entry WHERE kind = 'file' AND account_id <> '{alice.account_id}'"
+        originals = f"SELECT entry_id FROM entry WHERE parent_id = '{folder_id}' AND name IN ({copied_names})"
+        database.run(changes.purge, alice, database.rows(originals)[0][0])
+
+    meanwhile = {
+        "add": partial(database.put, alice, "new", 1, parent_id=inner_id),
+        "trash file": partial(database.run, changes.trash, alice, file_id),
+        "trash folder": partial(database.run, changes.trash, alice, inner_id),
+        "purge": purge_copied_file,
+        "move away": partial(database.run, changes.move, alice, file_id, MoveTarget("", ""), LIMITS),
+    }[change]
     with pytest.raises(CopyInterrupted):
-        database.run(folder_copies.check_source_unchanged, large.value.request)
+        move_into_share(database, alice, folder_id, meanwhile)
+    assert count(database, "entry WHERE name = 'large' AND parent_id IS NOT NULL") == 1
+    assert find(database, alice.root_id, "large") == folder_id
+
+
+def test_large_move_between_drives_keeps_favourites_and_ignores_other_changes(database: Meta, alice: Caller) -> None:
+    folder_id = make_folder(database, alice, TWO_STEPS)
+    for entry_id in (folder_id, find(database, folder_id, "inner", "last.jpg")):
+        database.run(favourites.mark, alice, entry_id, is_favourite=True)
+    rename = partial(database.run, changes.move, alice, folder_id, MoveTarget(None, "renamed"), LIMITS)
+    copy_id = move_into_share(database, alice, folder_id, rename)
+    starred, _ = database.read(favourites.list_accessible, alice, "", 10)
+    assert {entry.entry_id for entry in starred} == {copy_id, find(database, copy_id, "inner", "last.jpg")}

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File, Folder
     from cloudgrpc.meta.files.files import LocatedEntry
     from cloudgrpc.meta.files.folder_lists import FolderPage
-    from cloudgrpc.meta.files.mass_changes import MassChange
+    from cloudgrpc.meta.files.mass_changes import MassChangeReport
     from cloudgrpc.meta.files.storage_use import StorageBreakdown, StorageUsage
     from cloudgrpc.meta.files.tree import Principal
 
@@ -184,7 +184,7 @@ class Files:
     async def get_storage_usage(self, person: Principal) -> StorageUsage:
         return await self._db.read(storage_use.get_summary, person.account_id)
 
-    async def list_mass_changes(self, person: Principal) -> Sequence[MassChange]:
+    async def list_mass_changes(self, person: Principal) -> Sequence[MassChangeReport]:
         return await self._db.quick_read(mass_changes.list_open_reports, person)
 
     async def set_auto_free(self, person: Principal, *, is_on: bool) -> None:

@@ -253,15 +253,23 @@ class ManyFilesDeleted(Notification):
     code = "mass_deletion"
     words = "{device}: {count} files and folders ({bytes:size})"
     singular_words = "{device}: {count} file or folder ({bytes:size})"
+    more = (
+        "[, moved to a folder that {all_moved_to} shares with you]",
+        "[, some of them moved to a folder that {some_moved_to} shares with you]",
+    )
     counted_by = "count"
     follows_account = False
-    subject = "A device deleted a large number of files"
+    subject = "A device deleted or moved a large number of files"
     closing = (
-        "The files are in your trash. If you didn't mean to delete them, open the web app and select “Restore them”."
+        "Deleted files are in your trash. If you didn't mean to delete them, open the web app and select “Restore "
+        "them”. You don't need to restore files that were moved: you'll find them under “Shared”."
     )
     device: str
     count: int
     bytes: int
+    # The owners of the shares that the files were moved to. At most one of these is set.
+    all_moved_to: str = ""
+    some_moved_to: str = ""
 
 
 class StorageNearlyFull(Notification):

@@ -40,6 +40,8 @@ class CopyTarget:
     expected_version: int | None = None
     # The finished copy of a large folder, when the request runs for the second time. See `folder_copies`.
     draft: Draft | None = None
+    # Whether the copy is the first half of a move to another drive, in which case favourites follow it.
+    is_move: bool = False
 
 
 @dataclass(frozen=True)
@@ -79,7 +81,10 @@ def copy(person: Principal, entry_id: str, to: CopyTarget, limits: DriveLimits, 
     else:
         height, longest = tree.measure_subtree(source.entry_id) if source.is_folder else (0, 0)
         tree.check_path_limits(target, name, limits, height, longest)
-        copied = (_copy_folder if source.is_folder else _copy_file)(person, source, target, name)
+        if source.is_folder:
+            copied = _copy_folder(person, source, target, name, is_move=to.is_move)
+        else:
+            copied = _copy_file(person, source, target, name)
     _record_copy(person, source, target, name, copied, action="changed" if existing else "added")
     # With `auto_free`, the copy may have exceeded the quota. If so, delete the oldest trash and versions to make room.
     auto_free.repay_overdraft(person, target.owner_id, join_path(target.owner_path, name))
@@ -200,11 +205,13 @@ def _copy_file(person: Principal, source: AccessibleEntry, target: AccessibleEnt
     return EntryCopyResult(entry_id, 1, 0, version.size_bytes)
 
 
-def _copy_folder(person: Principal, source: AccessibleEntry, target: AccessibleEntry, name: str) -> EntryCopyResult:
+def _copy_folder(
+    person: Principal, source: AccessibleEntry, target: AccessibleEntry, name: str, *, is_move: bool
+) -> EntryCopyResult:
     """Copy a small folder into `target`, with the newest version of each file in it. Raises: CopyNeedsSteps."""
     folder = Entry.get_by_id(source.entry_id)
     is_foreign = _is_foreign(source, target)
-    request = FolderCopy(person, source, target, name, is_foreign, now(), folder.stamp, folder.total_bytes)
+    request = FolderCopy(person, source, target, name, is_foreign, now(), folder.stamp, folder.total_bytes, is_move)
     if folder_copies.needs_steps(request):
         # Reject a copy that won't fit before doing any work. The charge is rolled back.
         quota.charge(person, target.owner_id, name, request.source_bytes)

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.meta.files import changes, folder_copies, saves, tree
 from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.sharing import moved_out
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.changes import MoveTarget
@@ -23,10 +22,10 @@ def move(person: Principal, entry_id: str, to: MoveTarget, limits: DriveLimits, 
     tree.lock([tree.resolve_entry(person, entry_id).owner_id, tree.resolve_folder(person, folder_id).owner_id])
     source = tree.resolve_entry(person, entry_id).check_movable("file_id")
     changes.check_version(source.version_id, source.name, to.expected_version)
-    # A file that was added while a large folder was being copied would otherwise end up only in the trash.
+    # While a large folder was being copied, a file may have been added, which would end up only in the trash, or
+    # deleted, which would arrive anyway.
     if draft:
-        folder_copies.check_source_unchanged(draft.request)
-    copy = saves.copy(person, entry_id, CopyTarget(folder_id, to.name, draft=draft), limits)
-    saves.delete(person, entry_id, changes.NO_CONDITIONS, limits)
-    moved_out.notify_owner(person, source, folder_id)
+        folder_copies.check_source_unchanged(draft)
+    copy = saves.copy(person, entry_id, CopyTarget(folder_id, to.name, draft=draft, is_move=True), limits)
+    saves.delete_original(person, source, copy.entry_id, limits)
     return copy.entry_id, tree.resolve_entry(person, copy.entry_id).path

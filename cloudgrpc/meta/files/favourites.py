@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files import actors, tree
 from cloudgrpc.meta.files.models import Favourite
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
@@ -37,12 +37,30 @@ def _select_page(account_id: str, after: str, limit: int) -> Any:
     return query.order_by(Favourite.entry).limit(limit)
 
 
+@prepared.rows(tuple[str, str])
+def _select_marks(ids: Sequence[str]) -> Any:
+    return Favourite.select(Favourite.account, Favourite.entry).where(Favourite.entry.in_(ids))
+
+
 def mark(person: Principal, entry_id: str, *, is_favourite: bool) -> None:
     """Add an entry to the person's favourites, or remove it. View permission is enough. Raises: Missing."""
     tree.lock([person.account_id, tree.resolve_entry(person, entry_id).owner_id])
     # Look up the entry again, because it may have been deleted before the lock was acquired.
     entry = tree.resolve_entry(person, entry_id)
     (_add if is_favourite else _remove)(person.account_id, entry.entry_id)
+
+
+def follow_move(copy_ids: Mapping[str, str], destination_id: str) -> None:
+    """Give each copy its original's place in the favourites of everyone who can access `destination_id`.
+
+    `copy_ids` maps the originals' IDs to their copies' IDs. `destination_id` is the copy, or a folder above the copies.
+    """
+    marks = _select_marks(list(copy_ids))
+    account_ids = {account_id for account_id, _ in marks}
+    readers = {account_id for account_id in account_ids if actors.find_entry(account_id, destination_id)}
+    for account_id, entry_id in marks:
+        if account_id in readers:
+            _add(account_id, copy_ids[entry_id])
 
 
 def filter_ids(person: Principal | None, entry_ids: Sequence[str]) -> set[str]:

@@ -25,7 +25,7 @@ from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, prefer_indexes, refresh_stamps
 from cloudgrpc.meta.encryption.sealing import Rewrapper
-from cloudgrpc.meta.files import entry_updates, purging, tree, undo_log
+from cloudgrpc.meta.files import entry_updates, favourites, purging, tree, undo_log
 from cloudgrpc.meta.files.entry_updates import AttachCopy, DetachFolders, DropEntries
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
@@ -62,6 +62,8 @@ class FolderCopy:
     # The source's `Entry.stamp` and `Entry.total_bytes` at the time of the request.
     source_stamp: int
     source_bytes: int
+    # See `CopyTarget.is_move`.
+    is_move: bool = False
 
 
 class CopyNeedsSteps(Exception):
@@ -189,6 +191,9 @@ def fill(draft: Draft, originals: Sequence[Original]) -> StepResult:
     # outrun maintenance. The number is doubled because the sweep processes each folder twice.
     purging.sweep_for_copy(owner_id, 2 * (len(originals) + 1))
     add_copies(twins, owner_id, person.email, now(), is_foreign=request.is_foreign)
+    if request.is_move:
+        copy_ids = {twin.like_id: twin.entry_id for twin in twins if twin.like_id}
+        favourites.follow_move(copy_ids, request.target.entry_id)
     return result
 
 
@@ -228,12 +233,16 @@ def attach(draft: Draft, source: AccessibleEntry, target: AccessibleEntry, name:
     queue.remove(jobs.COPY, draft.top_id)
 
 
-def check_source_unchanged(request: FolderCopy) -> None:
-    """Check that a move won't delete anything that's missing from the copy. Raises: CopyInterrupted."""
+def check_source_unchanged(draft: Draft) -> None:
+    """Check that a move's copy lacks nothing, and has nothing that has left the source. Raises: CopyInterrupted."""
+    request = draft.request
     source_id = request.source.entry_id
     refresh_stamps()
-    may_have_changed = Entry.get_by_id(source_id).stamp != request.source_stamp
-    if may_have_changed and _has_changed_contents(source_id, request.requested_at):
+    if Entry.get_by_id(source_id).stamp == request.source_stamp:
+        return
+    # An entry that was deleted or moved away is no longer among the contents, so only their number shows it.
+    copied_count = draft.file_count + len(draft.folder_ids)
+    if _has_changed_contents(source_id, request.requested_at) or _count_contents(source_id) != copied_count:
         raise CopyInterrupted(name=request.source.name)
 
 
@@ -317,3 +326,8 @@ def _wrapped_keys(ids: Sequence[str]) -> Any:
 def _has_changed_contents(folder_id: str, moment: int) -> Any:
     contents = tree.subtree_cte(Entry.parent == folder_id)
     return tree.select_entries(contents, Entry.entry_id).where(undo_log.is_changed_since(moment)).limit(1)
+
+
+@prepared.number
+def _count_contents(folder_id: str) -> Any:
+    return tree.select_entries(tree.subtree_cte(Entry.parent == folder_id), fn.COUNT(Entry.entry_id))

@@ -10,7 +10,7 @@ releases the hold. Counting a large folder takes a second or more, so the job do
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, SQL, Case, fn
@@ -23,7 +23,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.accounts.models import Account, DeletingKey, MissingFile, Session
 from cloudgrpc.meta.db import now, prefer_indexes, refresh_stamps, rows
-from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files import moved_originals, tree
 from cloudgrpc.meta.files.models import Entry, FormerState, Version
 from cloudgrpc.meta.jobs import queue
 
@@ -67,6 +67,15 @@ class MassChange:
     entry_count: int
     size_bytes: int
     overwritten_count: int
+
+
+@dataclass(frozen=True)
+class MassChangeReport(MassChange):
+    """A mass change as it's shown to the owner."""
+
+    # The names of the shares that any of the trashed entries were moved to, and whether that accounts for all of them.
+    moved_to: list[str]
+    is_all_moved: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -194,12 +203,19 @@ def dismiss(person: Principal, key_id: str) -> None:
     _close_report(person.account_id, tree.replace_nul(key_id), now() + WINDOW_US)
 
 
-def list_open_reports(person: Principal) -> list[MassChange]:
+def list_open_reports(person: Principal) -> list[MassChangeReport]:
     """Return the person's open mass change reports. Access keys always get an empty list.
 
     A report about deletions is no longer open once none of the deleted entries is in the trash.
     """
-    return [] if person.key else _open_reports(person.account_id)
+    return [] if person.key else [_build_report(person.account_id, one) for one in _open_reports(person.account_id)]
+
+
+def _build_report(account_id: str, change: MassChange) -> MassChangeReport:
+    whereabouts = moved_originals.locate(account_id, change.key_id, change.since_at)
+    names = [destination.name or destination.owner_email for destination in whereabouts.destinations]
+    is_all_moved = bool(names) and not whereabouts.deletion_marks
+    return MassChangeReport(**asdict(change), moved_to=sorted(names), is_all_moved=is_all_moved)
 
 
 def _device_name(person: Principal, owner_id: str) -> str:
@@ -225,7 +241,7 @@ def _report_if_large(row: DeletingKey, since_at: int, counted: Mapping[str, Fold
     first_at = tally.change.since_at
     row.since_at = first_at
     row.held_at = min(first_at, row.held_at or first_at)
-    notifications.add(account.email, _build_notification(tally.change))
+    notifications.add(account.email, _build_notification(row.account_id, tally.change))
 
 
 def _is_large(tally: _Tally, account: Account) -> bool:
@@ -299,10 +315,19 @@ def _schedule_check(account_id: str, key_id: str, due_at: int) -> None:
     queue.schedule(jobs.MASS_CHANGE, job_subject(account_id, key_id), due_at, account_id=account_id)
 
 
-def _build_notification(change: MassChange) -> Notification:
+def _build_notification(account_id: str, change: MassChange) -> Notification:
     if change.overwritten_count > change.entry_count:
         return ManyFilesOverwritten(device=change.device, count=change.overwritten_count)
-    return ManyFilesDeleted(device=change.device, count=change.entry_count, bytes=change.size_bytes)
+    whereabouts = moved_originals.locate(account_id, change.key_id, change.since_at)
+    # The email names the owners, because a folder's name is someone else's text.
+    owners = ", ".join(sorted({destination.owner_email for destination in whereabouts.destinations}))
+    return ManyFilesDeleted(
+        device=change.device,
+        count=change.entry_count,
+        bytes=change.size_bytes,
+        all_moved_to="" if whereabouts.deletion_marks else owners,
+        some_moved_to=owners if whereabouts.deletion_marks else "",
+    )
 
 
 def _count_changes(row: DeletingKey, since_at: int, counted: Mapping[str, FolderCount]) -> _Tally:
@@ -368,11 +393,6 @@ def _is_device(account_id: str, key_id: str) -> Any:
     return (DeletingKey.account == account_id) & (DeletingKey.key_id == key_id)
 
 
-def _is_trashed_by(account_id: Any, key_id: Any, since_at: Any) -> Any:
-    is_in_trash = (Entry.account == account_id) & Entry.trashed_at.is_null(False)
-    return is_in_trash & (Entry.trashed_at >= since_at) & (Entry.trashed_by == key_id)
-
-
 def _is_changed_by(account_id: str, key_id: str, since_at: int) -> Any:
     return (FormerState.key_id == key_id) & (FormerState.account == account_id) & (FormerState.ended_at >= since_at)
 
@@ -397,7 +417,7 @@ def _all_reports(account_id: str) -> Any:
 
 @prepared.rows(MassChange)
 def _open_reports(account_id: str) -> Any:
-    is_trashed = _is_trashed_by(DeletingKey.account, DeletingKey.key_id, DeletingKey.since_at)
+    is_trashed = moved_originals.is_trashed_by(DeletingKey.account, DeletingKey.key_id, DeletingKey.since_at)
     has_trash = fn.EXISTS(Entry.select(Entry.entry_id).where(is_trashed))
     return _reports_query(account_id).where((DeletingKey.overwritten_count >= BURST_ENTRIES) | has_trash)
 
@@ -405,7 +425,7 @@ def _open_reports(account_id: str) -> Any:
 @prepared.rows(tuple[str, int])
 def _list_trashed_folders(account_id: str, key_id: str, since_at: int) -> Any:
     query = Entry.select(Entry.entry_id, Entry.stamp)
-    return query.where(_is_trashed_by(account_id, key_id, since_at), Entry.kind == "folder")
+    return query.where(moved_originals.is_trashed_by(account_id, key_id, since_at), Entry.kind == "folder")
 
 
 @prepared.rows(tuple[int, prepared.Sum])
@@ -414,7 +434,7 @@ def _count_trashed_files(account_id: str, key_id: str, since_at: int) -> Any:
     query = Entry.select(fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
     query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
     # With `kind == "file"`, PostgreSQL may choose the `entry_files` index and read every file in the drive.
-    return query.where(_is_trashed_by(account_id, key_id, since_at), Entry.kind != "folder")
+    return query.where(moved_originals.is_trashed_by(account_id, key_id, since_at), Entry.kind != "folder")
 
 
 @prepared.rows(tuple[int, prepared.Sum, prepared.Sum])

@@ -64,7 +64,7 @@ class Entry(Table):
     trashed_from_id = TextField(null=True)
     trashed_path = TextField(default="")
 
-    # The device that last moved the entry to the trash. See `tree.get_device_id`.
+    # The device that last moved the entry to the trash. See `tree.get_device_id` and `moved_originals`.
     trashed_by = TextField(default="")
 
     # The account that last moved the entry to the trash, or "" for the owner.

@@ -32,7 +32,9 @@ from cloudgrpc.meta.files import (
     copying,
     digests,
     entry_updates,
+    favourites,
     freed_names,
+    moved_originals,
     scratch_files,
     tree,
     versions,
@@ -147,11 +149,13 @@ def copy(
     In that case, the result has the document's ID. With `only_if_changed`, identical content doesn't add a version.
     """
     copied = copying.copy(person, entry_id, to, limits, limits.keep_versions)
-    if copied.folders:
-        return copied
-    is_placeholder = scratch_files.is_placeholder(entry_id, Entry.get_by_id(entry_id).version_id)
-    how = VersionWrite(is_placeholder=is_placeholder, only_if_changed=only_if_changed)
-    return replace(copied, entry_id=_finish_save(person, copied.entry_id, limits, how))
+    if not copied.folders:
+        is_placeholder = scratch_files.is_placeholder(entry_id, Entry.get_by_id(entry_id).version_id)
+        how = VersionWrite(is_placeholder=is_placeholder, only_if_changed=only_if_changed)
+        copied = replace(copied, entry_id=_finish_save(person, copied.entry_id, limits, how))
+    if to.is_move:
+        favourites.follow_move({entry_id: copied.entry_id}, copied.entry_id)
+    return copied
 
 
 def overwrite(
@@ -177,8 +181,20 @@ def overwrite(
             properties.copy(source.entry_id, target.entry_id)
         _finish_save(person, target.entry_id, limits, VersionWrite(only_if_changed=True))
     if is_move and not (is_absorbed and is_written):
-        moved_out.notify_owner(person, source, target.entry_id)
-        delete(person, source.entry_id, changes.NO_CONDITIONS, limits, [target.entry_id])
+        if source.owner_id != target.owner_id:
+            favourites.follow_move({source.entry_id: target.entry_id}, target.entry_id)
+        delete_original(person, source, target.entry_id, limits, [target.entry_id])
+
+
+def delete_original(
+    person: Principal, original: AccessibleEntry, copy_id: str, limits: DriveLimits, documents: Sequence[str] = ()
+) -> None:
+    """Finish a move that was made by copying, and record where the entry went. For `documents`, see `delete`."""
+    moved_out.notify_owner(person, original, copy_id)
+    is_in_other_drive = Entry.get_by_id(copy_id).account_id != original.owner_id
+    is_trashed = delete(person, original.entry_id, changes.NO_CONDITIONS, limits, documents)
+    if is_trashed and is_in_other_drive:
+        moved_originals.mark(person, original, copy_id)
 
 
 def delete(

@@ -27,11 +27,11 @@ from cloudgrpc.errors import (
     TooDeep,
 )
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import (
+    actors,
     audiences,
     change_tokens,
     changes,
@@ -39,6 +39,7 @@ from cloudgrpc.meta.files import (
     entry_updates,
     large_deletions,
     mass_changes,
+    moved_originals,
     preconditions,
     tree,
 )
@@ -128,16 +129,6 @@ class TrashRestoreResult:
         )
 
 
-@dataclass(frozen=True)
-class _Actor:
-    """An account acting as the `Principal` in a background step."""
-
-    account_id: str
-    email: str
-    root_id: str
-    key = None
-
-
 def list_page(
     person: Principal, after: tuple[int, str] | None, limit: int, key_id: str = "", folder_id: str = ""
 ) -> tuple[list[TrashRecord], tuple[int, str] | None]:
@@ -147,8 +138,8 @@ def list_page(
     end. Entries that the user deleted in shared folders are listed only while the user can still edit those folders, so
     a page may be short.
 
-    Pass `key_id` to list only what that access key deleted. Pass `folder_id` to list the contents of that deleted
-    folder instead.
+    Pass `key_id` to list only what that access key deleted, without what it moved to another drive. Pass `folder_id`
+    to list the contents of that deleted folder instead.
 
     Raises: NotInTrash.
     """
@@ -177,7 +168,9 @@ def list_page(
         .limit(limit + 1)
     )
     if key_id:
-        query = query.where(Entry.trashed_by == tree.replace_nul(key_id))
+        device_id = tree.replace_nul(key_id)
+        marks = moved_originals.locate(person.account_id, device_id, since_at=0).deletion_marks
+        query = query.where((Entry.trashed_by == device_id) | (is_own & Entry.trashed_by.in_(marks)))
     if after:
         timestamp, entry_id = after
         # The `<=` comparison looks redundant, but the database needs it as a separate condition to use an index.
@@ -258,10 +251,9 @@ def restore(
 
 def continue_moving_followers(limits: DriveLimits, actor_id: str, folder_id: str) -> None:
     """Move the next displaced entries back into a restored folder, as the account that restored it."""
-    account = Account.get_or_none(Account.account_id == actor_id, Account.root_id != "")
-    if account is None:
+    actor = actors.find(actor_id)
+    if actor is None:
         return
-    actor = _Actor(account.account_id, account.email, account.root_id)
     try:
         changes.lock_entry(actor, folder_id)
     except Missing:

@@ -19,7 +19,7 @@ from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.models import Version
 from cloudgrpc.meta.links import access_check
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import moved_out, share_names
+from cloudgrpc.meta.sharing import share_names
 from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
 from cloudgrpc.meta.webdav import locks, properties, shared_files
 from cloudgrpc.meta.webdav.app_queries import WrittenEntry, describe_written
@@ -158,7 +158,9 @@ def move(request: DavRequest, to: DavDestination, limits: DriveLimits) -> bool:
         _hide(request, source)
         _copy(request, source, target, to, limits)
     elif request.is_by_app and _is_leaving_share(source, target):
-        _copy(request, source, target, to, limits)
+        if to.draft:
+            folder_copies.check_source_unchanged(to.draft)
+        _copy(request, source, target, to, limits, is_move=True)
         # A new change token makes the app download the original again.
         change_tokens.touch(source.require_existing().entry_id)
     elif _is_file_overwrite(source, target):
@@ -166,10 +168,9 @@ def move(request: DavRequest, to: DavDestination, limits: DriveLimits) -> bool:
     elif source.drive_id != target.drive_id:
         entry = _release(request, source)
         if to.draft:
-            folder_copies.check_source_unchanged(to.draft.request)
-        _copy(request, source, target, to, limits)
-        saves.delete(request.person, entry.entry_id, changes.NO_CONDITIONS, limits)
-        moved_out.notify_owner(request.person, entry, _folder_id(target))
+            folder_copies.check_source_unchanged(to.draft)
+        copy_id = _copy(request, source, target, to, limits, is_move=True)
+        saves.delete_original(request.person, entry, copy_id, limits)
     else:
         place = changes.MoveTarget(_folder_id(target), target.name)
         saves.move(request.person, _release(request, source).entry_id, place, limits, only_if_changed=True)
@@ -358,20 +359,31 @@ def _folder_id(place: ResolvedDavPath) -> str:
 
 
 def _copy(
-    request: DavRequest, source: ResolvedDavPath, target: ResolvedDavPath, to: DavDestination, limits: DriveLimits
-) -> None:
+    request: DavRequest,
+    source: ResolvedDavPath,
+    target: ResolvedDavPath,
+    to: DavDestination,
+    limits: DriveLimits,
+    *,
+    is_move: bool = False,
+) -> str:
     """Copy the source to a destination already checked by `_prepare_destination`. An existing file gets a new version.
 
-    Unless `to.is_deep` is true, a folder is copied without its contents. Dead properties are copied too.
+    Unless `to.is_deep` is true, a folder is copied without its contents. Dead properties are copied too, and
+    with `is_move`, so are favourites. Return the copy's ID.
     """
     entry = source.require_existing()
     folder_id = _folder_id(target)
     if _is_file_overwrite(source, target):
-        saves.overwrite(request.person, entry, target.require_writable(), limits, is_move=False)
-        return
+        overwritten = target.require_writable()
+        saves.overwrite(request.person, entry, overwritten, limits, is_move=False)
+        if is_move:
+            favourites.follow_move({entry.entry_id: overwritten.entry_id}, overwritten.entry_id)
+        return overwritten.entry_id
     if entry.is_folder and not to.is_deep:
         copy_id = changes.make_folder(request.person, folder_id, target.name, limits).folder_id
     else:
-        place = copying.CopyTarget(folder_id, target.name, draft=to.draft)
+        place = copying.CopyTarget(folder_id, target.name, draft=to.draft, is_move=is_move)
         copy_id = saves.copy(request.person, entry.entry_id, place, limits, only_if_changed=True).entry_id
     properties.copy(entry.entry_id, copy_id)
+    return copy_id

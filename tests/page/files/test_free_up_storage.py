@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -244,6 +245,23 @@ def test_mass_overwrite_by_device_can_be_rewound_or_dismissed(visit, make_cluste
     tab.press("I meant to do this")
     expect(tab.page.locator(".note")).to_have_count(0)
     assert not user.storage().mass_deletions
+
+
+def test_mass_move_into_share_says_where_files_went_and_offers_no_restore(visit, user, tmp_path):
+    teacher = new_user(user.cluster)
+    teacher.share(teacher.mkdir("Class"), user.email, "write")
+    device, folder = DavClient(user), user.mkdir("Photos")
+    for number in range(12):
+        user.upload(f"{number}.txt", bytes(1000), folder=folder)
+    device("MOVE", "/Photos", 201, to=f"/shared/{teacher.email}/Class/Photos")
+    user.cluster.change("UPDATE job SET due_at = 0 WHERE kind = 'mass_change'")
+    user.cluster.run_round("rewinds")
+    for screen in ("phone", "desktop"):
+        tab = visit(user, "/", screen)
+        note = tab.page.locator(".mass-change")
+        expect(note).to_contain_text(re.compile("moved 13 files and folders to .*Class.*, under Shared"))
+        expect(note.get_by_role("button")).to_have_text(["I meant to do this"])
+        tab.page.screenshot(path=tmp_path / f"{screen}.png")
 
 
 def test_mass_deletion_by_device_is_restored_with_one_click(visit, make_cluster):

@@ -41,6 +41,8 @@ class StorageService(CleanupRpcs):
                     entries=change.entry_count,
                     total_bytes=change.size_bytes,
                     overwritten=change.overwritten_count,
+                    moved_to=change.moved_to,
+                    is_all_moved=change.is_all_moved,
                 )
                 for change in await self._files.list_mass_changes(caller)
             ],

@@ -1561,6 +1561,8 @@ export interface MassDeletion {
   entries?: string;
   totalBytes?: string;
   overwritten?: string;
+  movedTo?: string[];
+  isAllMoved?: boolean;
 }
 
 export type StorageUsageRequest = object;

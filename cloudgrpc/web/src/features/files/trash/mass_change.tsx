@@ -1,8 +1,8 @@
-/** Warn that a device has deleted or overwritten a large share of the user's files, and offer to undo it. */
+/** Warn that a device has deleted, moved or overwritten a large share of the user's files, and offer to undo it. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
-import { shortDate, size } from "../../../lib/format.ts";
+import { formatList, shortDate, size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { refreshStorage, storage } from "../../../lib/session.ts";
 import { toast } from "../../../ui/dialogs.tsx";
@@ -19,7 +19,12 @@ export function MassChangePage(): JSX.Element {
     work.run(() => action().catch((error) => toast(errorText(error))).then(refreshStorage));
   const notes = storage.value?.massDeletions.map(({ keyId, device = "", since = "", totalBytes, ...counts }) => {
     const [deleted, overwritten] = [Number(counts.entries ?? 0), Number(counts.overwritten ?? 0)];
-    const facts = { device, size: size(totalBytes), time: shortDate(since) };
+    const { movedTo = [], isAllMoved = false } = counts;
+    const folders = formatList(movedTo.map((name) => t("“{name}”", { name })));
+    const facts = { device, size: size(totalBytes), time: shortDate(since), folders };
+    const isRestorable = deleted > overwritten && !isAllMoved;
+    // A rewind would bring the originals back, and leave the moved files where they are.
+    const isRewindable = !movedTo.length || overwritten > 0;
     const rewind = () => showRewind("", "", Date.parse(since) - MARGIN_MS);
     const dismiss = answer(() => call("HistoryService/DismissMassChange", { keyId }));
     return (
@@ -35,15 +40,25 @@ export function MassChangePage(): JSX.Element {
             } `}
           {deleted > 0 &&
             t(
-              plural(
-                "“{device}” moved {n} file or folder to the trash ({size}, {time}).",
-                "“{device}” moved {n} files and folders to the trash ({size}, {time}).",
-              ),
+              isAllMoved
+                ? plural(
+                  "“{device}” moved {n} file or folder to {folders}, under Shared ({size}, {time}).",
+                  "“{device}” moved {n} files and folders to {folders}, under Shared ({size}, {time}).",
+                )
+                : plural(
+                  "“{device}” moved {n} file or folder to the trash ({size}, {time}).",
+                  "“{device}” moved {n} files and folders to the trash ({size}, {time}).",
+                ),
               { ...facts, n: deleted },
             )}
+          {movedTo.length > 0 && ` ${
+            isAllMoved
+              ? t("The originals are in your trash, but you don't need to restore them.")
+              : t("Some of them were moved to {folders}, under Shared, and don't need to be restored.", { folders })
+          }`}
         </p>
         <span class="buttons">
-          {deleted > overwritten && (
+          {isRestorable && (
             <button
               type="button"
               class="button main"
@@ -52,9 +67,11 @@ export function MassChangePage(): JSX.Element {
               {t("Restore them")}
             </button>
           )}
-          <button type="button" class={deleted > overwritten ? "button" : "button main"} onClick={rewind}>
-            {t("Rewind…")}
-          </button>
+          {isRewindable && (
+            <button type="button" class={isRestorable ? "button" : "button main"} onClick={rewind}>
+              {t("Rewind…")}
+            </button>
+          )}
           <button type="button" class="button" onClick={dismiss}>{t("I meant to do this")}</button>
         </span>
       </div>
