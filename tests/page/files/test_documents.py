@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 SCREENS = pytest.mark.parametrize("screen", ["desktop", "phone"])
 OFFICE = Path(__file__).with_name("office")
 LINES = [f"Line {number} of the minutes" for number in range(1, 201)]
-RECORD_PRINTING = "() => { window.print = () => window.isPrinted = true; }"
+RECORD_PRINTING = "() => { window.print = () => window.isPrinted = !document.querySelector('dialog'); }"
 
 
 def print_page(tab, tmp_path, name="printed"):
@@ -61,6 +61,7 @@ def test_office_file_is_shown_on_light_page_and_prints_in_black(visit, user, tmp
     tab.page.evaluate(RECORD_PRINTING)
     tab.press("More")
     tab.press("Print", "menuitem")
+    tab.press("Print anyway")
     tab.cluster.wait(lambda: tab.page.evaluate("window.isPrinted"))
 
     printed = print_page(tab, tmp_path)
@@ -91,9 +92,58 @@ def test_phone_shows_every_pdf_page_and_loads_each_when_needed(visit, user, tmp_
     assert 15 not in requested
 
 
+@pytest.mark.parametrize("is_link", [False, True])
+def test_phone_pdf_reader_shows_page_number_and_jumps(visit, user, tmp_path, is_link):
+    file_id = user.upload("lease.pdf", coloured_pdf(30)).file_id
+    tab = visit(user.cluster if is_link else user, "/", "phone", "fr")
+    requested = record_page_requests(tab)
+    tab.page.goto(user.link(file_id).url if is_link else f"/preview/{file_id}")
+    number = tab.field("Go to page")
+    expect(number).to_have_value("1")
+    for typed, shown in [("25", "25"), ("abc", "25"), ("999", "30"), ("0", "1")]:
+        number.fill(typed)
+        tab.keys("Delete", "Enter")  # Outside the field, Delete would move the file to the trash.
+        expect(number).to_have_value(shown)
+        expect(tab.page.get_by_alt_text(f"Page {shown}", exact=True)).to_be_in_viewport(ratio=0.9)
+        expect(number).to_be_in_viewport()
+    assert 12 not in requested
+    tab.page.get_by_alt_text("Page 7").evaluate("page => page.scrollIntoView()")
+    expect(number).to_have_value("7")
+    tab.page.screenshot(path=tmp_path / "jumped.png")
+    assert user.names() == ["lease.pdf"]
+
+
+@pytest.mark.parametrize("is_link", [False, True])
+def test_phone_pdf_reader_offers_file_only_if_it_takes_less_data(visit, user, is_link):
+    tab = visit(user, "/", "phone")
+    for name, padding_bytes, is_offered in [("text.pdf", 0, True), ("scanned.pdf", 1_000_000, False)]:
+        document = coloured_pdf(10)
+        file_id = user.upload(name, document + b" " * padding_bytes + document[document.rindex(b"startxref") :]).file_id
+        tab.page.goto(user.link(file_id).url if is_link else f"/preview/{file_id}")
+        expect(tab.page.locator(".pdf-pages > *")).to_have_count(10)
+        expect(tab.page.get_by_text("uses less data")).to_be_visible(visible=is_offered)
+        expect(tab.page.get_by_role("link", name="Open PDF")).to_be_in_viewport()
+
+
+@SCREENS
+def test_printing_word_letter_says_what_is_left_out_and_offers_download(visit, user, tmp_path, screen):
+    letter = (OFFICE / "letter.docx").read_bytes()
+    tab = visit(user, f"/preview/{user.upload('letter.docx', letter).file_id}", screen, "fr")
+    tab.page.locator(".reading").wait_for()
+    tab.page.evaluate(RECORD_PRINTING)
+    tab.keys("Control+p")
+    tab.sees("This preview prints without the document's headers, footers and page breaks.")
+    tab.assert_accessible()
+    tab.page.screenshot(path=tmp_path / "print.png")
+    name, path = tab.download(
+        lambda: tab.touch(tab.page.get_by_role("dialog").get_by_text(tab.say("Download"), exact=True))
+    )
+    assert (name, path.read_bytes(), tab.page.evaluate("window.isPrinted")) == ("letter.docx", letter, None)
+
+
 def test_phone_prints_pdf_pages_that_were_never_in_view(visit, user, tmp_path):
     tab = visit(user, f"/preview/{user.upload('lease.pdf', coloured_pdf(10)).file_id}", "phone")
-    tab.sees("10 pages")
+    tab.sees("/ 10")
     tab.page.evaluate(RECORD_PRINTING)
     tab.press("More")
     tab.press("Print", "menuitem")

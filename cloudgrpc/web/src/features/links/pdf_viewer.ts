@@ -1,12 +1,19 @@
 /** Shows a PDF's pages on a public link page, if the browser has no viewer. "Open PDF" works even if this fails. */
-import { hasPdfViewer, showPages } from "../../lib/pdf_pages.ts";
+import { hasPdfViewer, isFileCheaper, showPages } from "../../lib/pdf_pages.ts";
 
 async function show(container: HTMLElement): Promise<void> {
-  const { url = "", label = "", retry = "" } = container.dataset;
+  const { url = "", label = "", retry = "", jump = "" } = container.dataset;
   const response = await fetch(url);
   if (!response.ok) return;
-  showPages(container, url, await response.json(), { page: (number) => label.replace("{n}", String(number)), retry });
+  const layout = await response.json();
+  const [bar, pages] = ["pdf-bar", "pdf-pages"].map((className) =>
+    Object.assign(document.createElement("div"), { className })
+  );
+  container.append(bar, pages);
+  showPages(pages, bar, url, layout, { page: (number) => label.replace("{n}", String(number)), retry, jump });
+  const offer = document.getElementById("cheaper-file")!;
+  offer.hidden = !isFileCheaper(Number(offer.dataset.bytes), layout);
   document.querySelector("iframe")?.remove();
 }
 
-if (!hasPdfViewer()) show(document.querySelector<HTMLElement>(".pdf-pages")!).catch(() => {});
+if (!hasPdfViewer()) show(document.querySelector<HTMLElement>(".pdf-reader")!).catch(() => {});

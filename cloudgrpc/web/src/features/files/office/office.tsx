@@ -90,6 +90,8 @@ function Pages({ entry, reader, pages }: Props & { pages: Page[] }): JSX.Element
               rows: MAX_ROWS,
               columns: MAX_COLUMNS,
             })
+            : reader === "word"
+            ? t("This preview shows text, tables and images. Download the file to see its headers, footers and layout.")
             : t("This preview shows text, tables and images. Download the file to see its charts and layout.")}
         </p>
       </article>

@@ -2,9 +2,10 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { ApiError, readJson, send } from "../../../lib/api.ts";
-import { plural, t } from "../../../lib/language.ts";
+import { size } from "../../../lib/format.ts";
+import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import { hasPdfViewer, type PdfLayout, showPages } from "../../../lib/pdf_pages.ts";
+import { hasPdfViewer, isFileCheaper, type PdfLayout, showPages } from "../../../lib/pdf_pages.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { contentUrl, type Entry } from "../entries.ts";
 import { FilePlaceholder } from "./placeholders.tsx";
@@ -32,16 +33,21 @@ function RenderedPdf({ entry }: { entry: Entry }): JSX.Element {
 
 function Pages({ entry, layout }: { entry: Entry; layout: PdfLayout }): JSX.Element {
   const container = useRef<HTMLDivElement>(null);
+  const bar = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
-    const labels = { page: (n: number) => t("Page {n}", { n }), retry: t("Try again") };
-    showPages(container.current!, pagesUrl(entry), layout, labels);
+    const labels = { page: (n: number) => t("Page {n}", { n }), retry: t("Try again"), jump: t("Go to page") };
+    return showPages(container.current!, bar.current!, pagesUrl(entry), layout, labels);
   }, []);
   return (
     <article class="reading paged" tabIndex={0} aria-label={entry.name}>
-      <header>
-        <span class="quiet small">{t(plural("{n} page", "{n} pages"), { n: layout.pageCount })}</span>
+      <div ref={bar} class="pdf-bar">
         <a class="button plain" href={contentUrl(entry)} target="_blank">{t("Open PDF")}</a>
-      </header>
+      </div>
+      {isFileCheaper(entry.size, layout) && (
+        <p class="note screen-only">
+          {t("Opening the PDF ({size}) uses less data than reading all its pages here.", { size: size(entry.size) })}
+        </p>
+      )}
       <div ref={container} class="pdf-pages" />
     </article>
   );

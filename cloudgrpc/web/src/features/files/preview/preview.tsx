@@ -29,7 +29,7 @@ import {
 import { Caption, editCaption, usePhotoDetails } from "./caption.tsx";
 import { Content } from "./content.tsx";
 import { Details, formatTakenAt } from "./details.tsx";
-import { getPrintActions, handlePrintKey } from "./printing.ts";
+import { getPrintActions, handlePrintKey } from "./printing.tsx";
 import { useSwiping } from "./swiping.ts";
 import { MotionVideo } from "./video.tsx";
 import { isEditable, isSmall } from "./views.ts";
@@ -108,7 +108,7 @@ export function PreviewPage(): JSX.Element {
     });
   }, [entry?.id, months]);
   useEffect(() => void (entry && (document.title = `${withoutMarks(entry.name)} – ${siteName}`)));
-  useKeys({
+  useKeys(viewed, {
     ArrowLeft: () => step(-1),
     ArrowRight: () => step(1),
     Escape: () => closeFile(back),
@@ -154,7 +154,7 @@ export function PreviewPage(): JSX.Element {
                   event.currentTarget,
                   [viewed],
                   ({ icon }) => BUTTON_ICONS.includes(icon),
-                  getPrintActions(),
+                  getPrintActions(viewed),
                 )}
             />
           </>
@@ -253,11 +253,11 @@ async function fetchEntry(id: string): Promise<Entry> {
   return fromFoundEntry(found);
 }
 
-function useKeys(keys: Record<string, () => unknown>): void {
+function useKeys(viewed: Entry | undefined, keys: Record<string, () => unknown>): void {
   useLayoutEffect(() => {
     const pressed = (event: KeyboardEvent) => {
-      handlePrintKey(event);
-      const hasOwnKeys = (event.target as Element).closest("dialog, [role=menu], video, audio");
+      if (viewed) handlePrintKey(event, viewed);
+      const hasOwnKeys = (event.target as Element).closest("dialog, [role=menu], input, video, audio");
       // arrow keys scroll the sheet
       if (event.key.startsWith("Arrow") && (event.target as Element).closest(".sheets article")) return;
       if (!hasOwnKeys && !event.altKey && !event.metaKey && !event.repeat) keys[event.key]?.();
