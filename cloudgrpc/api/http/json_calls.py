@@ -109,7 +109,9 @@ class JsonEndpoint:
                 field="sessionToken", reason="isn't allowed here because the session token is sent in a cookie"
             )
         if self._takes_session_token:
-            setattr(message, TOKEN_FIELD, self._calls.cookie.get_token(request))
+            cookie = self._calls.cookie
+            get_token = cookie.get_token_to_end if self._name == LOGOUT else cookie.get_token
+            setattr(message, TOKEN_FIELD, get_token(request))
         result = await self._call_rpc(message)
         token = getattr(result, TOKEN_FIELD, "")
         if token:

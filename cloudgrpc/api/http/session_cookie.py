@@ -37,8 +37,17 @@ class SessionCookie:
         # All ports on a host share the same cookies, and one machine may run several clusters.
         return "__Host-cloudgrpc" if self.is_secure else f"cloudgrpc-{self._port}"
 
+    @property
+    def signed_out_name(self) -> str:
+        """The cookie that the web app sets to sign out. It can't delete the session cookie, and may be offline."""
+        return f"{self.name}-signed-out"
+
     def get_token(self, request: Request) -> str:
-        """Return the session token, or "" if there is none. Access keys can't be used for the web app."""
+        """Return the session token, or "" if there is none or the user has signed out."""
+        return "" if request.cookies.get(self.signed_out_name) else self.get_token_to_end(request)
+
+    def get_token_to_end(self, request: Request) -> str:
+        """Return the session token even if the user has signed out. Access keys can't be used for the web app."""
         token = request.cookies.get(self.name, "").removeprefix(PERSISTENT_PREFIX)
         return "" if is_access_key(token) else token
 

@@ -101,6 +101,7 @@ def build_app(
     async def index(request: Request) -> Response:
         initial_data = {
             "isSignedIn": bool(calls.cookie.get_token(request)),
+            "signedOutCookie": calls.cookie.signed_out_name,
             "newAccountBytes": str(new_account_bytes),
             "version": __version__,
             "passkeyHost": get_passkey_host(public_url),

@@ -168,12 +168,25 @@ def test_sign_out_asks_before_deleting_draft(visit, user):
     assert tab.page.evaluate(READ_DRAFTS) == []
 
 
-def test_sign_out_after_lost_session_asks_before_deleting_draft(visit, user):
-    tab = visit(user, f"/edit/{user.upload('a.txt', b'first').file_id}")
+def test_draft_is_kept_for_its_author_when_session_ends_and_someone_else_signs_in(visit, user):
+    file_id = user.upload("a.txt", b"first").file_id
+    colleague = new_user(user.cluster)
+    user.share(file_id, colleague.email, "write")
+    tab = visit(user, f"/edit/{file_id}")
     write(tab, "second")
     tab.page.context.clear_cookies()
     tab.press("Save")
     tab.sees("Sign in again to continue")
     tab.page.get_by_role("dialog").get_by_role("button", name="Sign out").click()
-    tab.sees("you'll lose your unsaved changes to: a.txt")
-    assert tab.page.evaluate(READ_DRAFTS) == ["second"]
+    tab.field("Email address").wait_for()
+
+    for person, text, typed in [
+        (colleague, "first", "third"),
+        (user, "second", "fourth"),
+        (colleague, "third", "fifth"),
+    ]:
+        tab.sign_in_as(person)
+        tab.page.goto(f"/edit/{file_id}")
+        expect(tab.page.locator("textarea")).to_have_value(text)
+        write(tab, typed)
+    tab.cluster.wait(lambda: sorted(tab.page.evaluate(READ_DRAFTS)) == ["fifth", "fourth"])

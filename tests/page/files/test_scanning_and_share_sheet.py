@@ -6,18 +6,17 @@ import pypdfium2
 import pytest
 from playwright.sync_api import expect
 
+from support.clients.browser_storage import KEPT_PATHS, choose, wait_for_kept
 from support.clients.file_transfers import new_user
 from support.media_files import CAMERA_GRAIN, CAMERA_SIZE, DOUALA, encode_image, is_upright, jpeg
 from support.servers.tcp_proxy import TcpProxy
 
 pytestmark = pytest.mark.slow
 
-KEPT_PATHS = """() => new Promise((done) => {
-    indexedDB.open("cloudgrpc-backup").onsuccess = ({target}) => {
-        const request = target.result.transaction("files").objectStore("files").getAll();
-        request.onsuccess = () => done(request.result.map(({path}) => path));
-    };
-})"""
+IS_ON_TOP = """(element) => {
+    const {x, y, width, height} = element.getBoundingClientRect();
+    return [y + 2, y + height - 2].every((at) => element.contains(document.elementFromPoint(x + width / 2, at)));
+}"""
 FILL_STORAGE = (
     """() => { IDBObjectStore.prototype.put = () => { throw new DOMException("", "QuotaExceededError"); }; }"""
 )
@@ -50,21 +49,11 @@ def bill(tmp_path):
     return path
 
 
-def choose(tab, button, role, *photos):
-    with tab.page.expect_file_chooser() as chooser:
-        tab.press(button, role)
-    chooser.value.set_files([{"name": "page.jpg", "mimeType": "image/jpeg", "buffer": photo} for photo in photos])
-
-
 def photograph_offline(phone, connection, item="Take a photo"):
     connection.drop()
     phone.press("Add")
     choose(phone, item, "menuitem", jpeg())
     wait_for_kept(phone, "page.jpg")
-
-
-def wait_for_kept(tab, *paths):
-    tab.cluster.wait(lambda: tab.page.evaluate(KEPT_PATHS) == list(paths), what="the browser's copies")
 
 
 def close_tab(tab, connection=None):
@@ -108,15 +97,48 @@ def test_photo_taken_before_account_has_loaded_is_uploaded_on_next_visit(phone, 
     wait_for_kept(phone)
 
 
-def test_photo_taken_offline_is_never_uploaded_to_another_account(phone, user, folder, connection):
+def test_unsaved_files_are_kept_for_their_owner_and_hidden_from_another_account(phone, user, folder, connection, bill):
     other = new_user(user.cluster)
     user.share(folder, other.email, "write")
     photograph_offline(phone, connection)
+    phone.share(bill)
+    phone.field("Name").wait_for()
+    phone.page.goto("/scan")
+    choose(phone, "Take a photo", "button", jpeg())
+    phone.cluster.wait(lambda: len(phone.page.evaluate(KEPT_PATHS)) == 3)
     close_tab(phone, connection)
+
     phone.sign_in_as(other)
-    phone.page.goto("/")
-    wait_for_kept(phone)
-    assert (other.names(), user.names(folder)) == ([], [])
+    phone.page.goto("/save")
+    phone.sees("No files are waiting to be saved.")
+    phone.page.goto("/scan")
+    phone.sees("Add a photo of each page")
+    phone.page.goto("/account")
+    phone.page.get_by_role("button", name="Sign out: ").first.tap()
+    phone.field("Email address").wait_for()
+    assert (len(phone.page.evaluate(KEPT_PATHS)), user.names(folder)) == (3, [])
+
+    close_tab(phone)
+    phone.sign_in_as(user)
+    phone.page.goto("/files/Bills")
+    phone.lists("page.jpg")
+    phone.sees("You have an unfinished scan.")
+    phone.sees("1 file is waiting to be saved.")
+    assert user.download(user.ls(folder).files[0].file_id) == jpeg()
+
+
+@pytest.mark.parametrize("source", ["camera", "share sheet"])
+def test_persistent_storage_is_requested_once_browser_has_only_copy(phone, connection, bill, source):
+    phone.context.add_init_script("navigator.storage.persist = async () => window.hasAsked = true")
+    phone.page.reload()
+    phone.page.locator(".empty").wait_for()
+    assert not phone.page.evaluate("window.hasAsked")
+    if source == "camera":
+        photograph_offline(phone, connection)
+    else:
+        phone.add_share_form()
+        phone.share(bill)
+    phone.cluster.wait(lambda: phone.page.evaluate("window.hasAsked"))
 
 
 def test_kept_photo_goes_to_root_if_its_folder_was_deleted(phone, user, folder, connection):
@@ -210,8 +232,23 @@ def test_scan_saves_rotated_and_reordered_pages_as_one_small_pdf(visit, user, fo
     tab.press("Rotate page {n}", n=2)
     tab.press("Move page {n} earlier", n=2)
     tab.assert_accessible()
+    tab.page.evaluate("scrollTo(0, 0)")
     tab.page.screenshot(path=tmp_path / "pages.png")
+    save = tab.page.get_by_role("button", name=tab.say("Save PDF"))
+    assert save.evaluate(IS_ON_TOP)
+
+    tab.press("Enlarge page {n}", n=1)
+    enlarged = tab.page.locator("dialog canvas")
+    assert enlarged.evaluate("({width, height}) => [width, height]") == [400, 800]
+    tab.assert_accessible()
+    tab.page.screenshot(path=tmp_path / "enlarged.png")
+    tab.press("Zoom in")
+    expect(enlarged).to_have_css("width", "960px")
+    tab.press("Close")
+
     tab.press("Remove page {n}", n=3)
+    tab.sees("Page {n} removed.", n=3)
+    assert save.evaluate(IS_ON_TOP)
     wait_for_kept(tab, "page.jpg", "page.jpg")
 
     close_tab(tab)

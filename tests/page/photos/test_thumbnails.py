@@ -10,6 +10,7 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 from playwright.sync_api import expect
 
+from support.clients.browser_storage import COUNT_SAVED_BATCHES, IS_CACHED
 from support.clients.browser_tab import CHROMIUM_PROGRAMS, launch_browser
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import new_user
@@ -27,11 +28,6 @@ DOWNLOADS = """() => performance.getEntriesByType("resource")
     .filter((one) => new URL(one.name).pathname.startsWith("/thumbnails") && one.transferSize)
     .map((one) => one.name)"""
 COUNT_LOADED = "() => [...document.querySelectorAll('.look img')].filter((one) => one.naturalWidth).length"
-IS_CACHED = """(address) => fetch(address, {cache: "only-if-cached", mode: "same-origin"})
-    .then((answer) => answer.ok, () => false)"""
-COUNT_SAVED_BATCHES = """() => new Promise((done) => indexedDB.open("cloudgrpc-thumbnails").onsuccess = ({target}) =>
-    target.result.transaction("batches").objectStore("batches").count().onsuccess = ({target}) =>
-        done(target.result))"""
 
 
 @pytest.fixture(scope="module")

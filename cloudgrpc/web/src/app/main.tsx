@@ -4,14 +4,20 @@ import { type JSX, render } from "preact";
 import { isOnline, setSignInPrompt, watchConnection } from "../lib/api.ts";
 import { language, loadMessages, t, translate } from "../lib/language.ts";
 import { withoutMarks } from "../lib/direction_marks.ts";
-import { clearCachedResponses, installPage, reloadIfOutdated, watchCacheOwner } from "../lib/offline.ts";
+import { clearSessionCaches, installPage, reloadIfOutdated, watchCacheOwner, watchRefusals } from "../lib/offline.ts";
 import { adaptToBrowser } from "../lib/old_browsers.ts";
 import { address, startRouter } from "../lib/router.ts";
-import { account, isSignedIn, refreshAccount, refreshOffer, refreshStorage } from "../lib/session.ts";
+import { account, isSignedIn, refreshAccount, refreshOffer, refreshStorage, resumeSigningOut } from "../lib/session.ts";
 import { showLogoInTab, siteName } from "../ui/brand.tsx";
 import { SignInPage, signInWithDialog } from "../features/accounts/index.ts";
 import { importOrUpload, resumeBackup } from "../features/backup/index.ts";
-import { refresh, registerSharingActions, watchListing, watchSharedUrls } from "../features/files/index.ts";
+import {
+  refresh,
+  registerSharingActions,
+  stopIfSignedOut,
+  watchListing,
+  watchSharedUrls,
+} from "../features/files/index.ts";
 import { sharingActions } from "../features/links/index.ts";
 import { setUploadInterceptor } from "../features/transfers/index.ts";
 import { Frame } from "./frame.tsx";
@@ -48,13 +54,20 @@ function refreshSessionWithRetry(): void {
 }
 
 adaptToBrowser();
-setSignInPrompt(() => clearCachedResponses().then(signInWithDialog));
+resumeSigningOut();
+setSignInPrompt(() =>
+  clearSessionCaches().then(signInWithDialog).catch((error) => {
+    stopIfSignedOut(error);
+    throw error;
+  })
+);
 registerSharingActions(sharingActions);
 setUploadInterceptor(importOrUpload);
 showLogoInTab();
 startRouter(Object.keys(ROUTES));
 watchConnection();
 watchCacheOwner();
+watchRefusals();
 watchListing();
 reloadIfOutdated();
 watchSharedUrls();
@@ -66,7 +79,7 @@ effect(() => {
 });
 effect(() => {
   if (isSignedIn.value) untracked(refreshSessionWithRetry);
-  else clearCachedResponses();
+  else clearSessionCaches();
 });
 effect(() => {
   const { place, parts } = address.value;

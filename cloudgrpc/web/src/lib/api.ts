@@ -39,7 +39,37 @@ export function call<M extends Method>(
   { isPatient = true } = {},
 ): Promise<Answers[M]> {
   const options = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(request) };
-  return requestJson(() => send(`/api/${method}`, options), isPatient && READS.includes(method));
+  const isRead = READS.includes(method);
+  const answer = requestJson<Answers[M]>(() => send(`/api/${method}`, options), isPatient && isRead);
+  // If there's a path, it may only be that part that's missing.
+  const { folderId, fileId, path = "/" } = request as { folderId?: string; fileId?: string; path?: string };
+  return isRead && path === "/" ? watchAccess(fileId || folderId, answer) : answer;
+}
+
+/** The files and folders that the server has most recently refused to show. */
+const refusedIds = new Set<string>();
+/** A counter that goes up whenever the server refuses something that this device may have cached. */
+export const refusalCount = signal(0);
+
+/** Count a refusal if `answer` shows that an entry is gone, once rather than every time it's asked for. */
+async function watchAccess<T>(id: string | undefined, answer: Promise<T>): Promise<T> {
+  if (!id) return answer;
+  try {
+    const result = await answer;
+    refusedIds.delete(id);
+    return result;
+  } catch (error) {
+    if (isGone(error) && !refusedIds.has(id)) {
+      refusedIds.add(id);
+      refusalCount.value++;
+    }
+    throw error;
+  }
+}
+
+/** Check whether an error means that a file or folder was deleted, or is no longer shared with the user. */
+export function isGone(error: unknown): boolean {
+  return isError(error, "not_found") || isError(error, "share_ended");
 }
 
 /** Send a request and return its JSON response. If `isRepeatable` is set, retry on connection errors. */
@@ -68,7 +98,12 @@ export async function* paginate<T extends { nextPageToken?: string }>(
 }
 
 /** Wrap `fetch` for all gateway requests: throw ApiError, retry on overload, and renew an ended session. */
-export async function send(url: string, options: RequestInit = {}): Promise<Response> {
+export function send(url: string, options: RequestInit = {}): Promise<Response> {
+  return watchAccess(CONTENT_URL.exec(url)?.[1], sendPatiently(url, options));
+}
+
+async function sendPatiently(url: string, options: RequestInit): Promise<Response> {
+  if (pendingSignOut) await pendingSignOut();
   for (let tries = 1;; tries++) {
     const answer = await fetchAndTrackOnline(url, options);
     if (answer.ok) return answer;
@@ -79,6 +114,7 @@ export async function send(url: string, options: RequestInit = {}): Promise<Resp
   }
 }
 
+const CONTENT_URL = /^\/(?:files|pages)\/([^/?]+)/;
 const OVERLOAD_TRIES = 10;
 const PROBE_MS = 3000;
 
@@ -91,7 +127,7 @@ export function watchConnection(): void {
   setInterval(probe, PROBE_MS);
 }
 
-async function fetchAndTrackOnline(url: string, options: RequestInit): Promise<Response> {
+export async function fetchAndTrackOnline(url: string, options: RequestInit): Promise<Response> {
   try {
     const answer = await fetch(url, options);
     isOnline.value = !isProxyError(answer);
@@ -136,6 +172,13 @@ export async function readError(answer: Response): Promise<ApiError> {
     body.facts,
     retryAfterS,
   );
+}
+
+let pendingSignOut: (() => Promise<void>) | undefined;
+
+/** Make every request wait for `finish`, so that nobody signs in while the previous session is still valid. */
+export function setPendingSignOut(finish: (() => Promise<void>) | undefined): void {
+  pendingSignOut = finish;
 }
 
 let pendingSignIn: Promise<void> | undefined;

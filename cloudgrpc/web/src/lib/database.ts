@@ -26,16 +26,12 @@ export interface KeptFile {
   path: string;
   /** False for a file shared from another app, until the user agrees to upload it. */
   isConfirmed: boolean;
-  /** The destination of an upload that isn't part of a backup, the account that added it, and the tab that sends it. */
+  /** The destination of an upload that isn't part of a backup, the account that owns it, and the tab that sends it. */
   target?: { folderId: string; path: string };
   userId?: string | undefined;
   tab?: string;
   /** Only set for a page of an unfinished scan. `turns` counts clockwise quarter turns. */
   scan?: { position: number; width: number; height: number; turns: number };
-}
-
-export async function listKeptFiles(): Promise<KeptFile[]> {
-  return await inKeptFiles<KeptFile[]>("readonly", (store) => store.getAll()) ?? [];
 }
 
 function defineStore(database: string, name: string): InStore {

@@ -1,9 +1,12 @@
 /** Cache data in the browser so that the web app can start offline, and clear that data again. */
+import { effect } from "@preact/signals";
 import { CACHED_SUFFIX, PAGE_CHECK_PATH } from "./urls.ts";
-import { type Answers, ApiError, call, isOnline, type Method, type Requests } from "./api.ts";
-import { inBackupFolders, inDrafts, inKeptFiles, inThumbnailBatches, inUnwantedPhotos, inUploads } from "./database.ts";
+import { type Answers, ApiError, call, isGone, isOnline, type Method, refusalCount, type Requests } from "./api.ts";
+import { inBackupFolders, inThumbnailBatches, inUnwantedPhotos, inUploads } from "./database.ts";
 import { language, messageFiles } from "./language.ts";
+import { randomId } from "./random.ts";
 import { trustedWorkerUrl } from "./scripts.ts";
+import { CACHE_OWNER, deleteUnsavedWork, getCacheOwner, setAsideUnsavedWork } from "./unsaved_work.ts";
 
 /** localStorage key: "no" if the user chose not to stay signed in, for example on someone else's computer. */
 export const STAY_SIGNED_IN = "stay-signed-in";
@@ -20,10 +23,13 @@ export const LAST_BACKUP = "last-backup";
 export const CODE_STEP = "code-step";
 /** localStorage key: the folder that was open when the user chose "Scan". */
 export const SCAN_FOLDER = "scan-folder";
-const CACHE_OWNER = "cached-account";
+const CACHE_COOKIE = "cloudgrpc-cache";
+const COOKIE_MAX_AGE_S = 400 * 86_400;
 const RESPONSE_CACHE = "answers";
 const MAX_CACHED_RESPONSES = 300;
 const CLEAR_TIMEOUT_MS = 5000;
+// Clearing the HTTP cache can break a download that's using it, so let a page that's starting load its scripts first.
+const CLEAR_DELAY_MS = 3000;
 
 let isCleared = false;
 
@@ -31,11 +37,19 @@ let isCleared = false;
 export async function callWithCache<M extends Method>(method: M, request: Requests[M]): Promise<Answers[M]> {
   const key = `/${method}?${encodeURIComponent(JSON.stringify(request))}`;
   const kept = await globalThis.caches?.match(key, { cacheName: RESPONSE_CACHE }).catch(() => undefined);
+  const refusalsBefore = refusalCount.peek();
   try {
     const answer = await call(method, request, { isPatient: !kept });
-    cacheResponse(key, answer).catch(() => {}); // the device may be full
+    // A response that was overtaken by a refusal may be about the same files.
+    if (refusalCount.peek() === refusalsBefore) cacheResponse(key, answer).catch(() => {}); // the device may be full
     return answer;
   } catch (error) {
+    if (kept && isGone(error)) {
+      // Only clear the pictures too for a path in a share. In the user's own drive, they'd cost data for no gain.
+      const { folderId, path = "/" } = request as { folderId?: string; path?: string };
+      if (folderId && path !== "/") refusalCount.value++;
+      await clearCachedLists();
+    }
     if (!kept || !(error instanceof ApiError && error.isOffline)) throw error;
     isOnline.value = false;
     return await kept.json();
@@ -72,17 +86,13 @@ export async function reloadIfOutdated(): Promise<void> {
   if (answer?.status === 205) location.reload();
 }
 
-/** Return the account that was last signed in here. It's known even if the web app started offline without a cache. */
-export function getCacheOwner(): string | undefined {
-  return localStorage.getItem(CACHE_OWNER) ?? undefined;
-}
-
 /** Record which account owns the cached data. Returns whether another account's data had to be cleared. */
 export async function setCacheOwner(userId: string): Promise<boolean> {
-  const isOther = (getCacheOwner() ?? userId) !== userId;
-  if (isOther) await clearAccountData();
+  const previous = getCacheOwner();
+  if (isCleared || previous === userId) return false;
+  if (previous) await Promise.all([setAsideUnsavedWork(previous), clearAccountData()]);
   localStorage.setItem(CACHE_OWNER, userId);
-  return isOther;
+  return !!previous;
 }
 
 /** Reload when another tab signs out or switches account, so a pending backup can't go to the wrong drive. */
@@ -94,18 +104,60 @@ export function watchCacheOwner(): void {
   });
 }
 
-/** Clear cached names and listings. Backup files are kept, so the backup resumes when the same user signs in. */
-export async function clearCachedResponses(): Promise<void> {
+/** Clear the cached lists and pictures whenever the server refuses something. */
+export function watchRefusals(): void {
+  // We don't know which cached files were inside a folder, and the HTTP cache can only be cleared as a whole.
+  effect(() => void (refusalCount.value && Promise.all([clearCachedLists(), clearCachedContent()])));
+}
+
+/** Clear what was cached for a session that has ended. Unsaved work and the backup's progress are kept. */
+export async function clearSessionCaches(): Promise<void> {
+  // A visitor who has never signed in here has nothing to clear, and would only download the web app again.
+  if (getCacheOwner()) refusalCount.value = refusalCount.peek() + 1;
+  await clearCachedResponses();
+}
+
+/** Clear cached names and listings, and the details of the account. */
+async function clearCachedResponses(): Promise<void> {
   await globalThis.caches?.delete(RESPONSE_CACHE).catch(() => {});
 }
 
-/** Clear all cached data, including the web app itself. */
-export async function clearOfflineData(): Promise<void> {
+async function clearCachedLists(): Promise<void> {
+  if (!await globalThis.caches?.has(RESPONSE_CACHE).catch(() => false)) return;
+  const cache = await caches.open(RESPONSE_CACHE);
+  const lists = (await cache.keys()).filter(({ url }) => url.includes("/FileService/"));
+  await Promise.all(lists.map((key) => cache.delete(key)));
+}
+
+/** Clear the thumbnails, previews and files in the browser's HTTP cache. */
+export async function clearCachedContent({ delayMs = CLEAR_DELAY_MS } = {}): Promise<void> {
+  // Only a response header can delete them, and that needs a connection and HTTPS. But they all have "Vary: Cookie", so
+  // changing any cookie stops the browser from using them.
+  setCookie(CACHE_COOKIE, randomId());
+  await inThumbnailBatches("readwrite", (store) => store.clear());
+  if (delayMs) await new Promise((resolve) => setTimeout(resolve, delayMs));
+  await fetch("/clear-cache", { method: "POST", signal: AbortSignal.timeout(CLEAR_TIMEOUT_MS) }).catch(() => {});
+}
+
+/** Set a cookie for as long as browsers allow, or delete it if `value` is "". */
+export function setCookie(name: string, value: string): void {
+  const secure = location.protocol === "https:" ? "; secure" : "";
+  document.cookie = `${name}=${value}; path=/; max-age=${value ? COOKIE_MAX_AGE_S : 0}; samesite=lax${secure}`;
+}
+
+/** Clear the current account's data in order to sign out. Other accounts' unsaved work is always kept. */
+export async function clearOfflineData({ keepsUnsavedWork }: { keepsUnsavedWork: boolean }): Promise<void> {
   isCleared = true;
-  await navigator.serviceWorker?.getRegistration().then((installed) => installed?.unregister()).catch(() => {});
+  const owner = getCacheOwner();
+  await (keepsUnsavedWork && owner ? setAsideUnsavedWork(owner) : deleteUnsavedWork());
   await clearAccountData();
-  await globalThis.caches?.keys().then((names) => Promise.all(names.map((name) => caches.delete(name))), () => {});
   localStorage.removeItem(CACHE_OWNER);
+}
+
+/** Remove the web app itself from the device. */
+export async function uninstallPage(): Promise<void> {
+  await navigator.serviceWorker?.getRegistration().then((installed) => installed?.unregister()).catch(() => {});
+  await globalThis.caches?.keys().then((names) => Promise.all(names.map((name) => caches.delete(name))), () => {});
 }
 
 async function clearAccountData(): Promise<void> {
@@ -114,10 +166,7 @@ async function clearAccountData(): Promise<void> {
   }
   await Promise.all([
     clearCachedResponses(),
-    ...[inUploads, inKeptFiles, inBackupFolders, inUnwantedPhotos, inDrafts, inThumbnailBatches].map((inStore) =>
-      inStore("readwrite", (store) => store.clear())
-    ),
-    // Only a response header can clear the browser's HTTP cache, which contains the images.
-    fetch("/clear-cache", { method: "POST", signal: AbortSignal.timeout(CLEAR_TIMEOUT_MS) }).catch(() => {}),
+    clearCachedContent({ delayMs: 0 }),
+    ...[inUploads, inBackupFolders, inUnwantedPhotos].map((inStore) => inStore("readwrite", (store) => store.clear())),
   ]);
 }

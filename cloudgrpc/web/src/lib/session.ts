@@ -1,9 +1,21 @@
 /** Session state: the signed-in account and its storage usage. */
-import { computed, signal } from "@preact/signals";
-import { type Answers, call, isOnline } from "./api.ts";
-import { callWithCache, clearOfflineData, setCacheOwner } from "./offline.ts";
+import { computed, effect, signal } from "@preact/signals";
+import { type Answers, call, fetchAndTrackOnline, isOnline, readError, setPendingSignOut } from "./api.ts";
+import {
+  callWithCache,
+  clearCachedContent,
+  clearOfflineData,
+  setCacheOwner,
+  setCookie,
+  uninstallPage,
+} from "./offline.ts";
+import { getCacheOwner } from "./unsaved_work.ts";
 
 const NEARLY_FULL_RATIO = 0.9;
+/** localStorage key: set from when the user signs out until the server has ended the session. */
+const SIGNING_OUT = "signing-out";
+const SIGN_OUT_TIMEOUT_MS = 10_000;
+const SIGN_OUT_RETRY_MS = 5000;
 
 /** An account with only a username is identified by an email address with this suffix. */
 export const NO_EMAIL_SUFFIX = "@no-mail.invalid";
@@ -19,6 +31,8 @@ interface Storage {
 
 interface Start {
   isSignedIn?: boolean;
+  /** The name of the cookie that makes the gateway ignore this browser's session. */
+  signedOutCookie?: string;
   newAccountBytes?: string;
   version?: string;
   /** The theme colour of the sync apps, or "" if they are disabled. */
@@ -98,9 +112,49 @@ export async function refreshStorage(): Promise<void> {
   };
 }
 
-/** Sign out and clear all of the web app's local data. */
-export async function signOut(): Promise<void> {
-  await call("AuthService/Logout", {});
-  await clearOfflineData();
+/** Sign out and clear the account's local data. Offline, the session ends at the next connection. */
+export async function signOut(options: { keepsUnsavedWork: boolean }): Promise<void> {
+  // Hold other requests until the page reloads. They would be rejected, and ask the user to sign in again.
+  setPendingSignOut(() => new Promise(() => {}));
+  localStorage.setItem(SIGNING_OUT, "yes");
+  setCookie(startupData.signedOutCookie!, "yes");
+  await clearOfflineData(options);
+  // Offline, the web app stays installed, so that it can show the sign-in page and try again.
+  await endSession().then(uninstallPage, () => {});
   location.assign("/");
+}
+
+/** If the user signed out offline, stay signed out, and end the session as soon as there is a connection. */
+export function resumeSigningOut(): void {
+  if (!isSigningOut()) return;
+  isSignedIn.value = false;
+  // The tab was closed before the data had been cleared.
+  if (getCacheOwner()) return void signOut({ keepsUnsavedWork: true });
+  setCookie(startupData.signedOutCookie!, "yes");
+  let attempt: Promise<void> | undefined;
+  const finish = async () => {
+    if (!isSigningOut()) return; // another tab may have finished, and signed in since
+    await (attempt ??= endSession().then(() => void clearCachedContent()).finally(() => attempt = undefined));
+  };
+  const retry = () => void (isOnline.value && finish().catch(() => {}));
+  setPendingSignOut(finish);
+  effect(retry);
+  setInterval(retry, SIGN_OUT_RETRY_MS);
+}
+
+/** Check both records, because Safari deletes a script's cookies after a week, and users can clear either one. */
+function isSigningOut(): boolean {
+  return !!localStorage.getItem(SIGNING_OUT) || document.cookie.includes(`${startupData.signedOutCookie}=`);
+}
+
+async function endSession(): Promise<void> {
+  const answer = await fetchAndTrackOnline("/api/AuthService/Logout", {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: "{}",
+    signal: AbortSignal.timeout(SIGN_OUT_TIMEOUT_MS),
+  });
+  if (!answer.ok) throw await readError(answer);
+  setCookie(startupData.signedOutCookie!, "");
+  localStorage.removeItem(SIGNING_OUT);
 }

@@ -9,7 +9,7 @@ import { size } from "../../lib/format.ts";
 import { language, type Message, msg, t, translate } from "../../lib/language.ts";
 import { STAY_SIGNED_IN } from "../../lib/offline.ts";
 import { address, navigate } from "../../lib/router.ts";
-import { account, hasNoShop, isSignedIn, startupData } from "../../lib/session.ts";
+import { account, hasNoShop, isSignedIn, signOut, startupData } from "../../lib/session.ts";
 import { Brand, Contact, Terms } from "../../ui/brand.tsx";
 import { openDialog } from "../../ui/dialogs.tsx";
 import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
@@ -31,7 +31,6 @@ import {
   parseLinkToken,
   toEmailAddress,
 } from "./sign_in_link.ts";
-import { confirmAndSignOut } from "./signing_out.ts";
 
 const SIGN_UP_HINTS: Record<string, Message> = {
   open: msg("No password needed. New here? The same code creates your account, with {free} of free storage."),
@@ -392,6 +391,8 @@ function SignInAgainDialog({ email, close }: { email: string; close: (isDone: bo
   };
   useEffect(() => onSignInElsewhere((other) => other === email && done()), []);
   const send = () => work.run(() => sendCode({ purpose: "signIn", email, path: currentPath() }));
+  // Whoever is holding the device may not be the account's owner, so they can't discard the owner's files.
+  const leave = () => signOut({ keepsUnsavedWork: true });
   const usesOidc = !!getProviderName() && !!localStorage.getItem(USES_OIDC);
   const needsNoCode = (hasPasskey() || usesOidc) && !step;
   useEffect(() => {
@@ -416,7 +417,7 @@ function SignInAgainDialog({ email, close }: { email: string; close: (isDone: bo
     })
   );
   return (
-    <form onSubmit={submit}>
+    <form class="sign-in-again" onSubmit={submit}>
       <header>
         <h2>{t("Sign in again to continue")}</h2>
       </header>
@@ -430,7 +431,7 @@ function SignInAgainDialog({ email, close }: { email: string; close: (isDone: bo
         <Contact />
       </div>
       <footer>
-        <button type="button" class="button" onClick={confirmAndSignOut}>{t("Sign out")}</button>
+        <button type="button" class="button" onClick={leave}>{t("Sign out")}</button>
         {needsNoCode
           ? <button key="send" type="button" class="button" onClick={send}>{t("Send me a code")}</button>
           : <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Continue")}</button>}

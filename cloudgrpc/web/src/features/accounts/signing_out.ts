@@ -1,5 +1,5 @@
 /** Signing out deletes the data stored on the device, so ask for confirmation if anything is unsaved. */
-import { inDrafts, listKeptFiles } from "../../lib/database.ts";
+import { isOnlyCopy, listDrafts, listKeptFiles } from "../../lib/unsaved_work.ts";
 import { formatList } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";
 import { withoutMarks } from "../../lib/direction_marks.ts";
@@ -7,9 +7,8 @@ import { signOut } from "../../lib/session.ts";
 import { confirmAction } from "../../ui/dialogs.tsx";
 
 export async function confirmAndSignOut(): Promise<void> {
-  const drafts = await inDrafts<{ name: string }[]>("readonly", (store) => store.getAll()) ?? [];
-  // The backup's own copies aren't listed, because their originals are still on the phone.
-  const kept = (await listKeptFiles()).filter(({ target, isConfirmed }) => target || !isConfirmed);
+  const drafts = await listDrafts();
+  const kept = (await listKeptFiles()).filter(isOnlyCopy);
   const unsaved = [
     ...drafts.map(({ name }) => name),
     ...new Set(kept.map(({ scan, path }) => scan ? t("Scanned document") : path)),
@@ -17,6 +16,6 @@ export async function confirmAndSignOut(): Promise<void> {
   const names = formatList(unsaved.map(withoutMarks));
   const text = t("If you sign out, you'll lose your unsaved changes to: {names}", { names });
   if (!names || await confirmAction({ title: t("Sign out without saving?"), text, button: t("Sign out") })) {
-    await signOut();
+    await signOut({ keepsUnsavedWork: false });
   }
 }

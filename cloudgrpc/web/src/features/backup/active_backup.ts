@@ -4,6 +4,7 @@ import { errorText } from "../../lib/errors.ts";
 import { isPhoto } from "../../lib/kinds.ts";
 import { plural, t } from "../../lib/language.ts";
 import { UNFINISHED_BACKUP } from "../../lib/offline.ts";
+import { requestPersistentStorage } from "../../lib/unsaved_work.ts";
 import { address } from "../../lib/router.ts";
 import { toast } from "../../ui/dialogs.tsx";
 import { addFilesWithRules, getUploads, pause, processQueue, resume, type Upload } from "../transfers/index.ts";
@@ -146,7 +147,7 @@ function startBackup(folderKeys: string[]): void {
   const earlierKeys = running.missed ? [] : running.folderKeys ?? [];
   tally.value = { ...running, missed: 0, folderKeys: [...earlierKeys, ...folderKeys] };
   notBackedUpCount.value = 0;
-  navigator.storage?.persist?.().catch(() => {});
+  requestPersistentStorage();
   resumeBackup();
 }
 

@@ -2,7 +2,8 @@
  * Stores copies of a backup's next files in the browser, so that the backup can resume after a restart. A page can't
  * reopen the phone's files by itself, and copying all of them would fill up the phone.
  */
-import { inKeptFiles, type KeptFile, listKeptFiles } from "../../lib/database.ts";
+import { inKeptFiles, type KeptFile } from "../../lib/database.ts";
+import { listKeptFiles } from "../../lib/unsaved_work.ts";
 
 const MAX_BYTES = 300 << 20;
 const TRANSACTION_BYTES = 16 << 20; // a reload loses the current transaction, but one per file is too slow

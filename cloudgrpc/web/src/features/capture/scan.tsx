@@ -1,6 +1,6 @@
 /** The "Scan" page: photograph the pages of a document, put them in order, and save them as one PDF. */
 import type { JSX } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { plural, t } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
 import { SCAN_FOLDER } from "../../lib/offline.ts";
@@ -12,6 +12,7 @@ import { confirmAction, toast } from "../../ui/dialogs.tsx";
 import { Icon, IconButton } from "../../ui/parts.tsx";
 import { HAS_MOUSE } from "../files/index.ts";
 import { keepAndUpload, openFilePicker, timestampedName } from "../transfers/index.ts";
+import { enlargePage } from "./enlarged_page.tsx";
 import { createPdf } from "./pdf.ts";
 import { type Folder, SaveForm } from "./save_form.tsx";
 import {
@@ -27,7 +28,7 @@ import {
 } from "./scanned_pages.ts";
 
 export function ScanPage(): JSX.Element {
-  const userId = account.value?.userId; // wait for this: another account's pages must be cleared first
+  const userId = account.value?.userId; // wait for this: another account's pages must be set aside first
   const isLoaded = useLoaded(async () => !!userId && await loadPages().then(() => true), userId).data;
   useEffect(() => askBeforeLeaving(() => hasUnkeptChanges.value), []);
   return (
@@ -98,6 +99,8 @@ function Page({ page, index }: { page: ScannedPage; index: number }): JSX.Elemen
   const url = useMemo(() => URL.createObjectURL(page.file), [page.key]);
   useEffect(() => () => URL.revokeObjectURL(url), [url]);
   const [before, after, n] = [pages.value[index - 1], pages.value[index + 1], index + 1];
+  const image = useRef<HTMLImageElement>(null);
+  const enlarge = () => image.current!.decode().then(() => enlargePage(image.current!, page.scan.turns), () => {});
   const remove = () => {
     removePages([page]);
     toast(t("Page {n} removed.", { n }), () => putPages([page]));
@@ -105,7 +108,15 @@ function Page({ page, index }: { page: ScannedPage; index: number }): JSX.Elemen
   return (
     <li>
       <div class="sheet-photo">
-        <img src={url} alt={t("Page {n}", { n })} style={{ transform: `rotate(${page.scan.turns * 90}deg)` }} />
+        <button type="button" class="enlarge" aria-label={t("Enlarge page {n}", { n })} onClick={enlarge}>
+          <img
+            ref={image}
+            src={url}
+            alt={t("Page {n}", { n })}
+            style={{ transform: `rotate(${page.scan.turns * 90}deg)` }}
+          />
+          <Icon name="search" class="s" />
+        </button>
         <span aria-hidden="true">{n}</span>
         <IconButton icon="close" name={t("Remove page {n}", { n })} onClick={remove} />
       </div>

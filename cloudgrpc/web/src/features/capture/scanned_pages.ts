@@ -1,6 +1,7 @@
 /** The current scan's pages. They're stored locally, because phones often close a tab while the camera is open. */
 import { signal } from "@preact/signals";
-import { type KeptFile, listKeptFiles } from "../../lib/database.ts";
+import type { KeptFile } from "../../lib/database.ts";
+import { listKeptFiles } from "../../lib/unsaved_work.ts";
 import { t } from "../../lib/language.ts";
 import { randomId } from "../../lib/random.ts";
 import { toast } from "../../ui/dialogs.tsx";

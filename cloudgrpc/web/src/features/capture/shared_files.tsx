@@ -4,7 +4,8 @@
  */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { type KeptFile, listKeptFiles } from "../../lib/database.ts";
+import type { KeptFile } from "../../lib/database.ts";
+import { listKeptFiles } from "../../lib/unsaved_work.ts";
 import { size } from "../../lib/format.ts";
 import { fileKind, isPhoto } from "../../lib/kinds.ts";
 import { plural, t } from "../../lib/language.ts";
@@ -24,7 +25,7 @@ export function isAwaitingConfirmation({ isConfirmed, scan }: KeptFile): boolean
 }
 
 export function SaveFilesPage(): JSX.Element {
-  const userId = account.value?.userId; // wait for this: another account's files must be cleared first
+  const userId = account.value?.userId; // wait for this: another account's files must be set aside first
   const files =
     useLoaded(async () => userId ? (await listKeptFiles()).filter(isAwaitingConfirmation) : undefined, userId).data;
   const isMissed = address.value.query.has("missed");

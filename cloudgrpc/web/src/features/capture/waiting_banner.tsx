@@ -1,6 +1,6 @@
 /** Reminders about an unfinished scan, and about shared files that haven't been saved. */
 import type { JSX } from "preact";
-import { listKeptFiles } from "../../lib/database.ts";
+import { listKeptFiles } from "../../lib/unsaved_work.ts";
 import { plural, t } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
 import { Link } from "../../ui/link.tsx";

@@ -18,6 +18,7 @@ export {
   refresh,
   refreshCount,
   selectedEntries,
+  stopIfSignedOut,
   watchListing,
 } from "./browse/listing.ts";
 export { watchSharedUrls } from "./browse/shared_folder_urls.ts";

@@ -4,7 +4,7 @@
  */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { type Answers, call } from "../../../lib/api.ts";
+import { type Answers, call, isOnline } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { day, shortDate } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
@@ -12,7 +12,7 @@ import { useFresh } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/direction_marks.ts";
 import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
 import { account, offer, refreshAccount, refreshPurchases, startupData } from "../../../lib/session.ts";
-import { Shown } from "../../../ui/loading_states.tsx";
+import { LoadError, Shown } from "../../../ui/loading_states.tsx";
 import { Contact, Terms } from "../../../ui/brand.tsx";
 import { openDialog, toast } from "../../../ui/dialogs.tsx";
 import { Disclosure } from "../../../ui/disclosure.tsx";
@@ -199,6 +199,17 @@ function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
     });
   const endOne = (one: ConnectedDevice) =>
     one.isCurrent ? endCurrent() : one.keyId ? end(undefined, [one]) : end({ sessionId: one.sessionId ?? "" });
+  // Signing out doesn't need the list, or a connection.
+  if (!devices.data && (devices.error || !isOnline.value)) {
+    return (
+      <>
+        {!!devices.error && <LoadError error={devices.error} retry={devices.reload} />}
+        <div class="buttons">
+          <button type="button" class="button" onClick={endCurrent}>{t("Sign out")}</button>
+        </div>
+      </>
+    );
+  }
   return (
     <Shown of={devices}>
       {(all) => (

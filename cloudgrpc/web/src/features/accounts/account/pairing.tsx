@@ -58,8 +58,9 @@ function PairingDialog(
 /** Return whether to continue signing out. Confirm first if the user would need an admin to get back in. */
 export async function confirmIfLastDevice(): Promise<boolean> {
   if (!hasNoEmail(account.value?.email)) return true;
-  const { sessions = [] } = await call("AuthService/ListSessions", {});
-  if (sessions.some(isOtherBrowserInUse)) return true;
+  // Offline, assume that there is no other device.
+  const listed = await call("AuthService/ListSessions", {}, { isPatient: false }).catch(() => undefined);
+  if (listed?.sessions?.some(isOtherBrowserInUse)) return true;
   return await confirmAction({
     title: t("Sign out of your last device?"),
     text: t(

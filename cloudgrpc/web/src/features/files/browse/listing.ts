@@ -1,6 +1,6 @@
 /** The list being shown (a folder, search results or another list), kept up to date. Previews step through it too. */
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
-import { ApiError, call, isError, isOnline } from "../../../lib/api.ts";
+import { ApiError, call, isError, isOnline, refusalCount } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { address, navigate, parse, pathTo } from "../../../lib/router.ts";
 import type { AlbumInfo, Audience, SharedFileEntry } from "../../../lib/rpc_types.ts";
@@ -128,6 +128,7 @@ export function watchListing(): void {
     const path = requestedPath.value;
     untracked(() => openListing(path));
   });
+  refusalCount.subscribe(() => cachedLists.clear());
   let touchedAt = performance.now();
   let lookedAt = touchedAt;
   for (const kind of ACTIVITY_EVENTS) addEventListener(kind, () => touchedAt = performance.now());
@@ -250,7 +251,7 @@ export function updateListing(fresh: Partial<Listing> & Pick<Listing, "entries">
 async function handleLoadError(error: unknown): Promise<void> {
   const { id, path, isComplete, permission } = listing.value;
   const isGone = isError(error, "not_found");
-  if (isComplete && !isGone) return stopIfSignedOut(error);
+  if (isComplete && !isGone && !isError(error, "session_ended")) return;
   // Another device may have renamed or moved the folder.
   const moved = isGone && id && permission === "own" &&
     await call("FileService/ResolvePath", { folderId: id }).catch(() => undefined);
@@ -283,7 +284,10 @@ async function poll(): Promise<void> {
   }
 }
 
-/** Stop polling if the user declined to sign in again. Prompting on every poll would send an email each time. */
-function stopIfSignedOut(error: unknown): void {
-  if (isError(error, "session_ended")) listing.value = { ...listing.value, stamp: undefined };
+/**
+ * Stop showing the list if the user declined to sign in again, because the device may have been lost. This also stops
+ * polling: prompting on every poll would send an email each time.
+ */
+export function stopIfSignedOut(error: unknown): void {
+  if (isError(error, "session_ended")) listing.value = { ...createEmptyListing(listing.value.path), error };
 }

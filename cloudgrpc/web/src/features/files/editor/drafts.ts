@@ -1,7 +1,10 @@
 /** Text editor drafts: loading them from files, storing them in the browser while unsaved, and saving them. */
 import { call, fetchBytes, isError, readJson, send } from "../../../lib/api.ts";
 import { inDrafts } from "../../../lib/database.ts";
+import { isGatewayError } from "../../../lib/errors.ts";
 import { numberedName } from "../../../lib/free_names.ts";
+import { account, refreshAccount } from "../../../lib/session.ts";
+import { getSetAsideKey, requestPersistentStorage } from "../../../lib/unsaved_work.ts";
 import { contentUrl, type Entry, fromFoundEntry } from "../entries.ts";
 import { decode, decodeTextFile, encode, MAX_TEXT_BYTES, type TextFormat } from "../preview/text.ts";
 import { isEditable } from "../preview/views.ts";
@@ -40,8 +43,21 @@ export async function openDraft(fileId: string): Promise<Draft | NotEditableReas
   return { key: fileId, name, mime, version, saved: text, text, form, unanswered: [] };
 }
 
-export function getStoredDraft(fileId: string): Promise<Draft | undefined> {
-  return inDrafts("readonly", (store) => store.get(fileId));
+export async function getStoredDraft(fileId: string): Promise<Draft | undefined> {
+  // Until the account has loaded, we don't know whose drafts are whose.
+  if (!account.peek() && await inDrafts("readonly", (store) => store.count())) {
+    await refreshAccount().catch((error) => isGatewayError(error) && Promise.reject(error));
+  }
+  return readDraft(fileId);
+}
+
+async function readDraft(fileId: string): Promise<Draft | undefined> {
+  for (const key of [fileId, getSetAsideKey(fileId)]) {
+    const stored = await inDrafts<Draft & { userId?: string } | undefined>("readonly", (store) => store.get(key));
+    if (!stored) continue;
+    delete stored.userId;
+    return { ...stored, key: fileId };
+  }
 }
 
 export function isUnsaved({ text, saved, unanswered }: Draft): boolean {
@@ -50,9 +66,12 @@ export function isUnsaved({ text, saved, unanswered }: Draft): boolean {
 
 /** Store a draft if it has unsaved changes, or delete it otherwise. Return false if the browser can't store it. */
 export async function storeDraft(draft: Draft): Promise<boolean> {
-  if (isUnsaved(draft)) return !!await inDrafts("readwrite", (store) => store.put(draft));
-  await inDrafts("readwrite", (store) => store.delete(draft.key));
-  return true;
+  if (isUnsaved(draft)) requestPersistentStorage();
+  const storedKey = await inDrafts("readwrite", (store) => {
+    store.delete(getSetAsideKey(draft.key));
+    return isUnsaved(draft) ? store.put(draft) : void store.delete(draft.key);
+  });
+  return !!storedKey || !isUnsaved(draft);
 }
 
 /** Return the draft with its text added to `unanswered`. Store the result before sending the text. */

@@ -4,6 +4,7 @@
  * A thumbnail's name is "ID.VERSION". Thumbnails are looked up in memory, then in the browser's HTTP cache, and only
  * then fetched from the gateway. They are displayed using object URLs.
  */
+import { refusalCount } from "../../../lib/api.ts";
 import { findCachedBatches, recordBatch } from "./cache_index.ts";
 import { readRecords } from "./records.ts";
 
@@ -21,6 +22,11 @@ const urls = new Map<string, string>();
 /** Callbacks waiting for each thumbnail. */
 const waiting = new Map<string, ((url: string) => void)[]>();
 let queuedNames: string[] = [];
+
+refusalCount.subscribe(() => {
+  for (const url of urls.values()) URL.revokeObjectURL(url);
+  urls.clear();
+});
 
 export function inMemory(name: string): string | undefined {
   const url = urls.get(name);

@@ -4,9 +4,9 @@
  */
 import { signal } from "@preact/signals";
 import { isError } from "../../../lib/api.ts";
-import { inKeptFiles, type KeptFile, listKeptFiles } from "../../../lib/database.ts";
+import { inKeptFiles, type KeptFile } from "../../../lib/database.ts";
+import { getCacheOwner, listKeptFiles, requestPersistentStorage } from "../../../lib/unsaved_work.ts";
 import { t } from "../../../lib/language.ts";
-import { getCacheOwner } from "../../../lib/offline.ts";
 import { account } from "../../../lib/session.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { getUploads, removeFromList } from "../list.ts";
@@ -47,6 +47,7 @@ export async function keepAndUpload(files: Pick<KeptFile, "key" | "file" | "path
 
 /** Add or replace kept files, and return whether that succeeded. */
 export async function storeKeptFiles(records: KeptFile[]): Promise<boolean> {
+  requestPersistentStorage();
   return !!await inKeptFiles("readwrite", (store) => records.map((record) => store.put(record)).pop());
 }
 
@@ -64,6 +65,7 @@ export async function resumeKeptUploads(userId: string): Promise<KeptFile[]> {
   }
   const kept = await listKeptFiles();
   if (!kept.length) return kept;
+  requestPersistentStorage(); // the service worker, which stores files from other apps, isn't allowed to ask
   if (kept.some(({ isConfirmed }) => !isConfirmed)) waitingChanges.value++;
   const tabs = await getOpenTabs();
   const claimed: KeptUpload[] = [];
