@@ -131,6 +131,7 @@ VISITORS = {"visitor": "own", "album's visitor": "own", "reviewing operator": "o
 MEMBERS = ("member", "member's key", "member's player")
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("steps", "permissions"),
     [
@@ -182,6 +183,7 @@ FREE = "free"
 
 
 # Each outcome is the account charged for the download or the error raised, in the same order as `REQUESTERS`.
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("steps", "outcomes"),
     [

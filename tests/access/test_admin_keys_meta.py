@@ -210,6 +210,7 @@ def test_too_many_guesses_block_even_valid_keys_from_that_host_only(harness: Adm
     assert admin.name == "somebody"
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("right", [GATEWAY_KEY, "named"])
 def test_correct_key_in_burst_of_wrong_guesses_is_rate_limited(harness: AdminKeyHarness, right: str) -> None:
     key = harness.add("named") if right == "named" else right

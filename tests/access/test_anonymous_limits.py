@@ -26,6 +26,7 @@ def test_device_token_keeps_newest_emails_and_cannot_be_forged() -> None:
         assert KEY.identify(PeerInfo(), wrong) == PeerInfo()
 
 
+@pytest.mark.lengthy
 def test_flooding_device_does_not_block_other_devices_on_same_ip() -> None:
     limiter = PeerLimiter(2000)
     for _ in range(40_000):

@@ -240,6 +240,7 @@ def test_account_reopened_just_before_removal_keeps_its_data(database: Meta, ali
 # Export
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("limit", [1, 2, 100])
 def test_export_contains_all_own_data_and_none_from_other_users(database: Meta, alice: Caller, limit: int) -> None:
     bob = database.enroll()

@@ -231,6 +231,7 @@ def test_accounts_with_same_mailbox_share_reserve_allowance(database: Meta) -> N
     assert [len(request_codes(database, email, email, is_known=True)) for email in emails] == [5, 3, 0]
 
 
+@pytest.mark.lengthy
 def test_single_ip_address_cannot_exhaust_reserve(database: Meta) -> None:
     budget, emails = EmailBudget(450, 50), [old_user(database).email for _ in range(30)]
     for number in range(8 * len(emails) + 112):

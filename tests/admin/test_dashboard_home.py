@@ -80,6 +80,7 @@ def plain_lines(text: Text) -> list[str]:
     return text.plain.split("\n")
 
 
+@pytest.mark.lengthy
 @given(
     st.integers(80, 300),
     st.integers(18, 100),

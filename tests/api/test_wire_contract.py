@@ -73,11 +73,13 @@ def test_every_release_in_changelog_has_saved_proto() -> None:
     assert set(re.findall(r"(?m)^## ([\d.]+)(?![\d.]| \(unreleased\))", changelog)) == RELEASED.keys()
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("earlier", [CONTRACT, *RELEASED.values()], ids=lambda path: path.stem)
 def test_proto_is_backward_compatible_with_earlier_versions(earlier: Path, tmp_path: Path) -> None:
     assert find_violations(OUR_PROTO, earlier, tmp_path) == set()
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("pattern", "replacement", "rule"),
     [
@@ -98,10 +100,12 @@ def test_breaking_change_to_released_proto_is_detected(
     assert rule in find_violations(edit_proto(pattern, replacement), RELEASED["0.3.0"], tmp_path)
 
 
+@pytest.mark.lengthy
 def test_added_fields_avoid_numbers_reserved_for_contract(tmp_path: Path) -> None:
     assert find_reserved_fields(OUR_PROTO, tmp_path) == []
 
 
+@pytest.mark.lengthy
 def test_added_field_with_reserved_number_is_detected(tmp_path: Path) -> None:
     changed = edit_proto(r"(message FileMetadata \{.*?request_id = )\d+", r"\g<1>15")
     assert find_reserved_fields(changed, tmp_path) == ["FileMetadata.request_id = 15"]

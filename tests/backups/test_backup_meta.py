@@ -102,6 +102,7 @@ COLUMNS_CHANGED_BY_RESTORE = {
 }
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
 def test_backup_round_trips_on_both_engines(
     database: Meta, request: pytest.FixtureRequest, engine: str, tmp_path: Path
@@ -163,6 +164,7 @@ def test_restoring_0_2_backup_applies_data_migration(
     }
 
 
+@pytest.mark.lengthy
 def test_restore_advances_event_number_so_existing_followers_miss_nothing(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
@@ -182,6 +184,7 @@ def test_backup_excludes_secrets_and_sessions(database: Meta, request: pytest.Fi
     assert not tables & {"session", "proof", "otp_challenge", "pace", "lease"}
 
 
+@pytest.mark.lengthy
 def test_upload_in_progress_is_aborted_by_restore(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
@@ -317,6 +320,7 @@ def test_restore_rejects_well_formed_backup_with_invalid_contents(database: Meta
     assert database.digest() == fresh
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
 def test_restore_rejects_newer_schema_and_accepts_older_schema(
     request: pytest.FixtureRequest, engine: str, tmp_path: Path

@@ -91,6 +91,7 @@ def test_every_table_has_change_triggers_unless_explicitly_excluded(database, lo
     log.ship()
 
 
+@pytest.mark.lengthy
 def test_log_tracks_files_payments_and_erasure_even_after_merging(database, log, alice, bob, request, tmp_path):
     old_folder = database.mkdir(alice, "old")
     database.put(alice, 'unchanged "é\\', 10, parent_id=old_folder)
@@ -189,6 +190,7 @@ def test_heartbeat_changes_are_deduplicated_and_wait_for_next_segment(database, 
     log.ship()
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("cause", ["too many marks", "missing triggers", "turned off"])
 def test_chain_ends_when_changes_may_be_untracked(database, log, alice, cause):
     database.run(change_log.set_change_tracking, is_on=True)

@@ -132,6 +132,7 @@ def test_downgrade_to_0_4_0_recovers_basic_sales_and_credits_no_others(request, 
     assert recovered["quotas"][customer.account_id] == FREE_BYTES + MONTH.storage_bytes + PERMANENT_OFFER.storage_bytes
 
 
+@pytest.mark.lengthy
 def test_current_release_recovers_every_column_of_every_sale(database, alice, request, tmp_path):
     queries = ["SELECT * FROM payment WHERE account_id <> '' ORDER BY 1", "SELECT * FROM voucher ORDER BY 1"]
     backup = back_up(database)

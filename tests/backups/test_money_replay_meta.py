@@ -129,6 +129,7 @@ def pay_by_transfer(database, customer):
     return payment_id
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("pay", [redeem_voucher, pay_by_transfer])
 @pytest.mark.parametrize("is_same_customer", [True, False])
 def test_voucher_or_transaction_used_on_two_timelines_counts_once(database, pay, is_same_customer):

@@ -112,6 +112,7 @@ def test_chunks_stored_after_backup_do_not_block_collection_after_reopening(data
     assert set(database.read(orphans.list_pending_deletions, "pool", 10)) == set(later)
 
 
+@pytest.mark.lengthy
 def test_copy_marked_for_deletion_is_kept_after_restore_in_case_it_is_last(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
@@ -140,6 +141,7 @@ def test_copy_marked_for_deletion_is_kept_after_restore_in_case_it_is_last(
         assert meta.run(copies.add_good, chunk_id, "n2")
 
 
+@pytest.mark.lengthy
 def test_grace_period_of_upload_aborted_by_restore_starts_at_reopening(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
@@ -180,6 +182,7 @@ def test_reconciliation_reports_lost_files_and_can_be_forced(database: Meta) -> 
     assert "boss" in details
 
 
+@pytest.mark.lengthy
 def test_uncertain_payments_are_rechecked_after_restore(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:

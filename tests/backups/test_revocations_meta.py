@@ -72,6 +72,7 @@ def restored_from(database, request, tmp_path):
     return restore_into_new
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("source", ["journal", "later backup"])
 def test_replay_reapplies_every_kind_of_revocation_in_any_file_order(database, restored_from, source):
     database.add_node("pool")
@@ -128,6 +129,7 @@ def test_replay_reapplies_every_kind_of_revocation_in_any_file_order(database, r
         assert not find_faults(restored)
 
 
+@pytest.mark.lengthy
 def test_applying_a_later_backup_only_tightens_links_and_shares(database, restored_from):
     alice, bob = database.enroll(), database.enroll()
     tomorrow = database.run(now) + DAY_US
@@ -156,6 +158,7 @@ def test_applying_a_later_backup_only_tightens_links_and_shares(database, restor
         assert revoked == restored_access.AccessCounts(links=1)
 
 
+@pytest.mark.lengthy
 def test_link_is_suspended_if_restore_brings_back_files_removed_from_it(database, restored_from):
     def move(entry_id, folder_id):
         database.run(changes.move, alice, entry_id, changes.MoveTarget(folder_id), LIMITS)
@@ -211,6 +214,7 @@ def test_link_is_suspended_if_restore_brings_back_files_removed_from_it(database
         assert suspended_cases() == exposing[1:]
 
 
+@pytest.mark.lengthy
 def test_owner_and_admin_are_told_when_removed_files_reappear_in_share(database, restored_from):
     def move(entry_id, folder_id):
         database.run(changes.move, alice, entry_id, changes.MoveTarget(folder_id), LIMITS)
@@ -263,6 +267,7 @@ def test_owner_and_admin_are_told_when_removed_files_reappear_in_share(database,
         assert "1 share, 5 shared files. Members can see" in summary
 
 
+@pytest.mark.lengthy
 def test_replay_reapplies_blocks_and_unblocks_made_after_backup(database, restored_from):
     alice, blocked, unblocked = (database.enroll() for _ in range(3))
     database.run(sharing.respond, alice, unblocked.email, "block")
@@ -275,6 +280,7 @@ def test_replay_reapplies_blocks_and_unblocks_made_after_backup(database, restor
         assert restored.read(contacts.list_blocked, alice.email) == [blocked.email]
 
 
+@pytest.mark.lengthy
 def test_replay_from_late_node_does_not_undo_decision_made_after_restore(database, restored_from):
     link_id = link_folder(database, database.enroll(), "all")
     data = back_up(database)
@@ -287,6 +293,7 @@ def test_replay_from_late_node_does_not_undo_decision_made_after_restore(databas
         assert restored.rows("SELECT 1 FROM account WHERE are_links_suspended")
 
 
+@pytest.mark.lengthy
 def test_account_removed_after_backup_is_restored_as_disabled(database, restored_from):
     alice = database.enroll()
     data = back_up(database)
@@ -298,6 +305,7 @@ def test_account_removed_after_backup_is_restored_as_disabled(database, restored
         assert disabled == [(alice.email, revocation_replay.REMOVED_REASON)]
 
 
+@pytest.mark.lengthy
 def test_invalid_journal_changes_nothing_and_does_not_stop_restore(database, restored_from):
     alice = database.enroll()
     first, second = link_folder(database, alice, "first"), link_folder(database, alice, "second")
@@ -430,6 +438,7 @@ def test_reading_journal_opens_no_database_connection(monkeypatch):
     assert read_records(io.BytesIO((RELEASE_FILES_DIR / "0.4.0.journal").read_bytes())).cluster_id
 
 
+@pytest.mark.lengthy
 def test_0_4_0_journal_is_replayed_and_invited_members_are_recognised(restored_from):
     records = read_records(io.BytesIO((RELEASE_FILES_DIR / "0.4.0.journal").read_bytes()))
     with restored_from((RELEASE_FILES_DIR / "0.4.0.backup").read_bytes()) as restored:
@@ -454,6 +463,7 @@ def test_current_journal_has_layout_that_0_4_0_can_replay(database):
     assert layout(current_journal) == layout(io.BytesIO((RELEASE_FILES_DIR / "0.4.0.journal").read_bytes()))
 
 
+@pytest.mark.lengthy
 def test_late_revocation_applies_even_if_subject_changed_on_new_timeline(database, restored_from):
     alice, bob = database.enroll(), database.enroll()
     link_id = link_folder(database, alice, "public")

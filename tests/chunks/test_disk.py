@@ -153,6 +153,7 @@ DAMAGES: dict[str, Callable[[bytes], bytes]] = {
 }
 
 
+@pytest.mark.lengthy
 def test_all_kinds_of_damage_are_detected_and_quarantined(store: Any) -> None:
     for number, (description, damage) in enumerate(DAMAGES.items(), start=1):
         chunk = random_chunk()
@@ -247,6 +248,7 @@ def test_unreadable_file_reports_disk_failure_and_is_kept_until_replaced(store: 
     assert (store.used_bytes, store.chunk_count) == (len(chunk.data), 1)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("step", ["write", "fdatasync", "rename", "fsync_folder"])
 @pytest.mark.parametrize(
     ("number", "kind"), [(errno.ENOSPC, DiskFull), (errno.EDQUOT, DiskFull), (errno.EIO, DiskFailed)]
@@ -506,6 +508,7 @@ def test_new_disk_is_accepted_if_it_has_only_the_recovery_kit(run: Callable[...,
     run(tmp_path / "node").put(random_chunk())
 
 
+@pytest.mark.lengthy
 def test_folder_is_locked_to_one_process(run: Callable[..., Any], tmp_path: Path) -> None:
     store = run(tmp_path / "node")
     with pytest.raises(FolderInUse):

@@ -159,6 +159,7 @@ def test_skipping_any_write_step_loses_chunk_in_power_cut(store: DiskStore, disk
     assert disk.steps != list(STEPS)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("names_survive", [True, False])
 @pytest.mark.parametrize("step", STEPS)
 def test_crash_at_any_step_leaves_intact_chunk_or_none(

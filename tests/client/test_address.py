@@ -45,6 +45,7 @@ def test_path_is_resolved_relative_to_current_folder(current: str, word: str, me
     assert str(address_of(word, address_of(current))) == meant
 
 
+@pytest.mark.lengthy
 @given(addresses, addresses)
 def test_address_string_round_trips_from_any_current_folder(address: Address, current: Address) -> None:
     assert address_of(str(address), current) == address

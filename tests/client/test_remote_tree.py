@@ -43,6 +43,7 @@ def fake_listing(children: dict[str, list[RemotePlace]]) -> Places:
     return cast("Places", SimpleNamespace(children=listed))
 
 
+@pytest.mark.lengthy
 @given(names=st.lists(NAMES, max_size=4), inner=st.lists(NAMES, max_size=4))
 def test_names_from_gateway_never_escape_target(names: list[str], inner: list[str]) -> None:
     places = fake_listing({"top": [*map(file, names), folder("in", "in")], "in": [folder(name) for name in inner]})

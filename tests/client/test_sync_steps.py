@@ -78,6 +78,7 @@ def has_links(side: Side) -> bool:
     return "link" in side.values()
 
 
+@pytest.mark.lengthy
 @given(SIDES, SIDES)
 def test_sync_with_delete_makes_sides_equal_except_for_links(source: Side, target: Side) -> None:
     after = run_sync(source, target, is_deleting=True)
@@ -86,6 +87,7 @@ def test_sync_with_delete_makes_sides_equal_except_for_links(source: Side, targe
     assert run_sync(source, after, is_deleting=True) == after, "a second sync finds nothing to do"
 
 
+@pytest.mark.lengthy
 @given(SIDES, SIDES)
 def test_sync_without_delete_keeps_all_target_entries(source: Side, target: Side) -> None:
     after = run_sync(source, target, is_deleting=False)
@@ -97,6 +99,7 @@ def test_sync_without_delete_keeps_all_target_entries(source: Side, target: Side
             assert content == target[names], "what only the target has, and links, are as they were"
 
 
+@pytest.mark.lengthy
 @given(SIDES, SIDES)
 def test_sync_never_changes_links_in_target(source: Side, target: Side) -> None:
     after = run_sync(source, target, is_deleting=True)
@@ -117,6 +120,7 @@ def test_files_with_same_size_and_mtime_still_need_content_check() -> None:
     assert list(find_files_to_hash([here], [here])) == [here]
 
 
+@pytest.mark.lengthy
 @given(SIDES, SIDES, st.booleans())
 def test_moves_and_copies_give_same_result_as_transfers(source: Side, target: Side, is_deleting: bool) -> None:
     ours, theirs = items(source), [replace(item, checksum=str(target[item.names])) for item in items(target)]

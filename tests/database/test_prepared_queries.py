@@ -95,6 +95,7 @@ def find_mismatches(query: prepared.PreparedQuery[..., Any]) -> Iterator[str]:
             yield f"{name} is {expected}, not {hint}"
 
 
+@pytest.mark.lengthy
 def test_prepared_queries_return_columns_matching_their_row_types(database: Meta) -> None:
     queries = collect_queries()
     problems = database.run(

@@ -266,6 +266,7 @@ def test_name_lookup_does_not_read_whole_folder(database: Meta, statements: SqlR
     ]
 
 
+@pytest.mark.lengthy
 def test_file_and_folder_changes_avoid_full_scans(database: Meta, statements: SqlRecorder) -> None:
     alice, bob = database.enroll(), database.enroll()
     folders = [database.run(changes.make_folder, alice, "", name, LIMITS) for name in ("folder", "other")]

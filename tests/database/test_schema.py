@@ -59,6 +59,7 @@ def empty_db(settings: config.Database, tmp_path: Path) -> Iterator[Meta]:
         yield meta
 
 
+@pytest.mark.lengthy
 def test_migrate_applies_all_steps_in_order_and_is_idempotent(empty_db: Meta) -> None:
     assert empty_db.run(schema.migrate) == STEPS
     ready = empty_db.digest()
@@ -66,12 +67,14 @@ def test_migrate_applies_all_steps_in_order_and_is_idempotent(empty_db: Meta) ->
     assert empty_db.digest() == ready
 
 
+@pytest.mark.lengthy
 def test_concurrent_gateways_apply_each_migration_once(empty_db: Meta) -> None:
     applied = empty_db.race([schema.migrate] * 4)
     assert sorted(applied) == [[], [], [], STEPS]
     assert sorted(empty_db.run(schema.migrate)) == []
 
 
+@pytest.mark.lengthy
 def test_concurrent_gateways_create_one_cluster(empty_db: Meta) -> None:
     empty_db.run(schema.migrate)
     cluster_ids = empty_db.race([schema.cluster_id] * 8)
@@ -80,6 +83,7 @@ def test_concurrent_gateways_create_one_cluster(empty_db: Meta) -> None:
     assert empty_db.run(schema.cluster_id) == cluster_ids[0]
 
 
+@pytest.mark.lengthy
 def test_newer_schema_is_rejected_and_left_unchanged(empty_db: Meta) -> None:
     empty_db.run(schema.migrate)
     empty_db.sql("INSERT INTO schema_step (name, applied) VALUES ('9999_from_the_future', '2099-01-01 00:00:00')")
@@ -122,6 +126,7 @@ TREE_BEFORE_0003 = """
 """
 
 
+@pytest.mark.lengthy
 def test_migration_converts_old_trash_to_restorable_trees(empty_db: Meta, tmp_path: Path) -> None:
     migrate_to(empty_db, tmp_path, "0002_accounts")
     for statement in TREE_BEFORE_0003.split(";")[:-1]:
@@ -272,6 +277,7 @@ def get_declared_indexes(model: type[Table]) -> list[tuple[tuple[str, ...], bool
     return single + composite
 
 
+@pytest.mark.lengthy
 def test_migration_records_existing_backups_so_their_chunks_are_kept(empty_db: Meta) -> None:
     empty_db.run(schema.migrate, "0007_master_key")
     empty_db.sql("""INSERT INTO event (at, kind, message, details) VALUES (9, 'backup.made', '', '{"made_at": 7}')""")
@@ -279,6 +285,7 @@ def test_migration_records_existing_backups_so_their_chunks_are_kept(empty_db: M
     assert empty_db.rows("SELECT began_at, made_at FROM backup") == [(7, 7)]
 
 
+@pytest.mark.lengthy
 def test_migration_moves_used_challenges_and_overload_warning_to_own_tables(empty_db: Meta) -> None:
     empty_db.run(schema.migrate, "0018_bad_days")
     empty_db.sql("INSERT INTO pace VALUES ('challenge ab12', 7), ('share mails of x', 8)")
@@ -290,6 +297,7 @@ def test_migration_moves_used_challenges_and_overload_warning_to_own_tables(empt
     assert empty_db.rows("SELECT name FROM lease") == [("upkeep",)]
 
 
+@pytest.mark.lengthy
 def test_migration_moves_rewind_holds_to_own_table_and_pending_work_to_job_queue(empty_db: Meta) -> None:
     empty_db.run(schema.migrate, "0018_bad_days")
     empty_db.sql(

@@ -134,6 +134,7 @@ def test_failed_first_write_of_batch_is_rolled_back_alone(sqlite: Meta) -> None:
     assert sqlite.run(list_leases) == ["b"]
 
 
+@pytest.mark.lengthy
 def test_large_write_is_not_finished_inside_savepoint(sqlite: Meta) -> None:
     series = f"SELECT 0 UNION ALL SELECT n + 1 FROM series WHERE n < {sqlite_writer.MAX_CHANGED_ROWS}"
 

@@ -388,6 +388,7 @@ def test_chunk_left_by_crash_before_swap_is_garbage_collected(database: Meta, pl
 # Races
 
 
+@pytest.mark.lengthy
 def test_copies_made_during_encryption_share_key_and_chunks(database: Meta, alice: Caller, bob: Caller) -> None:
     for turn in range(4):
         file_id = put_plain(database, alice, f"a{turn}", 10)

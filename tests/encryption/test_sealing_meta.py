@@ -219,6 +219,7 @@ def test_copy_within_account_keeps_same_wrapped_key(database: Meta, alice: Calle
     assert (copy_row.wrapped_key, copy_row.digest) == (row.wrapped_key, row.digest)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("way", ["file", "folder", "replacing"])
 def test_copy_from_share_is_readable_after_owner_is_removed(
     database: Meta, alice: Caller, bob: Caller, way: str
@@ -345,6 +346,7 @@ def test_master_keys_are_looked_up_on_every_use(database: Meta, alice: Caller, b
     assert masters == [MASTER_KEYS.current, BOTH_KEYS.current]
 
 
+@pytest.mark.lengthy
 def test_backup_contains_wrapped_keys_and_restore_requires_master_key(
     database: Meta, alice: Caller, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:

@@ -170,6 +170,7 @@ def test_event_number_is_not_reused_when_highest_numbered_event_expires_first(
 # Lists
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("limit", [1, 3, 100])
 @pytest.mark.parametrize("window", [1, 4, 10_000])
 def test_filter_returns_all_matches_across_page_and_window_boundaries(

@@ -206,6 +206,7 @@ def test_expired_share_updates_change_token_before_maintenance_removes_it(
     assert shared not in {alone, after[()].stamp}
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     "read_stamp", [lambda one: change_tokens.get_for_folder(one, ""), root_etag], ids=["page", "app"]
 )

@@ -119,6 +119,7 @@ def test_largest_files_includes_files_from_earlier_release_after_upgrade(databas
     assert [item.path for item in largest(database, alice)] == ["/old"]
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("limit", [1, 50])
 def test_duplicates_include_only_live_files_with_verified_identical_content(database, alice, bob, put, limit):
     original_id = put("a", "large one")
@@ -140,6 +141,7 @@ def test_duplicates_include_only_live_files_with_verified_identical_content(data
     assert duplicate_paths(database, alice, limit) == [["/a", "/b", "/c"], ["/x", "/y"]]
 
 
+@pytest.mark.lengthy
 def test_duplicates_are_found_when_same_size_files_span_several_pages(database, alice, put):
     put("larger", "raw 0000 and more")
     put("larger again", "raw 0000 and more")

@@ -95,6 +95,7 @@ def test_copied_file_is_independent_but_shares_chunks(database: Meta, alice: Cal
     assert database.chunks_of(copied.entry_id) == chunks
 
 
+@pytest.mark.lengthy
 def test_folder_copy_is_recursive_and_takes_only_latest_versions(database: Meta, alice: Caller) -> None:
     top = database.mkdir(alice, "top")
     inner = database.mkdir(alice, "inner", top)
@@ -158,6 +159,7 @@ def test_copy_into_shared_folder_belongs_to_owner_and_uses_their_quota(
     database.check_consistency(alice, bob)
 
 
+@pytest.mark.lengthy
 def test_rejected_copy_changes_nothing(
     database: Meta, alice: Caller, bob: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -222,6 +224,7 @@ def test_concurrent_copies_enforce_quota_exactly(database: Meta) -> None:
 # Races that could delete a chunk that a new copy needs
 
 
+@pytest.mark.lengthy
 def test_copy_racing_with_purge_and_sweep_is_complete_or_fails(database: Meta, alice: Caller, bob: Caller) -> None:
     for number in range(ROUNDS):
         folder = database.mkdir(alice, f"folder{number}")
@@ -247,6 +250,7 @@ def _purge_and_sweep(person: Caller, entry_id: str) -> int:
     return size
 
 
+@pytest.mark.lengthy
 def test_copy_racing_with_version_pruning_is_complete(database: Meta, alice: Caller, bob: Caller) -> None:
     for number in range(ROUNDS):
         name = f"file{number}"

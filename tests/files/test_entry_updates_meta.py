@@ -39,6 +39,7 @@ def link_revocations(database: Meta) -> list[str]:
     return [subject for (subject,) in database.rows("SELECT subject FROM revocation WHERE kind = 'linked_file'")]
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("operation", ["move a new file", "move a file with versions", "copy", "copy by RPC"])
 @pytest.mark.parametrize("is_hidden", [True, False])
 def test_hidden_flag_follows_content_that_overwrites_another_photo(

@@ -113,6 +113,7 @@ def count(database: Meta, source: str) -> int:
     return database.rows(f"SELECT COUNT(*) FROM {source}")[0][0]
 
 
+@pytest.mark.lengthy
 def test_row_limit_rejects_oversized_transaction(database: Meta, alice: Caller) -> None:
     if database.is_postgres:
         pytest.skip("only SQLite counts rows")
@@ -124,6 +125,7 @@ def test_row_limit_rejects_oversized_transaction(database: Meta, alice: Caller) 
     assert "folder_copies.fill" in row_limit.take_violations()
 
 
+@pytest.mark.lengthy
 def test_large_copy_is_invisible_until_complete(database: Meta, alice: Caller, bob: Caller) -> None:
     folder_id = make_folder(database, alice, MANY)
     database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("read", None))
@@ -165,6 +167,7 @@ def test_large_copy_shows_folder_as_it_was_at_start(database: Meta, alice: Calle
     check_ledger(database, alice, 2 * TWO_STEPS + 7)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("error", [NameTaken, Missing, QuotaExceeded, CopyInterrupted])
 def test_failed_large_copy_is_refunded(database: Meta, alice: Caller, bob: Caller, error: type[Exception]) -> None:
     folder_id = make_folder(database, alice, TWO_STEPS)
@@ -245,6 +248,7 @@ def test_removing_account_during_copy_leaves_no_rows(database: Meta, alice: Call
     assert count(database, "entry") == 0
 
 
+@pytest.mark.lengthy
 def test_large_deletion_frees_quota_immediately_and_counts_later(database: Meta, alice: Caller) -> None:
     assert database.run(changes.purge, alice, make_folder(database, alice, MANY)) == MANY
     # This is the state after a crash. The sweep must not delete rows that haven't been counted yet.
@@ -265,6 +269,7 @@ def test_emptying_trash_with_large_folder_updates_counts_before_it_returns(datab
     assert database.run(Account.get_by_id, alice.account_id).entry_count == 0
 
 
+@pytest.mark.lengthy
 def test_removed_account_with_large_trash_is_erased_in_steps(database: Meta, alice: Caller) -> None:
     database.sql(large_folder.trash_each_statement(make_folder(database, alice, 2 * ROWS_PER_STEP)))
     database.sql(
@@ -296,6 +301,7 @@ def test_address_change_updates_authors_in_steps_but_spares_next_owner(database:
     assert database.rows(f"SELECT entry_id FROM version WHERE made_by = '{alice.email}'") == [(later_id,)]
 
 
+@pytest.mark.lengthy
 def test_auto_free_deletes_many_items_in_steps(database: Meta) -> None:
     size = 3 * ITEMS_PER_STEP
     owner = database.enroll(quota=size)
@@ -308,6 +314,7 @@ def test_auto_free_deletes_many_items_in_steps(database: Meta) -> None:
     assert count(database, "entry WHERE trashed_at IS NOT NULL") in {10, 11}
 
 
+@pytest.mark.lengthy
 def test_many_displaced_files_follow_their_restored_folder(database: Meta, alice: Caller) -> None:
     folder_id = database.mkdir(alice, "folder")
     file_count = displaced_entries.FOLLOWERS_PER_STEP + 2

@@ -74,6 +74,7 @@ def passes_index_filter(pattern: str, name: str) -> bool:
     return re.search(".*".join(NamePattern(pattern, "name").key_parts), sort_key(name).partition(" ")[0]) is not None
 
 
+@pytest.mark.lengthy
 @given(st.text("aBœ019_ ٣か\u3099é]", max_size=8), st.data())
 def test_index_filter_never_excludes_matching_name(name: str, data: st.DataObject) -> None:
     pieces = [data.draw(st.sampled_from([char, char, "?", "*", f"[{char}x]", "[!]x]"])) for char in name]

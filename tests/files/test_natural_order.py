@@ -60,6 +60,7 @@ def test_path_order_puts_contents_directly_after_their_folder() -> None:
     assert sorted(set(paths), key=path_key) == paths
 
 
+@pytest.mark.lengthy
 def test_web_app_folds_and_sorts_names_like_server() -> None:
     rng, letters = random.Random(1), [*"0019aAeÉßΣœ .-_'\u2019\u0301\uff21\ufffd🐍𠀀"]
     mixed = ["".join(rng.choices(letters, k=rng.randint(1, 6))) for _ in range(3000)]

@@ -49,6 +49,7 @@ def trashed_ids() -> list[str]:
 # Lists
 
 
+@pytest.mark.lengthy
 @settings(max_examples=10, suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 @given(
     st.lists(st.tuples(st.sampled_from(["file", "folder"]), NAMES, st.booleans()), max_size=14),
@@ -162,6 +163,7 @@ def test_file_pieces_can_be_read_from_any_position(database: Meta, alice: Caller
 # Access by others
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("foreign", ["file", "folder", "trashed", "root", *INVALID_IDS])
 def test_other_users_entries_and_invalid_ids_are_not_found(database: Meta, alice: Caller, foreign: str) -> None:
     bob = database.enroll()

@@ -78,6 +78,7 @@ def test_words_match_folder_names_below_searched_folder(database: Meta, alice: C
     assert find(database, alice, "clients bail", ids["Clients/Ndi"]) == []
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("limit", [1, 2, 100])
 def test_pages_list_each_match_once_with_name_matches_first(
     database: Meta, alice: Caller, monkeypatch: pytest.MonkeyPatch, limit: int
@@ -140,6 +141,7 @@ def test_type_and_date_filters_narrow_word_search(database: Meta, alice: Caller)
     assert find(database, alice, "bail x", newer_than=modified_at) == ["/Bail.vsx", "/Bail.xlsx"]
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("max_dated", [0, 2, 100])
 def test_date_filter_finds_files_and_folders_by_client_date_or_stored_date(
     database: Meta, alice: Caller, bob: Caller, monkeypatch: pytest.MonkeyPatch, max_dated: int

@@ -99,6 +99,7 @@ def check_emails_and_sms(meta):
     assert not meta.read(sms.is_any_due)
 
 
+@pytest.mark.lengthy
 def test_upgrade_keeps_pending_jobs_and_sending_budgets(request, engine, tmp_path):
     settings = (
         database_settings(request.getfixturevalue("postgres_database")) if engine == "postgres" else config.Database()
@@ -114,6 +115,7 @@ def test_upgrade_keeps_pending_jobs_and_sending_budgets(request, engine, tmp_pat
         check_emails_and_sms(meta)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("is_move", [False, True])
 def test_restore_keeps_pending_jobs_from_backup(request, engine, tmp_path, is_move):
     with opened(config.Database(), tmp_path / "old") as old:

@@ -25,6 +25,7 @@ def make_link(database, owner, name, **terms):
     return database.run(links.create, owner, subject, terms, POLICY, digest=name, sealed_token="").link_id
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("change", "continuing"),
     [
@@ -74,6 +75,7 @@ def download_manager(content, *, has_tag):
 
 
 # The browser "first" has already downloaded the film. The requests are made `days` days later.
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("limit", "days", "requests", "downloads"),
     [

@@ -106,6 +106,7 @@ def test_alerts_are_still_sent_after_clock_was_ahead():
     assert sent_messages([[OFFLINE]] * 15, alerts.AlertState(told_at=2 * START))
 
 
+@pytest.mark.lengthy
 @given(st.lists(st.tuples(st.sets(st.sampled_from([OFFLINE, MISSING, FULL])), st.integers(1, 15)), max_size=30))
 def test_alerts_are_rate_limited_and_last_one_resolves_everything(spans):
     sent = sent_messages([seen for seen, length in [*spans, ([], 15)] for _ in range(length)])

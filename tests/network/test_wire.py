@@ -20,6 +20,7 @@ SIZES = st.sampled_from([0, 1, 127, 128, 16_383, 16_384, 4 << 20])
 DATA = st.binary() | SIZES  # bytes, or a count of zero bytes, so that Hypothesis doesn't print 4 million of them
 
 
+@pytest.mark.lengthy
 @given(st.text("0123456789abcdef", max_size=40), st.lists(DATA, max_size=3), st.text(max_size=70))
 def test_packed_chunk_messages_match_protobuf(chunk_id: str, drawn: list[bytes | int], checksum: str) -> None:
     parts = [bytes(part) for part in drawn]

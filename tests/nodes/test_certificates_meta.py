@@ -453,6 +453,7 @@ def test_invite_rejects_node_ids_reserved_for_cluster_credentials(office: NodeJo
         office.invite(node_id)
 
 
+@pytest.mark.lengthy
 def test_certificate_limit_is_per_node_and_does_not_block_replacement(office: NodeJoinHarness) -> None:
     for node_id in ("node4", "node5"):
         credentials = office.credentials(node_id)

@@ -151,6 +151,7 @@ def test_removing_empty_node_remembers_its_folder(database: Meta, alice: Caller)
         remove(database, "node3")
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("node_id", INVALID_IDS)
 def test_node_operations_reject_invalid_node_id(database: Meta, alice: Caller, node_id: str) -> None:
     before = database.digest()

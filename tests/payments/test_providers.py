@@ -103,6 +103,7 @@ def test_payment_adds_storage_once_and_refund_removes_it(make_customer):
     assert customer.state(payment) == (PaymentState.REFUNDED, QUOTA)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("end", [PaymentState.FAILED, PaymentState.CANCELLED])
 def test_failed_or_cancelled_payment_adds_storage_only_if_money_arrives(make_customer, end):
     customer = make_customer()

@@ -102,6 +102,7 @@ def test_avi_date_outside_xmp_is_preferred_to_export_time_inside() -> None:
     assert read_dates(avi((b"_PMX", xmp + xmp), (b"JUNK", b"2009/10/27 12:14:34"))) == ["2009-10-27T12:14:34"]
 
 
+@pytest.mark.lengthy
 def test_avi_header_that_repeats_xmp_start_is_scanned_once() -> None:
     # Steps inside a regular expression can't be counted. Scanning from each tag would take 10**12, and never finish.
     header = avi((b"JUNK", b"<rdf:RDF" * 500_000 + b"2009/10/27 12:14:34"))

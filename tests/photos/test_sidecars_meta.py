@@ -63,6 +63,7 @@ def dated_by_sidecar(database):
     ]
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("name", NAMES)
 @pytest.mark.parametrize("route", ["link", "upload", "copy", "rename", "move", "restore"])
 def test_other_peoples_sidecar_changes_no_photo_and_stays_visible(database, alice, bob, folder, route, name):
@@ -128,6 +129,7 @@ def test_nomedia_counts_again_once_owner_renames_it_back(database, alice, bob, f
     assert shown(database, alice) == []
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("name", NAMES)
 def test_visitors_sidecar_stays_foreign_when_owner_copies_or_moves_it(database, alice, folder, name):
     file_id = send_as_visitor(database, alice, folder, name)
@@ -160,6 +162,7 @@ def test_truncated_sidecar_name_applies_only_if_unambiguous(database, alice, end
     assert (len(shown(database, alice)), len(dated_by_sidecar(database))) == ((0, 2) if is_hidden else (2, 0))
 
 
+@pytest.mark.lengthy
 def test_sidecar_matching_reads_bounded_number_of_similar_names(database, alice):
     names = [f"{LONG}p{number:03}.jpg" for number in range(sidecar_matching.MAX_NEIGHBOURS + 20)]
     database.run(lambda: [put_file(alice, name, 1) for name in names])

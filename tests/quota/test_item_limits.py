@@ -70,6 +70,7 @@ def set_entries_left(database: Meta, count: int) -> None:
     database.sql(f"UPDATE account SET entry_count = {item_limits.ENTRIES.for_quota(QUOTA) - count}")
 
 
+@pytest.mark.lengthy
 def test_property_limit_stops_repeated_doubling_of_folder(database: Meta, alice: Caller) -> None:
     folder = database.mkdir(alice, "f")
     database.run(write_operations.patch, dav(alice, "f"), {"{x}big": "é" * 4000}, None, None)

@@ -76,6 +76,7 @@ def test_version_restore_and_copy_over_file_work_at_quota_limit(database: Meta) 
     assert database.used(alice.account_id) == (2 * KEEP * SIZE, 0)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("loss", ["version", "file", "folder", "overwrite"])
 def test_credit_is_withdrawn_when_its_version_is_deleted(database: Meta, loss: str) -> None:
     alice = database.enroll(quota=SIZE)

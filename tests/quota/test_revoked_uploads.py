@@ -43,6 +43,7 @@ def set_up_guest(database: Meta) -> tuple[Caller, Caller, str, str]:
     return owner, guest, share_id, inner
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("way", ["expired", "left", "disabled", "closed", "moved", "trashed"])
 def test_guest_uploads_and_locks_are_cleared_when_access_is_lost(database: Meta, way: str) -> None:
     (owner, guest, share_id, inner), (bystander, *_) = set_up_guest(database), set_up_guest(database)

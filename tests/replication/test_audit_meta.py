@@ -92,6 +92,7 @@ def repair_batch(limit: int) -> list[str]:
     return [item.chunk_id for item in rows]
 
 
+@pytest.mark.lengthy
 def test_dead_node_shows_in_census_immediately_and_repair_finds_all_its_chunks(database: Meta, alice: Caller) -> None:
     assert len(audit_ranges(database)) > 10
     assert database.read(cluster_totals.count, 2).whole == FILES * generated.CHUNKS
@@ -158,6 +159,7 @@ def test_untallied_chunks_are_found_soon_after_their_node_dies(database: Meta, a
     assert {item.chunk_id for item in database.read(shortages, 2, 0, 100)} == set(ids)
 
 
+@pytest.mark.lengthy
 def test_full_audit_pass_catches_changes_without_notes(database: Meta, alice: Caller) -> None:
     rng = random.Random(1)
     folder = database.mkdir(alice, "folder")
@@ -186,6 +188,7 @@ def test_lost_file_alarm_clears_in_first_audit_run_after_deletion(database: Meta
     assert database.read(cluster_totals.count, 2).lost == 0
 
 
+@pytest.mark.lengthy
 def test_audit_ranges_scale_with_cluster_and_small_cluster_is_counted_exactly(database: Meta, alice: Caller) -> None:
     few = len(audit_ranges(database))
     database.run(generated.files, alice.account_id, FILES, 4 * FILES, len(NODES))
@@ -229,6 +232,7 @@ def test_large_cluster_without_totals_is_read_in_batches(
     assert 0 < max(sizes) <= 40
 
 
+@pytest.mark.lengthy
 def test_range_stored_concurrently_by_several_gateways_is_counted_once(database: Meta, alice: Caller) -> None:
     database.run(generated.files, alice.account_id, FILES, 4 * FILES, len(NODES))
     for span in audit_ranges(database)[:4]:
@@ -316,6 +320,7 @@ def postgres_meta(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) 
         yield meta
 
 
+@pytest.mark.lengthy
 def test_maintenance_reads_do_not_scale_with_cluster_size(database: Meta, alice: Caller) -> None:
     def idle_round() -> None:
         (

@@ -91,6 +91,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("name", FAULTS)
 def test_each_metadata_fault_is_detected(database: Meta, alice: Caller, name: str) -> None:
     statement, expected = FAULTS[name]

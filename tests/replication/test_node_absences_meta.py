@@ -92,6 +92,7 @@ def drive(database: Meta) -> Drive:
     return Drive(database)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("way_back", ["restart", "heartbeat", "answer"])
 def test_week_of_nightly_outages_copies_remote_node_chunks_only_once(drive: Drive, way_back: str) -> None:
     assert sum(drive.simulate_outage(way_back=way_back) for _ in range(7)) == CHUNKS_ON_REMOTE_NODE

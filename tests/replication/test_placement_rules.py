@@ -120,6 +120,7 @@ def test_placement_does_not_depend_on_input_order(
     assert rank_nodes(pairs, 1) == rank_nodes(shuffled, 1)
 
 
+@pytest.mark.lengthy
 @given(st.integers(1, TB), st.integers(1, TB), DRAWS)
 def test_placement_prefers_emptier_node_for_equal_draws(one: int, other: int, draw: float) -> None:
     assume(one != other)

@@ -76,6 +76,7 @@ def test_plan_never_targets_node_that_has_chunk_is_barred_or_accepts_no_copies(c
         assert order.target not in shortage.excluded_ids
 
 
+@pytest.mark.lengthy
 @FEW_EXAMPLES
 @given(cases())
 def test_plan_never_exceeds_node_free_space(case: RepairPlanCase) -> None:

@@ -71,6 +71,7 @@ def remaining_holders(holders: list[str], members: dict[str, ReplicaNode], going
 # Surplus copies
 
 
+@pytest.mark.lengthy
 @FEW_EXAMPLES
 @given(HOLDERS, clusters(), st.integers(1, 4))
 def test_surplus_removal_never_leaves_too_few_copies(
@@ -83,6 +84,7 @@ def test_surplus_removal_never_leaves_too_few_copies(
         assert len(remaining_holders(holders, members, going)) == wanted
 
 
+@pytest.mark.lengthy
 @FEW_EXAMPLES
 @given(HOLDERS, clusters(), st.integers(1, 4))
 def test_surplus_removal_leaves_exactly_the_target_number_of_copies(
@@ -97,6 +99,7 @@ def test_surplus_removal_leaves_exactly_the_target_number_of_copies(
         assert all(members[node_id].is_staying for node_id in left)
 
 
+@pytest.mark.lengthy
 @FEW_EXAMPLES
 @given(HOLDERS, clusters(), st.integers(1, 4))
 def test_surplus_removal_keeps_copies_in_as_many_zones_as_possible(
@@ -127,6 +130,7 @@ def test_surplus_prefers_draining_nodes_then_duplicate_zones_then_fullest_nodes(
 # Missing copies
 
 
+@pytest.mark.lengthy
 @FEW_EXAMPLES
 @given(HOLDERS, clusters(), st.integers(1, 4))
 def test_repair_fixes_shortage_and_surplus_removal_does_not_undo_it(
@@ -195,6 +199,7 @@ def placements(draw: st.DrawFn) -> tuple[dict[str, ReplicaNode], dict[str, list[
     return members, held, {chunk_id: draw(st.integers(1, 20)) for chunk_id in held}, wanted
 
 
+@pytest.mark.lengthy
 @settings(max_examples=60)
 @given(placements(), st.floats(0.02, 0.5))
 def test_rebalancing_terminates_and_keeps_copy_count_and_zones(

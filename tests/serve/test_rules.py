@@ -100,6 +100,7 @@ def test_new_server_is_private_and_prints_no_codes(tmp_path: Path) -> None:
     assert (config.web_host, config.gateway.trusted_proxies) == ("127.0.0.1", ("127.0.0.0/8", "::1"))
 
 
+@pytest.mark.lengthy
 def test_home_url_is_served_directly_and_does_not_trust_every_sender(tmp_path: Path) -> None:
     state = ServerState()
     configure(tmp_path, state, "https://drive.example.org")
@@ -108,6 +109,7 @@ def test_home_url_is_served_directly_and_does_not_trust_every_sender(tmp_path: P
     assert config.cluster.gateway_host == "192.168.1.20"
 
 
+@pytest.mark.lengthy
 def test_default_trusted_proxies_follow_address_but_admins_own_list_is_kept(tmp_path: Path) -> None:
     state = ServerState()
     configure(tmp_path, state, "https://drive.example.org")

@@ -136,6 +136,7 @@ def run_expiry(meta: Meta) -> set[str]:
     return {kind for kind, result in results.items() if result}
 
 
+@pytest.mark.lengthy
 def test_nothing_expires_after_clock_jump_until_admin_confirms_it(machine: ClockJumpMachine) -> None:
     meta = machine.meta
     store_expiring_data(meta)
@@ -154,6 +155,7 @@ def test_nothing_expires_after_clock_jump_until_admin_confirms_it(machine: Clock
     assert meta.events("clock.jumped") == meta.events("clock.confirmed") == 1
 
 
+@pytest.mark.lengthy
 def test_data_stored_while_clock_was_ahead_expires_on_normal_schedule(machine: ClockJumpMachine) -> None:
     machine.jump(350)
     store_expiring_data(machine.meta)
@@ -164,6 +166,7 @@ def test_data_stored_while_clock_was_ahead_expires_on_normal_schedule(machine: C
     assert run_expiry(machine.meta) == ALL_EXPIRING_KINDS
 
 
+@pytest.mark.lengthy
 def test_clock_that_was_behind_does_not_shorten_lifetimes(machine: ClockJumpMachine) -> None:
     store_expiring_data(machine.meta)
     assert not machine.jump(-3500)
@@ -174,6 +177,7 @@ def test_clock_that_was_behind_does_not_shorten_lifetimes(machine: ClockJumpMach
     assert run_expiry(machine.meta) == {"share.ended"}  # the share's owner chose its expiry time
 
 
+@pytest.mark.lengthy
 def test_future_timestamps_block_nothing_even_while_clock_is_unconfirmed(machine: ClockJumpMachine) -> None:
     meta, resend = machine.meta, [RateLimit("code", HOUR, 1)]
     machine.jump(35)
@@ -197,6 +201,7 @@ def test_future_timestamps_block_nothing_even_while_clock_is_unconfirmed(machine
     assert asyncio.run(Trash(meta.database, config.Drive()).empty(alice)).entries == 1
 
 
+@pytest.mark.lengthy
 def test_payments_complete_after_clock_jumps_in_either_direction(machine: ClockJumpMachine) -> None:
     meta = machine.meta
     with SandboxServer() as campay:
@@ -213,6 +218,7 @@ def test_payments_complete_after_clock_jumps_in_either_direction(machine: ClockJ
     assert meta.rows("SELECT state FROM payment") == [("completed",)] * 2
 
 
+@pytest.mark.lengthy
 def test_overnight_gap_needs_no_confirmation_but_week_long_gap_needs_other_machines(machine: ClockJumpMachine) -> None:
     machine.slept_us = DAY_US // 2
     assert machine.jump(0.5)
@@ -231,6 +237,7 @@ def test_overnight_gap_needs_no_confirmation_but_week_long_gap_needs_other_machi
     assert machine.meta.events("clock.jumped") == 1
 
 
+@pytest.mark.lengthy
 def test_clock_jump_seen_by_two_gateways_is_recorded_once(machine: ClockJumpMachine) -> None:
     other = ClockJumpMachine(machine.meta)
     other.start()
@@ -241,6 +248,7 @@ def test_clock_jump_seen_by_two_gateways_is_recorded_once(machine: ClockJumpMach
     assert other.jump(0)
 
 
+@pytest.mark.lengthy
 def test_gateway_clock_differing_from_database_needs_another_gateway_to_confirm(machine: ClockJumpMachine) -> None:
     wrong = ClockJumpMachine(machine.meta)
     wrong.own_us = 35 * DAY_US

@@ -11,6 +11,7 @@ from cloudgrpc.system.shielding import shielded
 pytestmark = pytest.mark.quick
 
 
+@pytest.mark.lengthy
 def test_shielded_work_fails_silently_after_caller_is_cancelled():
     ended, reported = [], []
 

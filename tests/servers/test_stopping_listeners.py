@@ -51,6 +51,7 @@ async def direct_server(folder):
         await asyncio.wait([running])
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("rounds", range(6))
 @pytest.mark.parametrize("listening", [http_listener, tunnel_port, direct_server])
 def test_connection_arriving_during_listener_shutdown_is_closed(listening, rounds, tmp_path):

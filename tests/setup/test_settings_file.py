@@ -16,6 +16,7 @@ from support.installed_programs import installed
 pytestmark = pytest.mark.quick
 
 
+@pytest.mark.lengthy
 @given(st.text(min_size=1))
 @example("\x1b\x7f\\e")
 def test_password_round_trips_and_is_hidden_in_changes(password):

@@ -79,6 +79,7 @@ def test_new_disk_replaces_only_the_dead_disks_line():
     assert fstab.with_line(text, "UUID=ee /mnt/disk ext4 other-options 0 2") == text
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("name", ["cloudgrpc-gateway.service", "cloudgrpc-node@.service", "cloudgrpc-export.timer"])
 def test_unit_check_accepts_our_units_and_finds_an_ignored_line(tmp_path, name):
     installed("systemd-analyze")

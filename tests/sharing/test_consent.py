@@ -112,6 +112,7 @@ def test_owner_email_change_leaves_no_ended_share_under_old_email(database: Meta
     assert list_dav(database, bob, "shared", alice.email) == ["a"]
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("end", ["unshared", "expired", "suspended", "trashed", "purged", "closed"])
 def test_ended_share_stays_listed_for_apps_but_inaccessible_for_30_days(
     database: Meta, alice: Caller, bob: Caller, end: str

@@ -38,6 +38,7 @@ def test_malformed_role_flag_is_left_for_subcommand_to_reject(words: str) -> Non
     assert flags_among(words.split()) == ([], words.split())
 
 
+@pytest.mark.lengthy
 def test_role_flags_do_not_clash_with_subcommand_options() -> None:
     args = cli.parse_arguments(["man"])
     for role in build_tree(args.parser, args.further).words:

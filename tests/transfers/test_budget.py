@@ -79,6 +79,7 @@ def test_turns_alternate_between_accounts_regardless_of_queue_length() -> None:
     assert asyncio.run(work()) == "aabcabaa"
 
 
+@pytest.mark.lengthy
 @given(st.lists(st.tuples(st.sampled_from("abc"), st.integers(1, 6), st.integers(0, 9), st.booleans()), max_size=30))
 def test_turns_respect_limits_and_serve_everyone_despite_cancellations(
     jobs: list[tuple[str, int, int, bool]],

@@ -131,6 +131,7 @@ def test_cache_empties_itself_when_free_disk_space_is_below_reserve(tmp_path: Pa
     asyncio.run(work())
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("harm", ["deleted", "cut short", "emptied", "flipped", "swapped", "a file in its place"])
 def test_damaged_cache_causes_refetch_and_never_returns_wrong_bytes(
     database: Meta, alice: Caller, tmp_path: Path, harm: str
@@ -211,6 +212,7 @@ def test_read_back_detects_lost_chunk_despite_cache_and_running_download(
     asyncio.run(work())
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("is_sealed", [True, False])
 def test_stalled_uncached_download_releases_memory_and_fetches_chunks_once(
     request: pytest.FixtureRequest, is_sealed: bool, database: Meta, alice: Caller

@@ -110,6 +110,7 @@ def test_download_finds_copies_that_moved_after_it_started(
     assert asyncio.run(work()) == FILM
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("is_sealed", [True, False])
 def test_download_never_sends_bytes_corrupted_in_transit_from_node(
     request: pytest.FixtureRequest, is_sealed: bool, database: Meta, stores: dict[str, FakeNode], alice: Caller
@@ -257,6 +258,7 @@ def test_range_download_reads_only_needed_chunks(gateway: Gateway, alice: Caller
     asyncio.run(work())
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("is_sealed", [True, False])
 @pytest.mark.parametrize(
     ("offset", "length"), [(0, None), (PIECE_BYTES - 1, None), (5, CHUNK_BYTES), (CHUNK_BYTES + 7, 100)]
@@ -420,6 +422,7 @@ class SlowNodeListDatabase:
         return result
 
 
+@pytest.mark.lengthy
 def test_acknowledgements_of_long_stream_are_written_in_batches(
     database: Meta, stores: dict[str, FakeNode], alice: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -28,6 +28,7 @@ def find_mismatched_placeholders(call):
     return (placeholders.find_names(english) ^ passed) - automatic
 
 
+@pytest.mark.lengthy
 def test_translation_calls_pass_exactly_the_message_placeholders():
     modules = (path.read_text(encoding="utf-8") for path in messages.PACKAGE.rglob("*.py"))
     trees = map(ast.parse, filter(messages.CALL.search, modules))

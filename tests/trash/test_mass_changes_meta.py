@@ -99,6 +99,7 @@ def test_continuous_deletions_by_guest_device_are_reported_to_owner(database: Me
     assert database.read(mass_changes.list_open_reports, alice) == []
 
 
+@pytest.mark.lengthy
 def test_mass_change_check_does_not_read_folder_contents_in_write(new_database: Meta) -> None:
     def measure_check(file_count: int) -> int:
         owner = new_database.enroll()
@@ -153,6 +154,7 @@ def count_good_versions(database: Meta) -> int:
     return len(database.rows("SELECT 1 FROM version JOIN entry USING (entry_id) WHERE size_bytes = 100 AND name <> ''"))
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("is_on", [True, False])
 def test_mass_overwrite_of_nearly_full_drive_is_rejected_and_keeps_good_versions(database: Meta, is_on: bool) -> None:
     ada = database.enroll(quota=3000 + 99 + 25 * 99)
@@ -175,6 +177,7 @@ def test_mass_overwrite_of_nearly_full_drive_is_rejected_and_keeps_good_versions
     database.check_consistency(ada)
 
 
+@pytest.mark.lengthy
 def test_version_limit_keeps_protected_versions_for_seven_days(database: Meta, alice: Caller) -> None:
     fill(database, alice, 12, 100)
     junk = database.put(alice, "junk", 101)

@@ -173,6 +173,7 @@ def test_delete_previous_versions_spares_file_overwritten_after_check(database: 
     assert database.run(versions.delete_previous, alice, "", files) == versions.VersionDeletionResult(1, 10)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("name", ["reverted", "trashed", "unseen"])
 def test_rewind_rejects_file_written_since_preview(database: Meta, alice: Caller, name: str) -> None:
     rewinds = Rewinds(database.database, config.Drive(), Jobs(database.database))

@@ -61,6 +61,7 @@ def make_tidied_folder(database: Meta, owner: Caller) -> tuple[str, int]:
     return trip, restore_point
 
 
+@pytest.mark.lengthy
 @SHARING_METHODS
 def test_rewind_withholds_items_removed_before_folder_was_shared(database: Meta, alice: Caller, way: str) -> None:
     trip, restore_point = make_tidied_folder(database, alice)
@@ -74,6 +75,7 @@ def test_rewind_withholds_items_removed_before_folder_was_shared(database: Meta,
     assert list(read_tree(database, trip)) == ["/id", "/me", "/plan", "/rude"]
 
 
+@pytest.mark.lengthy
 @SHARING_METHODS
 def test_rewind_restores_items_shared_after_restore_point(database: Meta, alice: Caller, way: str) -> None:
     team = database.mkdir(alice, "team")
@@ -161,6 +163,7 @@ def test_rewind_steps_never_expose_private_file_temporarily(database: Meta, alic
     assert list(read_tree(database, public)) == ["/inner"]
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.timeout(3600)
 def test_random_rewind_steps_never_reveal_anything_new_to_link(database: Meta, seed: int, is_soak: bool) -> None:
@@ -215,6 +218,7 @@ def test_link_created_during_rewind_invalidates_plan(database: Meta, alice: Call
     assert read_tree(database, trip) == before
 
 
+@pytest.mark.lengthy
 @SHARING_METHODS
 def test_file_is_not_restored_into_folder_shared_after_its_deletion(database: Meta, alice: Caller, way: str) -> None:
     trip = database.mkdir(alice, "trip")
@@ -239,6 +243,7 @@ def test_file_is_not_restored_by_default_into_folder_since_moved_under_link(data
     assert database.run(trash.restore, alice, second, trash.RestoreTarget(trip), LIMITS) == "/public/trip/b"
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("deleted", ["the photo", "its folder"])
 @pytest.mark.parametrize("way", ["restore", "restore to a folder", "rewind with consent"])
 def test_photo_returns_to_album_linked_after_its_deletion_only_with_consent(
@@ -275,6 +280,7 @@ def test_version_list_flags_versions_never_shown_by_link(database: Meta, alice: 
     assert [item.size_bytes for item in file_versions if item.is_unpublished] == [1]
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("order", ["012", "021", "102", "120", "201", "210"])
 def test_file_and_parent_folders_can_be_restored_in_any_order(database: Meta, alice: Caller, order: str) -> None:
     outer = database.mkdir(alice, "outer")

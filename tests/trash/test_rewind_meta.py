@@ -423,6 +423,7 @@ def test_rewind_restores_extra_version_and_reports_pruned_version_as_lost(databa
     database.check_consistency(alice)
 
 
+@pytest.mark.lengthy
 def test_maintenance_finishes_interrupted_rewind_and_keeps_later_changes(
     database: Meta, alice: Caller, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -464,6 +465,7 @@ def test_rewind_rejects_guest_and_out_of_range_restore_point(database: Meta, ali
             rewind(database, person, folder_id, when)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("is_deleted", [False, True])
 @pytest.mark.parametrize("moved", ["file", "folder"])
 def test_rewind_into_share_hides_versions_written_outside_it(
@@ -482,6 +484,7 @@ def test_rewind_into_share_hides_versions_written_outside_it(
     assert [item.size_bytes for item in database.read(versions.list_page, bob, file_id, None, 9)[0]] == [1]
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("steps_ahead", [1, 1000])
 def test_rewind_step_taken_by_another_worker_does_not_count_as_failed(

@@ -86,6 +86,7 @@ def editor(database: Meta, alice: Caller) -> Editor:
     return Editor(database, database.read(access_key_auth.find, "digest"))
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     "save",
     [

@@ -63,6 +63,7 @@ def read_pages(database: Meta, person: Caller, limit: int) -> list[list[TrashRec
 # Listing
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("limit", [1, 2, 3, 100])
 def test_trash_pagination_lists_everything_newest_first(database: Meta, alice: Caller, bob: Caller, limit: int) -> None:
     folder = database.mkdir(alice, "folder")
@@ -209,6 +210,7 @@ def test_restore_truncates_numbered_name_to_maximum_length(database: Meta, alice
     assert restore(database, alice, file_id, RESOLVE_CONFLICTS) == "/" + "\u00e9" * 123 + " (2).jpeg"
 
 
+@pytest.mark.lengthy
 def test_failed_restore_leaves_trash_unchanged(database: Meta, alice: Caller, bob: Caller) -> None:
     folder = database.mkdir(alice, "folder")
     inner = database.mkdir(alice, "inner", folder)

@@ -62,6 +62,7 @@ def version_sizes(database: Meta, person: Caller, file_id: str) -> dict[int, int
     return {content.version: content.size_bytes for content in list_versions(database, person, file_id)}
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("limit", [1, 2, 3, 100])
 def test_version_pagination_lists_everything_newest_first(
     database: Meta, alice: Caller, bob: Caller, limit: int
@@ -267,6 +268,7 @@ def test_lowering_version_limit_prunes_previous_versions(database: Meta, alice: 
     assert database.read(versions.find_over_limit, "", 2, 100) == ([], "")
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("at_once", [1, 3, 4])
 def test_lower_version_limit_reaches_all_files_over_several_runs(
     database: Meta, alice: Caller, monkeypatch: pytest.MonkeyPatch, at_once: int

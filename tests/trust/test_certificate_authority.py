@@ -335,6 +335,7 @@ def test_credentials_are_reloaded_when_changed(authority: CertificateAuthority, 
     assert credentials.serial == serial_from_pem(credentials.tls.certificate)
 
 
+@pytest.mark.lengthy
 def test_credentials_stay_consistent_while_another_process_replaces_them(
     authority: CertificateAuthority, folder: Path
 ) -> None:

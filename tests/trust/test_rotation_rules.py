@@ -25,6 +25,7 @@ def test_moving_secret_to_front_preserves_order_of_others(lines: rotation.Lines,
     assert list(changed[1:]) == [line for line in lines if line != lines[index]]
 
 
+@pytest.mark.lengthy
 @given(LINES, st.data())
 def test_any_secret_except_the_first_can_be_removed(lines: rotation.Lines, data: st.DataObject) -> None:
     index = data.draw(st.integers(0, len(lines) - 1))

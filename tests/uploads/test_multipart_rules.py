@@ -37,6 +37,7 @@ def send_parts(tries: list[tuple[int, int]]) -> tuple[list[ChunkAssembly], dict[
     return chunks, slots, [unit for number in sorted(contents) for unit in contents[number]]
 
 
+@pytest.mark.lengthy
 @settings(max_examples=500)
 @given(st.lists(st.tuples(st.integers(0, 5), st.integers(0, 11)), max_size=10))
 def test_chunks_have_correct_bytes_for_any_part_order_and_size(tries: list[tuple[int, int]]) -> None:

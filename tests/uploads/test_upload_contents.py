@@ -60,6 +60,7 @@ def test_chunks_sent_in_order_through_one_gateway_are_not_read_back(gateway: Gat
     asyncio.run(work())
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(("way", "reads"), [("another gateway", 4), ("out of order", 2), ("partly out of order", 1)])
 def test_chunks_sent_out_of_order_or_through_another_gateway_are_read_back(
     database: Meta, gateway: Gateway, stores: dict[str, FakeNode], alice: Caller, way: str, reads: int

@@ -347,6 +347,7 @@ def test_empty_file_can_be_finished_immediately(database: Meta, alice: Caller) -
     assert (result.chunks_stored, find_session(database, alice, upload_id).stored) == (0, ())
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(("sent", "missing"), [((), 4), ((0, 1, 3), 1), ((1, 2, 3), 1), ((0, 1, 2), 1)])
 def test_incomplete_upload_cannot_be_finished(
     database: Meta, alice: Caller, sent: tuple[int, ...], missing: int

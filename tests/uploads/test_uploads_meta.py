@@ -211,6 +211,7 @@ def test_cleanup_deletes_old_closed_uploads_and_keeps_open_ones(database: Meta, 
 # Committing an incomplete upload
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("sent", "planned", "size", "quorum"),
     [

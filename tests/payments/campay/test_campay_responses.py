@@ -109,6 +109,7 @@ def test_error_message_strips_html_tags_and_reports_missing_reason() -> None:
     assert extract_message({}, "{}") == extract_message(None, "") == "no reason given"
 
 
+@pytest.mark.lengthy
 @given(JSON)
 def test_parsers_handle_arbitrary_json(body: Any) -> None:
     assert extract_message(body, "").isprintable()

@@ -326,6 +326,7 @@ def test_concurrent_purchases_of_same_tier_create_one_payment(buying: SandboxCus
     assert len(buying.campay.sandbox.transactions) == 1
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("effect", range(9))
 def test_crash_at_any_purchase_step_never_charges_without_granting_storage(
     buying: SandboxCustomer, effect: int

@@ -60,6 +60,7 @@ def read_reconciliation(meta: Meta) -> Reconciliation:
     return meta.read(restore_mode.get_reconciliation, sells=True)
 
 
+@pytest.mark.lengthy
 def test_restore_reconciles_open_and_missing_payments_with_campay(
     database: Meta, campay: SandboxServer, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
@@ -97,6 +98,7 @@ def test_restore_reconciles_open_and_missing_payments_with_campay(
         assert meta.run(Account.get_by_id, alice.account_id).quota_bytes == quota
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("decision", ["ask again", "close"])
 def test_payment_of_unknown_account_waits_for_admin_decision(
     database: Meta, campay: SandboxServer, request: pytest.FixtureRequest, tmp_path: Path, decision: str
@@ -137,6 +139,7 @@ def test_payment_of_unknown_account_waits_for_admin_decision(
         assert read_reconciliation(meta).payments_attention == 0
 
 
+@pytest.mark.lengthy
 def test_payment_listed_by_campay_after_writes_resume_is_credited(
     database: Meta, campay: SandboxServer, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:

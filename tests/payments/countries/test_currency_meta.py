@@ -49,6 +49,7 @@ def test_prices_are_offered_only_in_their_original_currency(database):
     assert prices_after(currency="XOF", tiers=[TIER]) == [100]
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("is_of_earlier_release", [False, True])
 def test_journal_replay_restores_currency_of_each_sale(database, alice, request, tmp_path, is_of_earlier_release):
     backup = back_up(database)

@@ -142,6 +142,7 @@ def test_remaining_days_in_other_currency_are_converted_by_size_not_price():
     assert build_timeline([small, large])[-1].until_at == (10 + 30 + 20 // 4) * DAY_US
 
 
+@pytest.mark.lengthy
 def test_babel_and_phonenumbers_are_not_imported_for_cameroon():
     code = (
         "import sys, cloudgrpc.servers.gateway.components, cloudgrpc.shell.payments.checkout as checkout;"

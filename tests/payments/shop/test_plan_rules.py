@@ -49,6 +49,7 @@ def test_purchases_form_consecutive_periods(purchases, wanted):
 TIERS = st.tuples(st.integers(1, 4), st.integers(1, 400), st.integers(1, 50_000))
 
 
+@pytest.mark.lengthy
 @given(st.lists(st.tuples(st.integers(0, 500), TIERS), max_size=8))
 def test_purchases_grant_storage_immediately_and_never_add_unpaid_time(purchases):
     history = [PlanPurchase(str(n), *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases)]

@@ -178,6 +178,7 @@ def test_larger_voucher_matches_preview_and_gift_keeps_paid_year(database, amoun
     assert database.read(payments.get_quota, alice.account_id) == (100 if amount_xaf else 1100)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("source", ["journal", pytest.param("later backup", marks=pytest.mark.lengthy)])
 def test_replay_restores_payments_refunds_and_new_customers_once(database, request, tmp_path, source):
     alice, permanent = database.enroll(100), replace(MONTH, tier_id="lasting", days=0)

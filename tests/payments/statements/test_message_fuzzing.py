@@ -55,6 +55,7 @@ def run_all_parsers(text, currency):
     return entries, time.thread_time() - started
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("rounds", [80, pytest.param(15_000, marks=[pytest.mark.soak, pytest.mark.timeout(3600)])])
 def test_fuzzed_text_is_parsed_quickly_and_outgoing_never_becomes_incoming(rounds):
     random = seeded_rng()

@@ -140,6 +140,7 @@ def test_rejected_claim_is_explained_and_can_be_corrected(database):
     assert quota(database, alice) == 1100
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("received", "difference", "on_receipt", "days"),
     [
@@ -220,6 +221,7 @@ def test_currency_change_expires_unclaimed_orders_and_keeps_claims(database):
     assert confirm(database, claim_id).currency == "XAF"
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("claimed_id", "resembled_id"), [(ID[:-1], ID), (ID[2:], ID), (f"TX{ID}1", ID), ("SGH7K2LM9Q", "")]
 )
@@ -255,6 +257,7 @@ def test_renewal_claimed_in_time_allows_uploads_and_loses_no_days(database):
     assert quota(database, alice) == 100
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("end", ["refusal", "cancellation", "a week"])
 def test_false_renewal_claim_keeps_storage_for_up_to_a_week(database, end):
     alice, payment_id = create_claimed_renewal(database)
@@ -290,6 +293,7 @@ def test_corrected_renewal_alerts_admin_even_if_newer_claim_is_open(database, bo
     assert database.read(claims.open_claims_warning, "").latest_at > alerted_at
 
 
+@pytest.mark.lengthy
 def test_false_claims_postpone_deletion_by_up_to_a_week(database):
     honest, liar = database.enroll(100), database.enroll(100)
     for person in (honest, liar):
@@ -318,6 +322,7 @@ def test_payment_number_allows_signup_when_no_free_storage_is_left(database):
     assert database.run(overcommit.get_free_quota, "new@example.org", policy) == 0
 
 
+@pytest.mark.lengthy
 def test_restore_keeps_used_ids_open_claims_and_new_payment_number(database, request, tmp_path):
     payer, impostor, corrector, slow = (database.enroll(100) for _ in range(4))
     database.run(payment_numbers.replace, [TILL], visitor(), "boss")

@@ -148,6 +148,7 @@ def test_old_row_other_currency_or_different_cents_do_not_match(shop):
     assert [shop.outcome(shop.claim(id_)) for id_ in (A, B, C)] == ["too_old", "other_currency", "other_amount"]
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("claimed_id", [AIRTEL_ID, ""])
 def test_payers_transaction_is_suggested_and_attaching_it_uses_up_both_ids(shop, claimed_id):
     shop.forward(shop.mpesa.receive(A, PRICE))
@@ -227,6 +228,7 @@ def test_cash_deposit_does_not_stop_automatic_confirmations(shop):
     assert shop.outcome(shop.claim(A)) == "completed"
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("later_report", "outcome"),
     [
