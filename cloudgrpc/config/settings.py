@@ -302,7 +302,12 @@ class Oidc(Struct, frozen=True, forbid_unknown_fields=True):
     client_id: str = ""
     client_secret: str = ""
     name: Annotated[str, Meta(max_length=40)] = ""
+    trust_emails: bool = False
     ca_file: str = ""
+
+    @property
+    def is_google(self) -> bool:
+        return self.issuer == GOOGLE_ISSUER
 
     @property
     def host(self) -> str:
@@ -317,7 +322,7 @@ class Oidc(Struct, frozen=True, forbid_unknown_fields=True):
         """The provider's name as shown to users, or "" if there's no provider."""
         if not self.issuer:
             return ""
-        return self.name or ("Google" if self.issuer == GOOGLE_ISSUER else self.host)
+        return self.name or ("Google" if self.is_google else self.host)
 
 
 class Tier(Struct, frozen=True, forbid_unknown_fields=True):

@@ -42,6 +42,16 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
             url=redirect_uri,
         ),
     )
+    if not (config.mail.can_send_codes or settings.trust_emails or settings.is_google):
+        yield note(
+            CHECK,
+            tr(
+                "this server can't email codes, so new users are turned away unless {name} reports their address as "
+                "verified",
+                name=settings.display_name,
+            ),
+            tr("Set up email or, if users can't choose their address at the provider, set [oidc] trust_emails = true."),
+        )
     if config.site.join == "open" and not config.site.sells:
         yield note(
             CHECK,
@@ -54,12 +64,27 @@ def _report_fault(fault: ProviderFault) -> DoctorFinding:
     from cloudgrpc.integrations.oidc import FaultKind
 
     match fault.kind:
+        case FaultKind.WRONG_ISSUER if "{tenantid}" in fault.detail:
+            words = tr("the issuer in the settings is shared by all Microsoft Entra tenants")
+            advice = tr(
+                "Set [oidc] issuer to {url}, using your directory's tenant ID.",
+                url=fault.detail.replace("{tenantid}", "TENANT_ID"),
+            )
         case FaultKind.WRONG_ISSUER:
             words = tr("the provider's issuer is {issuer}, which doesn't match the settings", issuer=fault.detail)
             advice = tr("Set [oidc] issuer to exactly that URL, including any final slash.")
         case FaultKind.CLIENT_REJECTED:
             words = tr("the provider rejected the client ID or secret ({reason})", reason=fault.detail)
             advice = tr("Check [oidc] client_id and client_secret. The provider must allow client_secret_basic.")
+        case FaultKind.NO_SIGNING_KEY:
+            words = tr("the provider has no public signing key ({reason})", reason=fault.detail)
+            advice = tr("Set the provider to sign ID tokens with RS256. In Authentik, choose a signing key.")
+        case FaultKind.BAD_TOKEN_RESPONSE:
+            words = tr("the provider's response isn't valid ({reason})", reason=fault.detail)
+            advice = tr("Make sure that no proxy or firewall blocks or redirects requests to the token endpoint.")
+        case FaultKind.UNTRUSTED_CERTIFICATE:
+            words = tr("can't reach the provider ({reason})", reason=fault.detail)
+            advice = tr("Check the provider's certificate. If a private CA signed it, set [oidc] ca_file to that CA.")
         case FaultKind.UNREACHABLE:
             words = tr("can't reach the provider ({reason})", reason=fault.detail)
             advice = tr("Check [oidc] issuer and ca_file, and make sure this machine can reach the provider.")

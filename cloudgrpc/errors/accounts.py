@@ -199,10 +199,25 @@ class OidcFailed(NotNow):
 class OidcEmailUnverified(NotNow):
     code = "oidc_email_unverified"
     words = (
-        "Your sign-in provider hasn't verified your email address. Verify it there, or sign in another way and then "
-        "link the provider under Account."
+        "Your sign-in provider didn't give us an email address that we can confirm. Ask the admin for help, or sign in "
+        "another way and then link the provider under Account."
     )
-    hint = "If the provider can't verify email addresses, ask the admin for help."
+    hint = "The gateway's log tells the admin what to change."
+
+
+class OidcNotReauthenticated(NotNow):
+    code = "oidc_not_reauthenticated"
+    words = "Your sign-in provider didn't check who is using this browser. Sign out there, then try again."
+    hint = "Sign out at the provider, then start again."
+
+
+class OidcReviewNeeded(NotNow):
+    code = "oidc_review_needed"
+    words = (
+        "This account was created through a sign-in provider. Before you change that link, sign in with an emailed "
+        "code and confirm whether you created the account."
+    )
+    hint = "The web app asks you after you sign in with a code."
 
 
 class OidcLinkTaken(NotNow):

@@ -10,26 +10,31 @@ import base64
 import hashlib
 import hmac
 import re
+import ssl
+from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, TypeVar
-from urllib.parse import quote, urlencode
+from urllib.parse import quote, urlencode, urljoin
 
 import jwt
 import msgspec
 
-from cloudgrpc.config.settings import GOOGLE_ISSUER, is_local_http_url
-from cloudgrpc.core.accounts.oidc import build_identity
+from cloudgrpc.config.settings import is_local_http_url
+from cloudgrpc.core.accounts.oidc import MAX_AUTH_AGE_S, build_identity
 from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport, ResponseTooLarge
 from cloudgrpc.text.invisible_characters import sanitise_for_log
 
 if TYPE_CHECKING:
     from cloudgrpc.config.settings import Oidc
     from cloudgrpc.core.accounts.oidc import FlowSecrets, OidcIdentity
+    from cloudgrpc.integrations.http_transport import HttpResponse
 
 T = TypeVar("T")
 
 TIMEOUT_S = 10.0
 MAX_RESPONSE_BYTES = 256 << 10
+MAX_REDIRECTS = 3
+REDIRECT_STATUSES = frozenset({301, 302, 303, 307, 308})
 # The maximum allowed difference between the provider's clock and ours.
 CLOCK_SKEW_S = 120
 SCOPES = "openid email profile"
@@ -41,7 +46,10 @@ SUBJECT_PATTERN = re.compile(r"[ -~]{1,255}")
 
 class FaultKind(Enum):
     UNREACHABLE = auto()
+    UNTRUSTED_CERTIFICATE = auto()
     BAD_RESPONSE = auto()
+    BAD_TOKEN_RESPONSE = auto()
+    NO_SIGNING_KEY = auto()
     WRONG_ISSUER = auto()
     CLIENT_REJECTED = auto()
     CODE_REJECTED = auto()
@@ -66,6 +74,20 @@ class ProviderMetadata(msgspec.Struct, frozen=True):
     jwks_uri: str
     userinfo_endpoint: str = ""
     token_endpoint_auth_methods_supported: tuple[str, ...] = ("client_secret_basic",)
+    id_token_signing_alg_values_supported: tuple[str, ...] = ()
+    # RFC 9207.
+    authorization_response_iss_parameter_supported: bool = False
+
+
+@dataclass(frozen=True)
+class Authentication:
+    """What the provider says about a sign-in."""
+
+    identity: OidcIdentity
+    # The time since the user last proved who they are, or None if unknown.
+    age_s: float | None = None
+    # Why UserInfo couldn't be read, in which case `identity` only has the ID token's claims.
+    userinfo_fault: ProviderFault | None = None
 
 
 class _TokenResponse(msgspec.Struct):
@@ -78,7 +100,8 @@ class _ErrorResponse(msgspec.Struct):
 
 
 class _KeySet(msgspec.Struct):
-    keys: list[dict[str, Any]]
+    # Authentik leaves this out if it has no signing key.
+    keys: list[dict[str, Any]] = []
 
 
 class OidcClient:
@@ -94,18 +117,19 @@ class OidcClient:
     def discover(self) -> ProviderMetadata:
         """Fetch and validate the provider's discovery document."""
         issuer = self._settings.issuer
-        metadata = self._get(f"{issuer.rstrip('/')}/.well-known/openid-configuration", ProviderMetadata)
+        metadata = self._get_public(f"{issuer.rstrip('/')}/.well-known/openid-configuration", ProviderMetadata)
         if metadata.issuer != issuer:
             raise self._fault(FaultKind.WRONG_ISSUER, metadata.issuer)
         urls = [metadata.authorization_endpoint, metadata.token_endpoint, metadata.jwks_uri]
         if metadata.userinfo_endpoint:
             urls.append(metadata.userinfo_endpoint)
         for url in urls:
-            if not url.startswith("https://") and not (is_local_http_url(issuer) and is_local_http_url(url)):
-                raise self._fault(FaultKind.BAD_RESPONSE, f"not HTTPS: {url}")
+            self._check_https(url)
         return metadata
 
-    def build_authorization_url(self, metadata: ProviderMetadata, secrets: FlowSecrets) -> str:
+    def build_authorization_url(
+        self, metadata: ProviderMetadata, secrets: FlowSecrets, *, reauthenticate: bool = False
+    ) -> str:
         challenge = hashlib.sha256(secrets.code_verifier.encode()).digest()
         parameters = {
             "response_type": "code",
@@ -117,24 +141,34 @@ class OidcClient:
             "code_challenge": base64.urlsafe_b64encode(challenge).decode().rstrip("="),
             "code_challenge_method": "S256",
         }
+        if reauthenticate and self._settings.is_google:
+            # Google doesn't support prompt=login. The most it offers is its account chooser.
+            parameters["prompt"] = "select_account"
+        elif reauthenticate:
+            # max_age obliges the provider to include auth_time, which shows whether it obeyed.
+            parameters |= {"prompt": "login", "max_age": str(MAX_AUTH_AGE_S)}
         separator = "&" if "?" in metadata.authorization_endpoint else "?"
         return f"{metadata.authorization_endpoint}{separator}{urlencode(parameters, quote_via=quote)}"
 
-    def redeem_code(self, metadata: ProviderMetadata, code: str, secrets: FlowSecrets) -> tuple[OidcIdentity, str]:
-        """Exchange an authorisation code for the user's identity and full name. The name may be ""."""
+    def redeem_code(self, metadata: ProviderMetadata, code: str, secrets: FlowSecrets) -> Authentication:
+        """Exchange an authorisation code for the user's identity."""
         tokens = self._request_tokens(metadata, code, secrets.code_verifier)
         claims = self._verify_id_token(tokens.id_token, self.fetch_keys(metadata), secrets.nonce)
         subject = claims["sub"]
+        age_s = None if self._settings.is_google else _get_authentication_age_s(claims)
+        userinfo_fault = None
         # The standard puts these claims in the UserInfo response. Some providers, such as Google, repeat them in the ID
         # token.
         if metadata.userinfo_endpoint and not {"email", "email_verified"} <= claims.keys():
-            authorization = {"Authorization": f"Bearer {tokens.access_token}"}
-            claims = self._get(metadata.userinfo_endpoint, dict[str, Any], authorization)
-            if claims.get("sub") != subject:
-                raise self._fault(FaultKind.TOKEN_INVALID, "the UserInfo response is about a different user")
-        identity = build_identity(self._settings.issuer, subject, claims.get("email"), claims.get("email_verified"))
-        name = claims.get("name")
-        return identity, name if isinstance(name, str) else ""
+            try:
+                userinfo = self._fetch_userinfo(metadata.userinfo_endpoint, tokens.access_token)
+            except ProviderFault as fault:
+                userinfo_fault = fault
+            else:
+                if userinfo.get("sub") != subject:
+                    raise self._fault(FaultKind.TOKEN_INVALID, "the UserInfo response is about a different user")
+                claims = _merge_claims(claims, userinfo)
+        return Authentication(build_identity(self._settings.issuer, subject, claims), age_s, userinfo_fault)
 
     def check_credentials(self, metadata: ProviderMetadata) -> None:
         """Test the client ID and secret with a made-up code. Providers authenticate the client before the code."""
@@ -146,11 +180,21 @@ class OidcClient:
 
     def fetch_keys(self, metadata: ProviderMetadata) -> list[dict[str, Any]]:
         """Return the provider's public signing keys, as JSON Web Keys."""
-        published = self._get(metadata.jwks_uri, _KeySet).keys
+        offered = metadata.id_token_signing_alg_values_supported
+        if offered and not set(offered) & set(ALGORITHMS):
+            raise self._fault(FaultKind.NO_SIGNING_KEY, f"it only signs tokens with {', '.join(offered)}")
+        published = self._get_public(metadata.jwks_uri, _KeySet).keys
         keys = [key for key in published if key.get("use", "sig") == "sig" and key.get("kty") in ("RSA", "EC", "OKP")]
         if not keys:
-            raise self._fault(FaultKind.BAD_RESPONSE, f"no signing keys: {metadata.jwks_uri}")
+            raise self._fault(FaultKind.NO_SIGNING_KEY, f"{metadata.jwks_uri} lists no public keys")
         return keys
+
+    def _fetch_userinfo(self, url: str, access_token: str) -> dict[str, Any]:
+        response = self._send("GET", url, headers={"Authorization": f"Bearer {access_token}"})
+        if response.headers.get("Content-Type", "").lower().startswith("application/jwt"):
+            detail = "the UserInfo response is signed or encrypted; set the provider to send it as plain JSON"
+            raise self._fault(FaultKind.BAD_RESPONSE, detail)
+        return self._decode(url, response, dict[str, Any])
 
     def _request_tokens(self, metadata: ProviderMetadata, code: str, code_verifier: str) -> _TokenResponse:
         settings = self._settings
@@ -167,12 +211,15 @@ class OidcClient:
         else:
             form |= {"client_id": settings.client_id, "client_secret": settings.client_secret}
         url = metadata.token_endpoint
-        status, body = self._send("POST", url, data=form, auth=credentials)
+        response = self._send("POST", url, data=form, auth=credentials)
+        status = response.status
         if status not in {400, 401}:
-            return self._decode(url, status, body, _TokenResponse)
+            return self._decode(url, response, _TokenResponse, FaultKind.BAD_TOKEN_RESPONSE)
         try:
-            error = msgspec.json.decode(body, type=_ErrorResponse).error
-        except (msgspec.DecodeError, UnicodeDecodeError):
+            error = msgspec.json.decode(response.body, type=_ErrorResponse).error
+        except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as cause:
+            if status == 400:
+                raise self._fault(FaultKind.BAD_TOKEN_RESPONSE, f"{url}: HTTP 400 without an OAuth error") from cause
             error = f"HTTP {status}"
         is_client_rejected = status == 401 or error in {"invalid_client", "unauthorized_client"}
         raise self._fault(FaultKind.CLIENT_REJECTED if is_client_rejected else FaultKind.CODE_REJECTED, error)
@@ -194,10 +241,13 @@ class OidcClient:
         return claims
 
     def _decode_signed_token(self, token: str, keys: list[dict[str, Any]]) -> dict[str, Any]:
+        # An encrypted token has five parts (RFC 7516, section 9).
+        if token.count(".") == 4:
+            raise jwt.DecodeError("it's encrypted; turn off ID token encryption at the provider")
         header = jwt.get_unverified_header(token)
         algorithm = header.get("alg")
         if algorithm not in ALGORITHMS:
-            raise jwt.InvalidAlgorithmError(f"the algorithm {algorithm} isn't allowed")
+            raise jwt.InvalidAlgorithmError(f"the algorithm {algorithm} isn't allowed; set the provider to use RS256")
         # A provider with only one key doesn't have to name it.
         named_keys = [key for key in keys if "kid" not in header or key.get("kid") == header["kid"]]
         key = next((key for key in named_keys if key.get("alg", algorithm) == algorithm), None)
@@ -205,7 +255,7 @@ class OidcClient:
             raise jwt.InvalidKeyError("the provider doesn't publish the key that signed it")
         issuer = self._settings.issuer
         # Google documents that its tokens may omit the scheme.
-        issuers = [issuer, issuer.removeprefix("https://")] if issuer == GOOGLE_ISSUER else [issuer]
+        issuers = [issuer, issuer.removeprefix("https://")] if self._settings.is_google else [issuer]
         return jwt.decode(
             token,
             jwt.PyJWK(key, algorithm),
@@ -216,27 +266,61 @@ class OidcClient:
             options={"require": ["iss", "sub", "aud", "exp", "iat", "nonce"]},
         )
 
-    def _get(self, url: str, response_type: type[T], headers: dict[str, str] | None = None) -> T:
-        status, body = self._send("GET", url, headers=headers)
-        return self._decode(url, status, body, response_type)
+    def _check_https(self, url: str) -> None:
+        if not url.startswith("https://") and not (is_local_http_url(self._settings.issuer) and is_local_http_url(url)):
+            raise self._fault(FaultKind.BAD_RESPONSE, f"not HTTPS: {url}")
 
-    def _decode(self, url: str, status: int, body: bytes, response_type: type[T]) -> T:
-        if status != 200:
-            kind = FaultKind.UNREACHABLE if status >= 500 else FaultKind.BAD_RESPONSE
-            raise self._fault(kind, f"{url}: HTTP {status}")
+    def _get_public(self, url: str, response_type: type[T]) -> T:
+        """Fetch a public document. Only these requests follow redirects, because the others contain secrets."""
+        for _ in range(MAX_REDIRECTS + 1):
+            response = self._send("GET", url)
+            if response.status not in REDIRECT_STATUSES or "Location" not in response.headers:
+                return self._decode(url, response, response_type)
+            try:
+                url = urljoin(url, response.headers["Location"])
+            except ValueError as error:
+                raise self._fault(FaultKind.BAD_RESPONSE, f"{url}: invalid redirect") from error
+            self._check_https(url)
+        raise self._fault(FaultKind.BAD_RESPONSE, f"{url}: too many redirects")
+
+    def _decode(
+        self, url: str, response: HttpResponse, response_type: type[T], kind: FaultKind = FaultKind.BAD_RESPONSE
+    ) -> T:
+        """Decode a JSON response. `kind` is the fault to report if it's invalid."""
+        if response.status != 200:
+            raise self._fault(
+                FaultKind.UNREACHABLE if response.status >= 500 else kind, f"{url}: HTTP {response.status}"
+            )
         try:
-            return msgspec.json.decode(body, type=response_type)
+            return msgspec.json.decode(response.body, type=response_type)
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-            raise self._fault(FaultKind.BAD_RESPONSE, f"{url}: {error}") from error
+            raise self._fault(kind, f"{url}: {error}") from error
 
-    def _send(self, method: str, url: str, **options: Any) -> tuple[int, bytes]:
-        """Return a response's status and body. Redirects aren't followed, because requests contain secrets."""
+    def _send(self, method: str, url: str, **options: Any) -> HttpResponse:
         try:
-            response = self._http.send(method, url, **options)
+            return self._http.send(method, url, **options)
         except HttpFailure as failure:
+            if isinstance(failure.cause, ssl.SSLCertVerificationError):
+                detail = f"{url}: {failure}; see [oidc] ca_file"
+                raise self._fault(FaultKind.UNTRUSTED_CERTIFICATE, detail) from failure
             kind = FaultKind.BAD_RESPONSE if isinstance(failure.cause, ResponseTooLarge) else FaultKind.UNREACHABLE
             raise self._fault(kind, f"{url}: {failure}") from failure
-        return response.status, response.body
 
     def _fault(self, kind: FaultKind, detail: str) -> ProviderFault:
         return ProviderFault(kind, sanitise_for_log(detail, [self._settings.client_secret]))
+
+
+def _get_authentication_age_s(claims: dict[str, Any]) -> float | None:
+    """Compare two of the provider's own timestamps, so that it doesn't matter if its clock differs from ours."""
+    try:
+        return float(claims["iat"]) - float(claims["auth_time"])
+    except (KeyError, TypeError, ValueError, OverflowError):
+        return None
+
+
+def _merge_claims(token_claims: dict[str, Any], userinfo: dict[str, Any]) -> dict[str, Any]:
+    """Add UserInfo's claims to the ID token's. `email_verified` only counts for the address that it came with."""
+    claims = userinfo | {name: value for name, value in token_claims.items() if value not in (None, "")}
+    sources = [source for source in (token_claims, userinfo) if source.get("email") == claims.get("email")]
+    verdicts = (source["email_verified"] for source in sources if "email_verified" in source)
+    return claims | {"email_verified": next(verdicts, None)}

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: b64413e8067f2dd80f0788b23cf123124d5be8de9fe59936ad587b733b018c2c
+# sha256 of the proto: a63a42ee407f3b40b4013bb5724c01e5dbe0cc997919cbaad679e34f97dab127

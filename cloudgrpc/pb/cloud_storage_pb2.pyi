@@ -296,7 +296,7 @@ class EnrollRequest(_message.Message):
     stay_signed_in: _builtins.bool
     """see LoginRequest"""
     oidc_token: _builtins.str
-    """alternative to email and verification_token, from FinishOidc"""
+    """from FinishOidc; replaces email and, unless next_step was "confirm", verification_token"""
     def __init__(
         self,
         *,
@@ -624,16 +624,20 @@ class BeginOidcRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     USER_ID_FIELD_NUMBER: _builtins.int
+    REAUTHENTICATE_FIELD_NUMBER: _builtins.int
     user_id: _builtins.str
     """the account that will call AddOidcLink; "" to sign in or sign up"""
+    reauthenticate: _builtins.bool
+    """ask the provider not to rely on its cookie, such as after a sign-out; implied by user_id"""
     def __init__(
         self,
         *,
         user_id: _builtins.str = ...,
+        reauthenticate: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["user_id", b"user_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["reauthenticate", b"reauthenticate", "user_id", b"user_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -698,10 +702,13 @@ class FinishOidcResponse(_message.Message):
     OIDC_TOKEN_FIELD_NUMBER: _builtins.int
     EMAIL_FIELD_NUMBER: _builtins.int
     FULL_NAME_FIELD_NUMBER: _builtins.int
+    IDENTITY_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     next_step: _builtins.str
     """"login": call Login. "enroll": call Enroll. "link": sign in to the account in another way if necessary, then call
-    AddOidcLink. "cancelled": the user or the provider declined.
+    AddOidcLink. "confirm": verify `email` with a code, then call Login and AddOidcLink or, if it has no account, Enroll
+    with both tokens. "reauthenticate": call BeginOidc again with `reauthenticate`. "cancelled": the user or the provider
+    declined.
     """
     oidc_token: _builtins.str
     """single use; expires in 15 minutes"""
@@ -709,6 +716,8 @@ class FinishOidcResponse(_message.Message):
     """the account's email address; "" if BeginOidc had a user_id"""
     full_name: _builtins.str
     """the user's name at the provider, or "" """
+    identity: _builtins.str
+    """who signed in at the provider; show this to the user before linking or signing up"""
     def __init__(
         self,
         *,
@@ -717,10 +726,11 @@ class FinishOidcResponse(_message.Message):
         oidc_token: _builtins.str = ...,
         email: _builtins.str = ...,
         full_name: _builtins.str = ...,
+        identity: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "full_name", b"full_name", "next_step", b"next_step", "oidc_token", b"oidc_token", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "full_name", b"full_name", "identity", b"identity", "next_step", b"next_step", "oidc_token", b"oidc_token", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -735,6 +745,7 @@ class OidcLinkInfo(_message.Message):
     CREATED_AT_FIELD_NUMBER: _builtins.int
     LAST_USED_AT_FIELD_NUMBER: _builtins.int
     IS_USABLE_FIELD_NUMBER: _builtins.int
+    SUBJECT_FIELD_NUMBER: _builtins.int
     issuer: _builtins.str
     email: _builtins.str
     """the user's address at the provider, or "" """
@@ -743,6 +754,8 @@ class OidcLinkInfo(_message.Message):
     """"" if never used"""
     is_usable: _builtins.bool
     """false if the server no longer uses this provider"""
+    subject: _builtins.str
+    """the user's ID at the provider"""
     def __init__(
         self,
         *,
@@ -751,10 +764,11 @@ class OidcLinkInfo(_message.Message):
         created_at: _builtins.str = ...,
         last_used_at: _builtins.str = ...,
         is_usable: _builtins.bool = ...,
+        subject: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["created_at", b"created_at", "email", b"email", "is_usable", b"is_usable", "issuer", b"issuer", "last_used_at", b"last_used_at"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["created_at", b"created_at", "email", b"email", "is_usable", b"is_usable", "issuer", b"issuer", "last_used_at", b"last_used_at", "subject", b"subject"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -814,17 +828,21 @@ class AddOidcLinkRequest(_message.Message):
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     OIDC_TOKEN_FIELD_NUMBER: _builtins.int
+    CONFIRM_CURRENT_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     oidc_token: _builtins.str
+    confirm_current: _builtins.bool
+    """alternative to oidc_token: answer WhoAmI's oidc_review_due by keeping the current link"""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         oidc_token: _builtins.str = ...,
+        confirm_current: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["oidc_token", b"oidc_token", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["confirm_current", b"confirm_current", "oidc_token", b"oidc_token", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -858,15 +876,19 @@ class RemoveOidcLinkRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    REVOKE_ALL_ACCESS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
+    revoke_all_access: _builtins.bool
+    """Also sign out all other sessions, and revoke all access keys and passkeys. Then show ListShares and ListLinks."""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
+        revoke_all_access: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["revoke_all_access", b"revoke_all_access", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -975,6 +997,7 @@ class WhoAmIResponse(_message.Message):
     KEY_READ_ONLY_FIELD_NUMBER: _builtins.int
     KEY_FOR_BACKUPS_FIELD_NUMBER: _builtins.int
     TERMS_DUE_FIELD_NUMBER: _builtins.int
+    OIDC_REVIEW_DUE_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     user_id: _builtins.str
     email: _builtins.str
@@ -991,6 +1014,10 @@ class WhoAmIResponse(_message.Message):
     key_for_backups: _builtins.bool
     terms_due: _builtins.bool
     """true if the server has terms that the account hasn't accepted; false for an access key"""
+    oidc_review_due: _builtins.bool
+    """True if the linked identity created this account, and this session should ask whether it's the user's own. Answer
+    with AddOidcLink's confirm_current, or RemoveOidcLink's revoke_all_access.
+    """
     def __init__(
         self,
         *,
@@ -1006,10 +1033,11 @@ class WhoAmIResponse(_message.Message):
         key_read_only: _builtins.bool = ...,
         key_for_backups: _builtins.bool = ...,
         terms_due: _builtins.bool = ...,
+        oidc_review_due: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "closes_at", b"closes_at", "created_at", b"created_at", "email", b"email", "full_name", b"full_name", "key_for_backups", b"key_for_backups", "key_name", b"key_name", "key_read_only", b"key_read_only", "session_expires_at", b"session_expires_at", "success", b"success", "terms_due", b"terms_due", "user_id", b"user_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "closes_at", b"closes_at", "created_at", b"created_at", "email", b"email", "full_name", b"full_name", "key_for_backups", b"key_for_backups", "key_name", b"key_name", "key_read_only", b"key_read_only", "oidc_review_due", b"oidc_review_due", "session_expires_at", b"session_expires_at", "success", b"success", "terms_due", b"terms_due", "user_id", b"user_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

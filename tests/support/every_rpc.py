@@ -358,7 +358,7 @@ def _new_passkey(person: SeededUser) -> Message:
 def _new_oidc_link(person: SeededUser) -> Message:
     # The issuer is "" because these clusters have no provider.
     identity = OidcIdentity("", person.user.user_id, person.email, is_email_verified=True)
-    ticket = OidcTicket(identity, person.user.user_id, secrets.token_hex(16), time.time_ns() // 1000)
+    ticket = OidcTicket(identity, person.user.user_id, secrets.token_hex(16), time.time_ns() // 1000, is_fresh=True)
     return pb.AddOidcLinkRequest(session_token=person.token, oidc_token=_device_links(person).token(ticket))
 
 

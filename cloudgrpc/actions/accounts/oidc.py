@@ -17,17 +17,24 @@ from functools import cached_property
 from typing import TYPE_CHECKING, TypeVar
 from urllib.parse import parse_qsl
 
-from cloudgrpc.actions.accounts.accounts import MAX_NAME_LENGTH, check_full_name
+from cloudgrpc.actions.accounts.accounts import check_full_name
 from cloudgrpc.actions.single_flight import SingleFlight
 from cloudgrpc.core.accounts import anonymous_limits
-from cloudgrpc.core.accounts.oidc import REDIRECT_PATH, NextStep, OidcFlow, OidcTicket
+from cloudgrpc.core.accounts.oidc import (
+    REDIRECT_PATH,
+    AddressPolicy,
+    NextStep,
+    OidcFlow,
+    OidcTicket,
+    is_fresh_authentication,
+)
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds
 from cloudgrpc.core.nodes.peers import VISITOR
-from cloudgrpc.errors import OidcFailed, OidcUnavailable, TooManyTries
-from cloudgrpc.meta.accounts import oidc_links, rate_limits
+from cloudgrpc.errors import OidcEmailUnverified, OidcFailed, OidcUnavailable, TooManyTries
+from cloudgrpc.meta.accounts import oidc_links, oidc_removal, oidc_reviews, rate_limits
 from cloudgrpc.meta.db import now
 from cloudgrpc.system import clock
-from cloudgrpc.text.invisible_characters import is_one_line, sanitise_for_log
+from cloudgrpc.text.invisible_characters import sanitise_for_log
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -36,7 +43,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config.settings import Oidc
     from cloudgrpc.core.accounts.device_links import DeviceLinks
     from cloudgrpc.core.accounts.site import SiteSettings
-    from cloudgrpc.integrations.oidc import OidcClient, ProviderMetadata
+    from cloudgrpc.integrations.oidc import Authentication, OidcClient, ProviderMetadata
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.oidc_links import ListedOidcLink
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
@@ -55,15 +62,28 @@ METADATA_CACHE_S = 5.0
 # Each failed attempt costs a request to the provider, which may block us if there are too many.
 FAILURES_PER_HOUR = 60
 
+UNVERIFIED_ADVICE = (
+    "a user was turned away because the provider hasn't verified their email address, and this server can't email a "
+    "code. Set up email or, if users can't choose their address at the provider, set [oidc] trust_emails = true."
+)
+NO_ADDRESS_ADVICE = (
+    "a user was turned away because the provider sent no usable email address. Give them one at the provider, and "
+    "allow the email scope."
+)
+
 
 @dataclass(frozen=True)
 class OidcResult:
-    """The result of signing in at the provider. `email` is the account's email, and `full_name` a suggested name."""
+    """The result of signing in at the provider.
+
+    `email` is the account's email, `full_name` a suggested name, and `identity` says who signed in at the provider.
+    """
 
     next_step: NextStep
     ticket: str = ""
     email: str = ""
     full_name: str = ""
+    identity: str = ""
 
 
 class OidcSignIn:
@@ -79,6 +99,7 @@ class OidcSignIn:
         public_url: str,
         policy: OvercommitPolicy,
         site: SiteSettings,
+        gives_codes: bool,
     ) -> None:
         self._db = database
         self._links = links
@@ -87,27 +108,32 @@ class OidcSignIn:
         self._redirect_uri = public_url.rstrip("/") + REDIRECT_PATH
         self._policy = policy
         self._site = site
+        self._addresses = AddressPolicy(settings.is_google, settings.trust_emails, gives_codes)
         self._threads = ThreadPoolExecutor(MAX_THREADS, thread_name_prefix="oidc")
         self._discovery = SingleFlight(self._discover, 2 * DEADLINE_S)
         self._metadata: ProviderMetadata | None = None
         self._metadata_expires_s = 0.0
 
-    async def begin(self, account_id: str) -> tuple[str, str]:
+    async def begin(self, account_id: str, *, reauthenticate: bool) -> tuple[str, str]:
         """Return the provider's sign-in URL and the flow token, or two empty strings if there's no provider.
 
-        `account_id` is the account to link, or "" for a sign-in. Raises: OidcUnavailable.
+        `account_id` is the account to link, or "" for a sign-in. Linking always implies `reauthenticate`.
+
+        Raises: OidcUnavailable.
         """
         if not self._settings.issuer:
             return "", ""
         metadata = await self._get_metadata()
-        flow = OidcFlow(secrets.token_hex(16), account_id, await self._db.quick_read(now))
-        url = self._client.build_authorization_url(metadata, self._links.derive_flow_secrets(flow))
+        asked_at = await self._db.quick_read(now)
+        flow = OidcFlow(secrets.token_hex(16), account_id, asked_at, reauthenticate or bool(account_id))
+        flow_secrets = self._links.derive_flow_secrets(flow)
+        url = self._client.build_authorization_url(metadata, flow_secrets, reauthenticate=flow.reauthenticates)
         return url, self._links.token(flow)
 
     async def finish(self, flow_token: str, query: str) -> OidcResult:
         """Verify the provider's response, which is the query string of its redirect.
 
-        Raises: OidcFailed, OidcUnavailable, OidcEmailUnverified, NotInvited, TooManyTries.
+        Raises: OidcFailed, OidcUnavailable, OidcEmailUnverified, OidcNotReauthenticated, NotInvited, TooManyTries.
         """
         response = dict(parse_qsl(query))
         if response.get("error") == "access_denied":
@@ -127,17 +153,39 @@ class OidcSignIn:
             log.warning("OpenID Connect provider: no code: %s", sanitise_for_log(response.get("error", ""), []))
             raise OidcUnavailable(provider=self._settings.display_name)
         metadata = await self._get_metadata()
-        identity, name = await self._ask(lambda: self._client.redeem_code(metadata, response["code"], flow_secrets))
+        if metadata.authorization_response_iss_parameter_supported and "iss" not in response:
+            log.warning("OpenID Connect provider: its response has no iss parameter, although it advertises one")
+            raise OidcFailed
+        authentication = await self._ask(lambda: self._client.redeem_code(metadata, response["code"], flow_secrets))
         await self._db.run(rate_limits.refund, limits)
+        return await self._plan_next_step(flow, authentication)
 
-        if flow.account_id:
-            plan = oidc_links.SignInPlan(NextStep.LINK, "", flow.account_id)
-        else:
-            plan = await self._db.read(oidc_links.plan_sign_in, identity, self._site)
+    async def _plan_next_step(self, flow: OidcFlow, authentication: Authentication) -> OidcResult:
+        identity = authentication.identity
+        if authentication.userinfo_fault:
+            log.warning("OpenID Connect provider: %s", authentication.userinfo_fault)
+            # The ID token is enough to recognise a linked identity, but any other step needs to know whose it is.
+            if flow.account_id or not await self._db.quick_read(oidc_links.find_account_email, identity):
+                raise OidcUnavailable(provider=self._settings.display_name)
+        now_us = await self._db.quick_read(now)
+        is_fresh = is_fresh_authentication(flow, authentication.age_s, now_us)
+        try:
+            plan = await self._db.read(
+                oidc_links.plan_sign_in,
+                identity,
+                self._addresses,
+                self._site,
+                is_fresh=is_fresh,
+                link_to=flow.account_id,
+            )
+        except OidcEmailUnverified:
+            log.warning("OpenID Connect provider: %s", UNVERIFIED_ADVICE if identity.email else NO_ADDRESS_ADVICE)
+            raise
+        if plan.next_step is NextStep.REAUTHENTICATE:
+            return OidcResult(plan.next_step)
         # Reusing the flow's seed as the nonce rejects a replay even if the provider accepts a code twice.
-        ticket = OidcTicket(identity, plan.account_id, flow.seed, await self._db.quick_read(now))
-        full_name = name[:MAX_NAME_LENGTH] if is_one_line(name) else ""
-        return OidcResult(plan.next_step, self._links.token(ticket), plan.email, full_name)
+        ticket = OidcTicket(identity, plan.account_id, flow.seed, now_us, is_fresh)
+        return OidcResult(plan.next_step, self._links.token(ticket), plan.email, identity.full_name, identity.label)
 
     async def log_in(self, token: str, *, stays: bool) -> tuple[str, Caller]:
         """Start a session, and return its token and its owner. Raises: OidcFailed, AccountDisabled."""
@@ -146,25 +194,37 @@ class OidcSignIn:
         session_token, session = self._sessions.new_session(email, stays=stays)
         return session_token, await self._db.run(oidc_links.log_in, ticket, session)
 
-    async def enroll(self, token: str, full_name: str, *, stays: bool) -> tuple[str, Caller]:
+    async def enroll(self, token: str, full_name: str, verification_token: str, *, stays: bool) -> tuple[str, Caller]:
         """Create an account, and return its first session token and its owner. Raises: see `oidc_links.enroll`."""
         ticket = await self._read_ticket(token)
         name = check_full_name(full_name)
         session_token, session = self._sessions.new_session(ticket.identity.email, stays=stays)
-        return session_token, await self._db.run(oidc_links.enroll, ticket, name, session, self._policy, self._site)
+        proof = self._sessions.proof_digest(verification_token)
+        caller = await self._db.run(
+            oidc_links.enroll, ticket, name, session, self._policy, self._site, addresses=self._addresses, proof=proof
+        )
+        return session_token, caller
 
     async def link(self, caller: Caller, token: str) -> None:
-        """Link the ticket's identity to the caller's account. Raises: OidcFailed, OidcLinkTaken."""
+        """Link the ticket's identity to the caller's account. Raises: see `oidc_links.add`."""
         ticket = await self._read_ticket(token)
-        await self._db.run(oidc_links.add, caller, ticket, self._settings.display_name, VISITOR.get())
+        await self._db.run(oidc_links.add, caller, ticket, self._addresses, self._settings.display_name, VISITOR.get())
+
+    async def is_review_due(self, caller: Caller) -> bool:
+        return caller.key is None and await self._db.quick_read(oidc_reviews.is_due, caller)
+
+    async def confirm_link(self, caller: Caller) -> None:
+        await self._db.run(oidc_reviews.confirm, caller)
 
     async def get_link(self, caller: Caller) -> tuple[ListedOidcLink | None, bool]:
         """Return the caller's link, and whether it's to the provider that the server currently uses."""
         link = await self._db.quick_read(oidc_links.find, caller.account_id)
         return link, link is not None and link.issuer == self._settings.issuer
 
-    async def unlink(self, caller: Caller) -> None:
-        await self._db.run(oidc_links.remove_own, caller, VISITOR.get())
+    async def unlink(self, caller: Caller, *, revokes_all_access: bool) -> None:
+        await self._db.run(
+            oidc_removal.remove, caller, self._addresses, VISITOR.get(), revokes_all_access=revokes_all_access
+        )
 
     async def _read_ticket(self, token: str) -> OidcTicket:
         ticket = self._links.read_oidc_ticket(token, await self._db.quick_read(now))

@@ -390,16 +390,24 @@ class PasskeyAddedNotification(Notification):
 
 
 class OidcLinkedNotification(Notification):
+    """An identity was linked, or it created an account whose owner has now signed in with a code.
+
+    The two cases share a code because 0.7.0 can't read an unknown one after a rollback.
+    """
+
     code = "oidc_linked"
-    words = "{provider}, {added_at:minute}"
+    words = "{provider}[: {identity}], {added_at:minute}[{created_account:if} (created this account)]"
     page = "/account"
     follows_account = False
-    subject = "A new way to sign in was linked to your account"
+    subject = "A sign-in provider can open your account"
     closing = (
-        "If this wasn't you, remove that sign-in method in Account. Then sign out any devices you don't recognise."
+        "If this wasn't you, someone else can open your files. Sign in to the web app with an emailed code, and remove "
+        "that sign-in method in Account. Then check your devices, keys, shares and links."
     )
     provider: str
     added_at: int
+    identity: str = ""
+    created_account: bool = False
 
 
 class PhoneBackupStopped(Notification):

@@ -26,7 +26,7 @@ from cloudgrpc.errors import (
     TooManyTries,
 )
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import invitations, mailboxes, overcommit, pairing, rate_limits
+from cloudgrpc.meta.accounts import invitations, mailboxes, oidc_reviews, overcommit, pairing, rate_limits
 from cloudgrpc.meta.accounts.email_budget import EmailGrant
 from cloudgrpc.meta.accounts.models import Account, OperatorLink, OtpChallenge, Proof, Session, UsedChallenge
 from cloudgrpc.meta.backups import revocations
@@ -403,7 +403,9 @@ def log_in(email: str, proof: str, session: NewSession, site: SiteSettings = DEF
         # If this address can't enrol either, raise NotInvited instead of AccountUnknown.
         invitations.check_can_sign_up(email, site)
         raise AccountUnknown(email=email)
-    return open_session(account, session)
+    caller = open_session(account, session)
+    oidc_reviews.record_sign_in(caller, is_paired=is_paired)
+    return caller
 
 
 def change_name(caller: Caller, full_name: str, visitor: PeerInfo) -> None:

@@ -154,7 +154,7 @@ class Session(Table):
     renewal_us = BigIntegerField(default=0)
     # The passkey used to sign in, or "" if a code was used.
     passkey_id = TextField(default="")
-    # The link to an identity provider that was used to sign in, or "".
+    # The link to an identity provider that was used to sign in, or "". See also `oidc_reviews.record_sign_in`.
     oidc_link_id = TextField(default="")
     # Keyed digest of the unused pairing code for signing in another device, or null. See `accounts.pairing`.
     pairing_digest = TextField(null=True)
@@ -191,7 +191,7 @@ class OidcLink(Table):
     subject = TextField()
     # The address that the provider last reported, or "". It's only used for display.
     email = TextField()
-    # The session that added the link, or "" if the account was created with it.
+    # The session that added the link or, if the account was created with it, a value of `oidc_reviews.ReviewState`.
     made_in = TextField()
     created_at = BigIntegerField()
     last_used_at = BigIntegerField(null=True)

@@ -11,11 +11,12 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import OidcLinkedNotification
-from cloudgrpc.core.accounts.oidc import NextStep
+from cloudgrpc.core.accounts.oidc import NextStep, decide_next_step
 from cloudgrpc.core.backups.revocations import RevocationKind
-from cloudgrpc.errors import OidcEmailUnverified, OidcFailed, OidcLinkTaken
-from cloudgrpc.meta.accounts import accounts, invitations, notifications
+from cloudgrpc.errors import OidcFailed, OidcLinkTaken, OidcReviewNeeded, ProofMissing
+from cloudgrpc.meta.accounts import accounts, invitations, notifications, oidc_reviews
 from cloudgrpc.meta.accounts.models import Account, OidcLink, Session
+from cloudgrpc.meta.accounts.oidc_reviews import ReviewState
 from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
@@ -24,7 +25,7 @@ from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import records, update_row
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.accounts.oidc import OidcIdentity, OidcTicket
+    from cloudgrpc.core.accounts.oidc import AddressPolicy, OidcIdentity, OidcTicket
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.accounts.accounts import Caller, NewSession
@@ -59,17 +60,28 @@ def find_account_email(identity: OidcIdentity) -> str:
     return Account.select(Account.email).join(OidcLink).where(_matches(identity)).scalar() or ""
 
 
-def plan_sign_in(identity: OidcIdentity, site: SiteSettings) -> SignInPlan:
-    """Decide how an identity can sign in. Raises: OidcEmailUnverified, NotInvited."""
-    if email := find_account_email(identity):
-        return SignInPlan(NextStep.LOG_IN, email)
-    # Check this first, so that only an address's owner can find out whether it has an account.
-    if not identity.is_email_verified:
-        raise OidcEmailUnverified
-    if account_id := Account.select(Account.account_id).where(Account.email == identity.email).scalar():
-        return SignInPlan(NextStep.LINK, identity.email, account_id)
-    invitations.check_can_sign_up(identity.email, site)
-    return SignInPlan(NextStep.ENROLL, identity.email)
+def plan_sign_in(
+    identity: OidcIdentity, addresses: AddressPolicy, site: SiteSettings, *, is_fresh: bool, link_to: str = ""
+) -> SignInPlan:
+    """Look up an identity and decide its next step. `link_to` is the ID of the account that asked to link it, if any.
+
+    Raises: OidcEmailUnverified, NotInvited.
+    """
+    linked_email = find_account_email(identity)
+    account_id = Account.select(Account.account_id).where(Account.email == identity.email).scalar() or ""
+    step = decide_next_step(
+        identity,
+        addresses,
+        is_fresh=is_fresh,
+        is_linking=bool(link_to),
+        is_linked=bool(linked_email),
+        has_account=bool(account_id),
+    )
+    if link_to:
+        return SignInPlan(step, "", link_to)
+    if step is NextStep.ENROLL:
+        invitations.check_can_sign_up(identity.email, site)
+    return SignInPlan(step, linked_email or identity.email, account_id if step is NextStep.LINK else "")
 
 
 def log_in(ticket: OidcTicket, session: NewSession) -> Caller:
@@ -78,8 +90,8 @@ def log_in(ticket: OidcTicket, session: NewSession) -> Caller:
     if link is None:
         raise OidcFailed
     tree.lock([link.account_id])
-    _use_ticket(ticket, account_id="")
-    change = OidcLink.update(last_used_at=now(), email=ticket.identity.email)
+    _use_ticket(ticket, is_allowed=not ticket.account_id)
+    change = OidcLink.update(last_used_at=now(), email=ticket.identity.email or link.email)
     still_exists = change.where(OidcLink.link_id == link.link_id).execute()
     if not still_exists:
         raise OidcFailed
@@ -89,35 +101,59 @@ def log_in(ticket: OidcTicket, session: NewSession) -> Caller:
 
 
 def enroll(
-    ticket: OidcTicket, full_name: str, session: NewSession, policy: OvercommitPolicy, site: SiteSettings
+    ticket: OidcTicket,
+    full_name: str,
+    session: NewSession,
+    policy: OvercommitPolicy,
+    site: SiteSettings,
+    *,
+    addresses: AddressPolicy,
+    proof: str,
 ) -> Caller:
     """Create a linked account for the ticket's email address, with its first session.
 
-    Raises: OidcFailed, OidcEmailUnverified, OidcLinkTaken, and the errors of `accounts.sign_up`.
+    `proof` is the digest of the verification token for that address, or "" if there is none.
+
+    Raises: OidcFailed, OidcEmailUnverified, ProofMissing, OidcLinkTaken, and the errors of `accounts.sign_up`.
     """
-    _use_ticket(ticket, account_id="")
-    if not ticket.identity.is_email_verified:
-        raise OidcEmailUnverified
-    caller = accounts.sign_up(ticket.identity.email, full_name, session, policy, site)
-    link_id = _insert(caller.account_id, ticket.identity, session.visitor, made_in="")
+    identity = ticket.identity
+    step = decide_next_step(identity, addresses, is_fresh=ticket.is_fresh)
+    _use_ticket(ticket, is_allowed=not ticket.account_id and step in {NextStep.ENROLL, NextStep.CONFIRM})
+    state = ReviewState.UNCONFIRMED
+    if step is NextStep.CONFIRM:
+        # Without a token, `use_proof` would accept a code that someone else verified on the same connection.
+        if not proof:
+            raise ProofMissing(email=identity.email)
+        accounts.use_proof(identity.email, proof, session.visitor)
+        state = ReviewState.CONFIRMED
+    caller = accounts.sign_up(identity.email, full_name, session, policy, site)
+    link_id = _insert(caller.account_id, identity, session.visitor, made_in=state.value)
     update_row(Session.digest, session.digest, oidc_link_id=link_id)
     return caller
 
 
-def add(caller: Caller, ticket: OidcTicket, provider: str, visitor: PeerInfo) -> None:
+def add(caller: Caller, ticket: OidcTicket, addresses: AddressPolicy, provider: str, visitor: PeerInfo) -> None:
     """Link an identity to the caller's account in place of any other, and notify the owner. Retrying has no effect.
 
-    `provider` is the provider's name, for the notification. Raises: SessionEnded, OidcFailed, OidcLinkTaken.
+    `provider` is the provider's name, for the notification.
+
+    Raises: SessionEnded, OidcFailed, OidcReviewNeeded, OidcLinkTaken.
     """
     tree.lock([caller.account_id])
     # The session may have been signed out while this transaction was waiting for the lock.
     accounts.refresh_caller(caller)
-    if OidcLink.select().where(_matches(ticket.identity), OidcLink.account == caller.account_id).exists():
+    identity = ticket.identity
+    if OidcLink.select().where(_matches(identity), OidcLink.account == caller.account_id).exists():
         return
-    _use_ticket(ticket, caller.account_id)
+    is_for_caller = ticket.account_id == caller.account_id if ticket.account_id else identity.email == caller.email
+    step = decide_next_step(identity, addresses, is_fresh=ticket.is_fresh, is_linking=True)
+    _use_ticket(ticket, is_allowed=is_for_caller and step is NextStep.LINK)
+    # Even the owner has to answer first, or an impostor's keys and passkeys would go unnoticed.
+    if addresses.gives_codes and oidc_reviews.is_under_review(caller.account_id):
+        raise OidcReviewNeeded
     remove_own(caller, visitor)
-    _insert(caller.account_id, ticket.identity, visitor, made_in=caller.session_id)
-    notifications.add(caller.email, OidcLinkedNotification(provider=provider, added_at=now()))
+    _insert(caller.account_id, identity, visitor, made_in=caller.session_id)
+    notifications.add(caller.email, OidcLinkedNotification(provider=provider, identity=identity.label, added_at=now()))
 
 
 def remove_own(caller: Caller, visitor: PeerInfo) -> None:
@@ -131,14 +167,16 @@ def remove_unless_used_by(caller: Caller, visitor: PeerInfo, *, made_in: str | N
     """Remove the caller's link, unless their current session added it or signed in with it.
 
     Otherwise, someone who had borrowed a session could link their own identity, and get back in after being signed
-    out. If `made_in` is a session ID, only remove a link that was added by that session.
+    out. If `made_in` is a session ID, only remove a link that was added by that session. A link under review is only
+    removed by a session that has proved the address.
     """
     used_link_ids = Session.select(Session.oidc_link_id).where(Session.session_id == caller.session_id)
     conditions = [OidcLink.made_in != caller.session_id, OidcLink.link_id.not_in(used_link_ids)]
     if made_in is not None:
         conditions.append(OidcLink.made_in == made_in)
     tree.lock([caller.account_id])
-    if OidcLink.select().where(OidcLink.account == caller.account_id, *conditions).exists():
+    is_match = OidcLink.select().where(OidcLink.account == caller.account_id, *conditions).exists()
+    if is_match and not oidc_reviews.is_reserved_for_owner(caller):
         remove_own(caller, visitor)
 
 
@@ -175,9 +213,9 @@ def _insert(account_id: str, identity: OidcIdentity, visitor: PeerInfo, *, made_
     return link_id
 
 
-def _use_ticket(ticket: OidcTicket, account_id: str) -> None:
-    """Redeem a ticket issued for linking this account, or for signing in if `account_id` is "". Raises: OidcFailed."""
-    if ticket.account_id != account_id or not accounts.use_nonce(ticket.nonce):
+def _use_ticket(ticket: OidcTicket, *, is_allowed: bool) -> None:
+    """Redeem a ticket. Raises: OidcFailed if this use of it isn't allowed, or it has been used before."""
+    if not is_allowed or not accounts.use_nonce(ticket.nonce):
         raise OidcFailed
 
 

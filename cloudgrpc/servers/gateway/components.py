@@ -385,6 +385,7 @@ class AccountComponents:
             public_url=config.web.public_url,
             policy=gateway.overcommit,
             site=site,
+            gives_codes=config.mail.can_send_codes,
         )
         self.stream_links = StreamLinks(database, DeviceLinks(key))
         self.notification_lists = NotificationLists(database, config, key, gateway.web_url)

@@ -8,7 +8,10 @@ import secrets
 import pytest
 from msgspec.structs import replace
 
-from cloudgrpc.core.accounts.oidc import NextStep, OidcIdentity, OidcTicket
+from cloudgrpc.actions.files.files import limits_from_settings
+from cloudgrpc.config.settings import Drive
+from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
+from cloudgrpc.core.accounts.oidc import AddressPolicy, NextStep, OidcIdentity, OidcTicket
 from cloudgrpc.core.accounts.site import DEFAULTS
 from cloudgrpc.errors import (
     AccountDisabled,
@@ -17,10 +20,22 @@ from cloudgrpc.errors import (
     OidcEmailUnverified,
     OidcFailed,
     OidcLinkTaken,
+    OidcReviewNeeded,
+    ProofMissing,
     SessionEnded,
 )
-from cloudgrpc.meta.accounts import account_admin, accounts, exports, oidc_links, sessions
-from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.accounts import (
+    access_keys,
+    account_admin,
+    accounts,
+    exports,
+    oidc_links,
+    oidc_removal,
+    oidc_reviews,
+    pairing,
+    sessions,
+)
+from cloudgrpc.meta.accounts.models import Account, Passkey, Session
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.backups import backup, journal, restoring, revocation_replay
 from support.metadata.backups import another_database
@@ -30,47 +45,153 @@ pytestmark = pytest.mark.quick
 
 ISSUER = "https://id.example.org"
 FREE_BYTES = 1000
+CODES = AddressPolicy()
+TRUSTED = AddressPolicy(trusts_emails=True)
+NO_EMAIL = AddressPolicy(gives_codes=False)
 
 
-def ticket(subject="one", email="new@example.org", *, is_verified=True, account_id="", issuer=ISSUER):
-    return OidcTicket(OidcIdentity(issuer, subject, email, is_verified), account_id, secrets.token_hex(8), 0)
+def ticket(subject="one", email="new@example.org", *, is_verified=True, account_id="", issuer=ISSUER, is_fresh=True):
+    return OidcTicket(OidcIdentity(issuer, subject, email, is_verified), account_id, secrets.token_hex(8), 0, is_fresh)
+
+
+def add(database, person, claim):
+    database.run(oidc_links.add, person, claim, CODES, "Acme", visitor())
 
 
 def link(database, person, subject="one"):
-    database.run(oidc_links.add, person, ticket(subject, account_id=person.account_id), "Acme", visitor())
+    add(database, person, ticket(subject, account_id=person.account_id))
+
+
+def remove(database, person, addresses=CODES, *, revokes_all_access=False):
+    database.run(oidc_removal.remove, person, addresses, visitor(), revokes_all_access=revokes_all_access)
+
+
+def log_in_with_code(database, email="new@example.org"):
+    return database.run(accounts.log_in, email, database.verify_email(email), session())
+
+
+def add_key_and_passkey(database, person):
+    options = AccessKeyOptions(name="sync")
+    database.run(access_keys.create, person.account_id, options, "digest", limits_from_settings(Drive()))
+    fields = dict.fromkeys(["passkey_id", "credential_id", "credential", "host", "client", "made_in"], "x")
+    database.run(lambda: Passkey.create(account=person.account_id, created_at=0, **fields))
 
 
 def log_in(database, proof=None):
     return database.run(oidc_links.log_in, proof or ticket(), session())
 
 
-def enroll(database, proof, site=DEFAULTS):
-    return database.run(oidc_links.enroll, proof, "New", session(), OvercommitPolicy(FREE_BYTES, 1, 1000), site)
+def enroll(database, claim, site=DEFAULTS, addresses=NO_EMAIL, proof=""):
+    database.add_node(secrets.token_hex(4))
+    policy = OvercommitPolicy(FREE_BYTES, 1, 1000)
+    return database.run(oidc_links.enroll, claim, "New", session(), policy, site, addresses=addresses, proof=proof)
 
 
 def open_session(database, person):
     return database.run(lambda: accounts.open_session(Account.get_by_id(person.account_id), session()))
 
 
-def plan(database, proof, site=DEFAULTS):
-    return database.read(oidc_links.plan_sign_in, proof.identity, site)
+def plan(database, proof, site=DEFAULTS, addresses=NO_EMAIL):
+    return database.read(oidc_links.plan_sign_in, proof.identity, addresses, site, is_fresh=True)
 
 
 def is_linked(database, person):
     return database.read(oidc_links.find, person.account_id) is not None
 
 
-def test_matching_address_never_opens_existing_account(database, alice):
+@pytest.mark.parametrize("addresses", [NO_EMAIL, TRUSTED])
+def test_matching_address_never_opens_existing_account(database, alice, addresses):
     claim = ticket(email=alice.email)
-    assert plan(database, claim) == oidc_links.SignInPlan(NextStep.LINK, alice.email, alice.account_id)
+    expected = oidc_links.SignInPlan(NextStep.LINK, alice.email, alice.account_id)
+    assert plan(database, claim, addresses=addresses) == expected
     with pytest.raises(OidcFailed):
         log_in(database, claim)
     with pytest.raises(AlreadyEnrolled):
-        enroll(database, claim)
+        enroll(database, claim, addresses=addresses)
     assert not is_linked(database, alice)
 
 
-def test_unverified_address_cannot_sign_up_or_reveal_an_account(database, alice):
+def test_unconfirmed_address_reveals_neither_account_nor_invitation(database, alice):
+    for email in (alice.email, "new@example.org"):
+        step = plan(database, ticket(email=email), replace(DEFAULTS, join="invitation"), CODES)
+        assert step == oidc_links.SignInPlan(NextStep.CONFIRM, email)
+
+
+def test_sign_up_needs_code_for_same_address_and_fresh_authentication(database):
+    proof = database.verify_email("new@example.org")
+    for wrong_proof in ("", database.verify_email("other@example.org")):
+        with pytest.raises(ProofMissing):
+            enroll(database, ticket(), addresses=CODES, proof=wrong_proof)
+    with pytest.raises(OidcFailed):
+        enroll(database, ticket(is_fresh=False), addresses=CODES, proof=proof)
+    enroll(database, ticket(is_verified=False), addresses=CODES, proof=proof)
+    assert not database.read(oidc_reviews.is_due, log_in_with_code(database))
+
+
+def test_linking_needs_fresh_authentication(database, alice):
+    for account_id in ("", alice.account_id):
+        with pytest.raises(OidcFailed):
+            add(database, alice, ticket(email=alice.email, account_id=account_id, is_fresh=False))
+    add(database, alice, ticket(email=alice.email))
+    assert is_linked(database, alice)
+
+
+def test_owner_is_told_once_about_identity_that_created_account(database):
+    enroll(database, ticket())
+    assert database.rows("SELECT made_in FROM oidc_link") == [("",)], "this is also what 0.7.0 stored"
+    log_in_with_code(database)
+    owner = log_in_with_code(database)
+    ((email, line),) = database.rows("SELECT email, line FROM notice WHERE kind = 'oidc_linked'")
+    assert email == owner.email
+    assert "id.example.org: new@example.org (one)" in line
+    assert database.read(oidc_reviews.is_due, owner)
+    with pytest.raises(OidcReviewNeeded):
+        link(database, owner, "two")
+    database.run(oidc_reviews.confirm, owner)
+    assert not database.read(oidc_reviews.is_due, log_in_with_code(database))
+    assert log_in(database).account_id == owner.account_id
+
+
+@pytest.mark.parametrize("method", ["provider", "pairing code", "passkey"])
+def test_creator_of_account_cannot_hide_identity_from_owner(database, method):
+    impostor = enroll(database, ticket())
+    if method == "pairing code":
+        database.run(pairing.create, impostor, impostor.session_id, "token", visitor())
+        impostor = database.run(accounts.log_in, impostor.email, "token", session())
+    elif method == "passkey":
+        database.run(lambda: Session.update(oidc_link_id="", passkey_id="x").execute())
+    assert not database.read(oidc_reviews.is_due, impostor)
+    with pytest.raises(OidcReviewNeeded):
+        database.run(oidc_reviews.confirm, impostor)
+    with pytest.raises(OidcReviewNeeded):
+        remove(database, impostor)
+    with pytest.raises(OidcReviewNeeded):
+        link(database, impostor, "two")
+    database.run(sessions.revoke_others, impostor, visitor())
+    assert not database.rows("SELECT kind FROM notice WHERE kind = 'oidc_linked'")
+    assert database.read(oidc_reviews.is_due, log_in_with_code(database))
+
+
+def test_link_that_created_account_can_be_removed_on_server_without_email(database):
+    person = enroll(database, ticket())
+    remove(database, person, NO_EMAIL)
+    assert not is_linked(database, person)
+
+
+def test_owner_revokes_all_of_impostors_access_in_one_step(database):
+    impostor = enroll(database, ticket())
+    add_key_and_passkey(database, impostor)
+    open_session(database, impostor)
+    owner = log_in_with_code(database)
+    remove(database, owner, revokes_all_access=True)
+    assert database.rows("SELECT session_id FROM session") == [(owner.session_id,)]
+    for table in ("oidc_link", "access_key", "passkey"):
+        assert not database.rows(f"SELECT 1 FROM {table}")
+    # These are kinds that 0.7.0 can replay.
+    assert sorted(database.rows("SELECT kind FROM revocation")) == [("access_key",), ("passkey",), ("passkey",)]
+
+
+def test_unverified_address_cannot_sign_up_or_reveal_an_account_on_server_without_email(database, alice):
     for email in (alice.email, "new@example.org"):
         for step in (plan, enroll):
             with pytest.raises(OidcEmailUnverified):
@@ -78,7 +199,6 @@ def test_unverified_address_cannot_sign_up_or_reveal_an_account(database, alice)
 
 
 def test_sign_up_follows_site_rules_and_gives_free_storage_once_per_mailbox(database):
-    database.add_node("big")
     for step in (plan, enroll):
         with pytest.raises(NotInvited):
             step(database, ticket(), replace(DEFAULTS, join="invitation"))
@@ -101,7 +221,7 @@ def test_identity_is_issuer_and_subject_whatever_its_address(database, alice, bo
 def test_ticket_works_once_and_only_for_its_purpose(database, alice, bob):
     for account_id in ("", bob.account_id):
         with pytest.raises(OidcFailed):
-            database.run(oidc_links.add, alice, ticket(account_id=account_id), "Acme", visitor())
+            add(database, alice, ticket(account_id=account_id))
     link(database, alice)
     with pytest.raises(OidcFailed):
         log_in(database, ticket(account_id=alice.account_id))
@@ -121,6 +241,7 @@ def test_identity_links_to_one_account_and_owner_is_notified_once(database, alic
     assert database.rows(f"SELECT kind FROM listed_notice WHERE account_id = '{alice.account_id}'") == [
         ("oidc_linked",)
     ]
+    assert "Acme: new@example.org" in database.rows(f"SELECT line FROM notice WHERE email = '{alice.email}'")[0][0]
     assert database.read(exports.read_profile, alice.account_id)["oidc_link"]["subject"] == "one"
 
 

@@ -80,11 +80,11 @@ class OidcProvider(ABC):
             "oidc_name": NAME,
         }
 
-    def add_user(self, email: str = "", *, is_verified: bool = True) -> str:
+    def add_user(self, email: str = "", *, is_verified: bool = True, name: str = "Aïcha Ndi") -> str:
         """Add a user, and return their subject. The default email address is SUBJECT@example.org."""
         subject = f"user{secrets.token_hex(6)}"
         email = email or f"{subject}@example.org"
-        self.users[subject] = {"email": email, "email_verified": is_verified, "name": "Aïcha Ndi"}
+        self.users[subject] = {"email": email, "email_verified": is_verified, "name": name}
         return subject
 
     def rotate_key(self) -> None:
@@ -121,8 +121,8 @@ class CertifiedProvider(OidcProvider):
         self._process.kill()
         self._process.wait()
 
-    def add_user(self, email: str = "", *, is_verified: bool = True) -> str:
-        subject = super().add_user(email, is_verified=is_verified)
+    def add_user(self, email: str = "", *, is_verified: bool = True, name: str = "Aïcha Ndi") -> str:
+        subject = super().add_user(email, is_verified=is_verified, name=name)
         self._save_state()
         return subject
 
@@ -151,12 +151,16 @@ class CertifiedProvider(OidcProvider):
 
 
 class FakeProvider(OidcProvider):
-    """`metadata` and `userinfo` replace fields in those responses, and `sign` turns claims into an ID token."""
+    """`metadata` and `userinfo` replace fields in those responses, and `sign` turns claims into an ID token.
+
+    `responses` replaces the whole response for a path.
+    """
 
     def __init__(self, public_url: str, folder: Path) -> None:
         super().__init__(public_url, folder)
         self.metadata: dict[str, object] = {}
         self.userinfo: dict[str, object] = {}
+        self.responses: dict[str, Response] = {}
         self.sign = lambda claims: jwt.encode(claims, self.key, "RS256", {"kid": self.key_id})
         self._requests_by_code: dict[str, dict[str, str]] = {}
 
@@ -178,8 +182,10 @@ class FakeProvider(OidcProvider):
         return urlencode({"code": code, "state": request["state"], "iss": self.issuer})
 
     def _respond(self, request: Request) -> Response:
+        if request.path in self.responses:
+            return self.responses[request.path]
         match request.path:
-            case "/.well-known/openid-configuration":
+            case "/.well-known/openid-configuration" | "/index.php/discovery":
                 names = ("authorization_endpoint", "token_endpoint", "userinfo_endpoint", "jwks_uri")
                 return _json(
                     {"issuer": self.issuer} | {name: f"{self.issuer}/{name}" for name in names} | self.metadata

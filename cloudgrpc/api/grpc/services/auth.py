@@ -95,7 +95,9 @@ class AuthService(AccessKeyRpcs, OidcRpcs):
 
     async def Enroll(self, request: pb.EnrollRequest, _caller: None) -> pb.EnrollResponse:
         if request.oidc_token:
-            token, caller = await self._oidc.enroll(request.oidc_token, request.full_name, stays=request.stay_signed_in)
+            token, caller = await self._oidc.enroll(
+                request.oidc_token, request.full_name, request.verification_token, stays=request.stay_signed_in
+            )
         else:
             token, caller = await self._accounts.enroll(
                 request.email, request.full_name, request.verification_token, stays=request.stay_signed_in
@@ -161,6 +163,7 @@ class AuthService(AccessKeyRpcs, OidcRpcs):
             key_read_only=caller.key is not None and caller.key.is_read_only,
             key_for_backups=caller.key is not None and caller.key.is_for_backups,
             terms_due=caller.key is None and await self._site.are_terms_due(caller.account_id),
+            oidc_review_due=await self._oidc.is_review_due(caller),
         )
 
     async def GetTerms(self, request: pb.GetTermsRequest, _caller: None) -> pb.TermsResponse:

@@ -16,7 +16,7 @@ class OidcRpcs:
     _oidc: OidcSignIn
 
     async def BeginOidc(self, request: pb.BeginOidcRequest, _caller: None) -> pb.BeginOidcResponse:
-        url, flow_token = await self._oidc.begin(request.user_id)
+        url, flow_token = await self._oidc.begin(request.user_id, reauthenticate=request.reauthenticate)
         return pb.BeginOidcResponse(success=True, url=url, flow_token=flow_token)
 
     async def FinishOidc(self, request: pb.FinishOidcRequest, _caller: None) -> pb.FinishOidcResponse:
@@ -27,6 +27,7 @@ class OidcRpcs:
             oidc_token=result.ticket,
             email=result.email,
             full_name=result.full_name,
+            identity=result.identity,
         )
 
     async def GetOidcLink(self, _request: pb.GetOidcLinkRequest, caller: Caller) -> pb.GetOidcLinkResponse:
@@ -35,6 +36,7 @@ class OidcRpcs:
             return pb.GetOidcLinkResponse(success=True)
         info = pb.OidcLinkInfo(
             issuer=link.issuer,
+            subject=link.subject,
             email=link.email,
             created_at=rfc3339(link.created_at),
             last_used_at=rfc3339(link.last_used_at),
@@ -43,9 +45,12 @@ class OidcRpcs:
         return pb.GetOidcLinkResponse(success=True, link=info)
 
     async def AddOidcLink(self, request: pb.AddOidcLinkRequest, caller: Caller) -> pb.AddOidcLinkResponse:
-        await self._oidc.link(caller, request.oidc_token)
+        if request.confirm_current and not request.oidc_token:
+            await self._oidc.confirm_link(caller)
+        else:
+            await self._oidc.link(caller, request.oidc_token)
         return pb.AddOidcLinkResponse(success=True)
 
-    async def RemoveOidcLink(self, _request: pb.RemoveOidcLinkRequest, caller: Caller) -> pb.RemoveOidcLinkResponse:
-        await self._oidc.unlink(caller)
+    async def RemoveOidcLink(self, request: pb.RemoveOidcLinkRequest, caller: Caller) -> pb.RemoveOidcLinkResponse:
+        await self._oidc.unlink(caller, revokes_all_access=request.revoke_all_access)
         return pb.RemoveOidcLinkResponse(success=True)

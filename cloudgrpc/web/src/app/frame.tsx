@@ -23,6 +23,7 @@ import { currentRoute, ROUTES } from "./routes.tsx";
 
 const AnnouncementsAndTerms = lazyView<typeof import("./later.ts")>("AskingPage");
 const ClosedAccount = lazyView<typeof import("./later.ts")>("ClosedPage");
+const OidcReview = lazyView<typeof import("./later.ts")>("OidcReviewPage");
 const WaitingFiles = lazyView<typeof import("./later.ts")>("WaitingFilesPage");
 const MassChanges = lazyView<typeof import("./later.ts")>("MassChangePage");
 
@@ -201,6 +202,7 @@ function Banners(): JSX.Element {
       {isReadOnly.value && (
         <Note icon="info">{t("The server is currently read-only. You can still view and download files.")}</Note>
       )}
+      {account.value?.oidcReviewDue && <OidcReview />}
       {!!storage.value?.massDeletions.length && <MassChanges />}
       {(announcement.value || account.value?.termsDue) && <AnnouncementsAndTerms />}
       <InterruptedUploadsBanner />

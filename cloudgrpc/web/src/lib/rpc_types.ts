@@ -106,6 +106,7 @@ export interface RemovePasskeyResponse {
 
 export interface BeginOidcRequest {
   userId?: string;
+  reauthenticate?: boolean;
 }
 
 export interface BeginOidcResponse {
@@ -125,6 +126,7 @@ export interface FinishOidcResponse {
   oidcToken?: string;
   email?: string;
   fullName?: string;
+  identity?: string;
 }
 
 export type GetOidcLinkRequest = object;
@@ -140,17 +142,21 @@ export interface OidcLinkInfo {
   createdAt?: string;
   lastUsedAt?: string;
   isUsable?: boolean;
+  subject?: string;
 }
 
 export interface AddOidcLinkRequest {
   oidcToken?: string;
+  confirmCurrent?: boolean;
 }
 
 export interface AddOidcLinkResponse {
   success?: boolean;
 }
 
-export type RemoveOidcLinkRequest = object;
+export interface RemoveOidcLinkRequest {
+  revokeAllAccess?: boolean;
+}
 
 export interface RemoveOidcLinkResponse {
   success?: boolean;
@@ -171,6 +177,7 @@ export interface WhoAmIResponse {
   keyReadOnly?: boolean;
   keyForBackups?: boolean;
   termsDue?: boolean;
+  oidcReviewDue?: boolean;
 }
 
 export type ListSessionsRequest = object;

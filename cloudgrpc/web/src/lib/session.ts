@@ -14,6 +14,8 @@ import { getCacheOwner } from "./unsaved_work.ts";
 const NEARLY_FULL_RATIO = 0.9;
 /** localStorage key: set from when the user signs out until the server has ended the session. */
 const SIGNING_OUT = "signing-out";
+/** localStorage key: set while the identity provider's cookie may not belong to the next person who signs in. */
+export const OIDC_REAUTHENTICATE = "oidc-reauthenticate";
 const SIGN_OUT_TIMEOUT_MS = 10_000;
 const SIGN_OUT_RETRY_MS = 5000;
 
@@ -112,11 +114,17 @@ export async function refreshStorage(): Promise<void> {
   };
 }
 
+/** Make the identity provider check who is there, until someone has signed in through it again. */
+export function distrustProviderCookie(): void {
+  if (startupData.oidc) localStorage.setItem(OIDC_REAUTHENTICATE, "yes");
+}
+
 /** Sign out and clear the account's local data. Offline, the session ends at the next connection. */
 export async function signOut(options: { keepsUnsavedWork: boolean }): Promise<void> {
   // Hold other requests until the page reloads. They would be rejected, and ask the user to sign in again.
   setPendingSignOut(() => new Promise(() => {}));
   localStorage.setItem(SIGNING_OUT, "yes");
+  distrustProviderCookie();
   setCookie(startupData.signedOutCookie!, "yes");
   await clearOfflineData(options);
   // Offline, the web app stays installed, so that it can show the sign-in page and try again.

@@ -32,6 +32,8 @@ export interface Step {
   oidcToken?: string;
   /** The provider's proof of an identity that will be linked once the user has entered the code. */
   oidcTokenToLink?: string;
+  /** Who signed in at the provider. */
+  identity?: string;
   /** The user's name at the provider. */
   fullName?: string;
 }

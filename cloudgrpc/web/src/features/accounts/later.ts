@@ -2,4 +2,5 @@
 export { AccountPage } from "./account/account.tsx";
 export { ClosedPage } from "./closed_account.tsx";
 export { ConnectPage } from "./connect/connect.tsx";
+export { OidcReviewPage } from "./oidc_review.tsx";
 export { StoragePage } from "./storage/storage.tsx";

@@ -6,21 +6,27 @@
  */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { useEffect } from "preact/hooks";
-import { ApiError, call } from "../../lib/api.ts";
+import { useEffect, useState } from "preact/hooks";
+import { ApiError, call, isError } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
 import { navigate } from "../../lib/router.ts";
-import { startupData } from "../../lib/session.ts";
+import { distrustProviderCookie, OIDC_REAUTHENTICATE, startupData } from "../../lib/session.ts";
 import { hasUnfinishedWork } from "../../lib/unload_warning.ts";
 import { toast } from "../../ui/dialogs.tsx";
-import { useAsyncAction } from "../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
 import { Icon } from "../../ui/parts.tsx";
 import { clearStep, getStep, saveStep, sendCode } from "./code_step.ts";
 import { currentPath } from "./sign_in_link.ts";
 
 /** localStorage key: set if the last sign-in on this device used the provider. */
 export const USES_OIDC = "uses-oidc";
+
+/** Remember whether a successful sign-in used the provider. */
+export function recordSignIn(usedProvider: boolean): void {
+  localStorage.setItem(USES_OIDC, usedProvider ? "yes" : "");
+  if (usedProvider) localStorage.removeItem(OIDC_REAUTHENTICATE);
+}
 
 /** The error from the last attempt to sign in through the provider. */
 export const oidcError = signal<unknown>(undefined);
@@ -32,10 +38,11 @@ export function getProviderName(): string {
 }
 
 /** Go to the provider's sign-in page. With `userId`, link that account instead of signing in. */
-export async function goToProvider(userId = ""): Promise<void> {
+export async function goToProvider(userId = "", path = currentPath()): Promise<void> {
   // Use a new tab if this one has work to finish. Browsers only allow that right after a click, so open it first.
   const newTab = hasUnfinishedWork() ? open() : null;
-  const { url, flowToken = "" } = await call("AuthService/BeginOidc", { userId }).catch((error) => {
+  const reauthenticate = !!localStorage.getItem(OIDC_REAUTHENTICATE);
+  const { url, flowToken = "" } = await call("AuthService/BeginOidc", { userId, reauthenticate }).catch((error) => {
     newTab?.close();
     throw error;
   });
@@ -44,7 +51,7 @@ export async function goToProvider(userId = ""): Promise<void> {
     newTab?.close();
     return location.reload();
   }
-  saveStep({ purpose: "oidc", email: "", flowToken, isLinking: !!userId, path: currentPath() });
+  saveStep({ purpose: "oidc", email: "", flowToken, isLinking: !!userId, path });
   (newTab ?? globalThis).location.assign(url);
 }
 
@@ -78,27 +85,63 @@ export function OidcButton(): JSX.Element | null {
 
 /** The page that the provider redirects to. It passes on the provider's response, then opens the next step. */
 export function OidcReturn(): JSX.Element {
-  useEffect(() => void handleResponse(location.search.slice(1)), []);
-  return <p role="status">{t("Signing in…")}</p>;
+  const [offer, setOffer] = useState<LinkOffer | undefined>(undefined);
+  useEffect(() => void handleResponse(location.search.slice(1)).then(setOffer), []);
+  return offer ? <LinkQuestion {...offer} /> : <p role="status">{t("Signing in…")}</p>;
 }
 
-async function handleResponse(query: string): Promise<void> {
+/** An identity that the signed-in account can link, and the page to return to. */
+interface LinkOffer {
+  oidcToken: string;
+  identity: string;
+  path: string;
+}
+
+/** Show whose identity the provider returned, and only link it if the user agrees. */
+function LinkQuestion({ oidcToken, identity, path }: LinkOffer): JSX.Element {
+  const work = useAsyncAction();
+  const provider = getProviderName();
+  const leave = () => navigate(path, { replace: true });
+  return (
+    <form onSubmit={submitHandler(() => work.run(() => addLink(oidcToken).then(leave)))}>
+      <h1>{t("Is this your {provider} account?", { provider })}</h1>
+      <p>
+        <b dir="auto">{identity}</b>
+      </p>
+      <p>{t("Anyone who can sign in to it will be able to open your files.")}</p>
+      <button type="submit" class="button main wide" aria-disabled={work.isBusy}>
+        {t("Link {provider}", { provider })}
+      </button>
+      <button type="button" class="button wide" onClick={leave}>{t("Cancel")}</button>
+    </form>
+  );
+}
+
+/** Open the next step, unless the user first has to agree to a link. */
+async function handleResponse(query: string): Promise<LinkOffer | undefined> {
   const flow = getStep("oidc");
   const path = flow?.path ?? "/";
   if (flow) clearStep();
   try {
     const result = await call("AuthService/FinishOidc", { flowToken: flow?.flowToken ?? "", query });
-    const { nextStep, oidcToken = "", email = "", fullName = "" } = result;
-    const step = { purpose: "signIn", email, path } as const;
+    const { nextStep, oidcToken = "", email = "", fullName = "", identity = "" } = result;
+    const step = { purpose: "signIn", email, path, fullName, identity } as const;
     if (nextStep === "cancelled") {
       throw new ApiError("oidc_cancelled", t("Sign-in was cancelled or denied. Try again, or ask the admin."));
     }
-    if (flow?.isLinking) await addLink(oidcToken);
-    else if (nextStep === "link") await sendCode({ ...step, oidcTokenToLink: oidcToken });
-    else saveStep({ ...step, oidcToken, fullName, isNew: nextStep === "enroll" });
+    if (nextStep === "reauthenticate") {
+      distrustProviderCookie();
+      await goToProvider("", path);
+      return;
+    }
+    if (flow?.isLinking) return { oidcToken, identity, path };
+    if (nextStep === "link" || nextStep === "confirm") await sendCode({ ...step, oidcTokenToLink: oidcToken });
+    else saveStep({ ...step, oidcToken, isNew: nextStep === "enroll" });
   } catch (error) {
     if (flow?.isLinking) toast(errorText(error));
     else oidcError.value = error;
+    // Otherwise an identity that was turned away would come back on every attempt.
+    if (isError(error, "oidc_email_unverified") || isError(error, "not_invited")) distrustProviderCookie();
   }
   // "/signin" shows the next step even if an old session's cookie is still there.
   navigate(getStep("signIn") ? "/signin" : path, { replace: true });

@@ -9,7 +9,7 @@ import { size } from "../../lib/format.ts";
 import { language, type Message, msg, t, translate } from "../../lib/language.ts";
 import { STAY_SIGNED_IN } from "../../lib/offline.ts";
 import { address, navigate } from "../../lib/router.ts";
-import { account, hasNoShop, isSignedIn, signOut, startupData } from "../../lib/session.ts";
+import { account, distrustProviderCookie, hasNoShop, isSignedIn, signOut, startupData } from "../../lib/session.ts";
 import { Brand, Contact, Terms } from "../../ui/brand.tsx";
 import { openDialog } from "../../ui/dialogs.tsx";
 import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
@@ -21,7 +21,7 @@ import { rich } from "../../ui/rich_text.tsx";
 import { canUsePasskeys, passkeyChoice, PasskeyError, setPasskeyChoice, signInWithPasskey } from "../passkeys/index.ts";
 import { CAVEATS, CodeField, CodePrompt, ResendCode } from "./code_form.tsx";
 import { clearStep, getStep, saveStep, sendCode, type Step, verifyEmail, withVerification } from "./code_step.ts";
-import { addLink, getProviderName, OidcButton, oidcError, OidcReturn, USES_OIDC } from "./oidc.tsx";
+import { addLink, getProviderName, OidcButton, oidcError, OidcReturn, recordSignIn, USES_OIDC } from "./oidc.tsx";
 import { PublicPrices } from "./public_prices.tsx";
 import {
   type AdminLink,
@@ -213,9 +213,11 @@ function VerificationStep({ step, link }: { step: Step | undefined; link: string
       const verificationToken = oidcToken ? "" : await verifyEmail(asked, link ? { linkToken: link } : { otp: code });
       const request = { email, verificationToken, oidcToken: oidcToken ?? "", staySignedIn: stays === "on" };
       localStorage.setItem(STAY_SIGNED_IN, request.staySignedIn ? "yes" : "no");
+      const tokenToLink = step?.email === email.trim().toLowerCase() ? step.oidcTokenToLink : undefined;
+      const newAccount = { ...request, fullName: name, oidcToken: tokenToLink ?? request.oidcToken };
       try {
         await withVerification<unknown>(
-          step?.isNew ? call("AuthService/Enroll", { ...request, fullName: name }) : call("AuthService/Login", request),
+          step?.isNew ? call("AuthService/Enroll", newAccount) : call("AuthService/Login", request),
         );
       } catch (error) {
         if (isError(error, "oidc_failed")) {
@@ -229,13 +231,16 @@ function VerificationStep({ step, link }: { step: Step | undefined; link: string
       // on failure, a banner asks again
       if (version) await call("AuthService/AcceptTerms", { version }).catch(() => {});
       if (hasPasskey()) setPasskeyChoice(""); // the passkey wasn't used, so offer a new one
-      const tokenToLink = step?.email === email.trim().toLowerCase() && step.oidcTokenToLink;
-      if (tokenToLink) await addLink(tokenToLink);
-      localStorage.setItem(USES_OIDC, oidcToken || tokenToLink ? "yes" : "");
+      if (tokenToLink && !step?.isNew) await addLink(tokenToLink);
+      recordSignIn(!!(oidcToken || tokenToLink));
       signInChannel.postMessage(email.trim().toLowerCase());
       enterApp(path);
     })
   );
+  const change = () => {
+    if (step?.identity) distrustProviderCookie();
+    clearStep();
+  };
   const { error } = work;
   return (
     <form onSubmit={submit}>
@@ -246,12 +251,18 @@ function VerificationStep({ step, link }: { step: Step | undefined; link: string
           <a class="button" href={path}>{t("Continue")}</a>
         </div>
       )}
-      {step?.oidcTokenToLink && (
-        <p class="note">
-          {t("You already have an account here. Confirm that it's yours, and we'll link it to {provider}.", {
-            provider: getProviderName(),
-          })}
-        </p>
+      {step?.identity && (step.oidcTokenToLink || step.isNew) && (
+        <div class="note">
+          <p>
+            {rich(
+              msg("The {provider} account {identity} will be able to open your files. Only continue if it's yours."),
+              {
+                provider: getProviderName(),
+                identity: <b dir="auto">{step.identity}</b>,
+              },
+            )}
+          </p>
+        </div>
       )}
       {step && (!link || isProved) && (
         <p>
@@ -259,7 +270,7 @@ function VerificationStep({ step, link }: { step: Step | undefined; link: string
             ? <b>{step.email}</b>
             : rich(step.caveat ? CAVEATS[step.caveat] : msg("We sent a 6-digit code to {mail}."), {
               mail: <b>{step.email}</b>,
-            })} <button type="button" class="text-button" onClick={clearStep}>{t("Change")}</button>
+            })} <button type="button" class="text-button" onClick={change}>{t("Change")}</button>
         </p>
       )}
       {!isProved && !link && <CodeField label={t("Code")} error={error} step={step} />}

@@ -1,0 +1,96 @@
+"""Ask an address's owner whether they created the account that an identity provider opened for that address.
+
+An account that was created without our own code may belong to an impostor (account pre-hijacking). Its link stays under
+review until a session that has proved the address answers. The impostor's sessions can't answer, and can't hide the
+question by removing or replacing the link.
+"""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import Any, Protocol
+from urllib.parse import urlsplit
+
+from cloudgrpc.core.accounts.notifications import OidcLinkedNotification
+from cloudgrpc.errors import OidcReviewNeeded
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import notifications
+from cloudgrpc.meta.accounts.models import OidcLink, Session
+from cloudgrpc.meta.prepared import update_row
+
+
+class SignedInUser(Protocol):
+    """The part of `accounts.Caller` that's needed here. That module imports this one."""
+
+    @property
+    def account_id(self) -> str: ...
+    @property
+    def email(self) -> str: ...
+    @property
+    def session_id(self) -> str: ...
+
+
+class ReviewState(StrEnum):
+    """`OidcLink.made_in` for a link that created its account. 0.7.0 only writes "", and treats all three alike."""
+
+    UNCONFIRMED = ""
+    OWNER_NOTIFIED = "notified"
+    CONFIRMED = "confirmed"
+
+
+def record_sign_in(caller: SignedInUser, *, is_paired: bool) -> None:
+    """Notify the owner at their first sign-in with a code or an admin's link. The account must be locked."""
+    link = _find_under_review(caller.account_id)
+    if link is None:
+        return
+    if is_paired:
+        # A pairing code doesn't prove the address, so the session counts as one that the link started.
+        update_row(Session.session_id, caller.session_id, oidc_link_id=link.link_id)
+    elif link.made_in == ReviewState.UNCONFIRMED:
+        update_row(OidcLink.link_id, link.link_id, made_in=ReviewState.OWNER_NOTIFIED.value)
+        notice = OidcLinkedNotification(
+            provider=urlsplit(link.issuer).hostname or link.issuer,
+            # The address alone isn't enough, because an impostor's is the same as the owner's.
+            identity=f"{link.email} ({link.subject})",
+            added_at=link.created_at,
+            created_account=True,
+        )
+        notifications.add(caller.email, notice)
+
+
+def is_under_review(account_id: str) -> bool:
+    return _find_under_review(account_id) is not None
+
+
+def is_due(caller: SignedInUser) -> bool:
+    """Return whether this session should be asked about the account's link."""
+    return is_under_review(caller.account_id) and _has_proved_address(caller.session_id)
+
+
+def is_reserved_for_owner(caller: SignedInUser) -> bool:
+    """Return whether the link is under review, and this session can't answer."""
+    return is_under_review(caller.account_id) and not _has_proved_address(caller.session_id)
+
+
+def confirm(caller: SignedInUser) -> None:
+    """Record that the linked identity is the owner's. Raises: OidcReviewNeeded."""
+    link = _find_under_review(caller.account_id)
+    if link is None:
+        return
+    if not _has_proved_address(caller.session_id):
+        raise OidcReviewNeeded
+    update_row(OidcLink.link_id, link.link_id, made_in=ReviewState.CONFIRMED.value)
+
+
+@prepared.row(OidcLink)
+def _find_under_review(account_id: str) -> Any:
+    is_open = (OidcLink.made_in == ReviewState.UNCONFIRMED.value) | (
+        OidcLink.made_in == ReviewState.OWNER_NOTIFIED.value
+    )
+    return OidcLink.select().where(OidcLink.account == account_id, is_open)
+
+
+@prepared.exists
+def _has_proved_address(session_id: str) -> Any:
+    query = Session.select(Session.digest).where(Session.session_id == session_id)
+    return query.where(Session.passkey_id == "", Session.oidc_link_id == "")
