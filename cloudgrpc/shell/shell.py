@@ -323,7 +323,7 @@ class Shell:
     def _change_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.change import ChangeCommands
 
-        return ChangeCommands(self._session, self.places).commands()
+        return ChangeCommands(self._session, self.places, lambda: self.is_prompting).commands()
 
     def _history_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.history import HistoryCommands

@@ -297,6 +297,34 @@ def test_permanent_rm_of_folder_or_several_files_asks_for_confirmation(alice: Sh
     assert list_paths(alice_api) == []
 
 
+def test_mv_and_cp_ask_at_prompt_before_changing_who_has_access(alice: ShellUser, alice_api: GrpcUser) -> None:
+    alice_api.share(alice_api.mkdir("office"), "bob@example.org")
+    alice_api.share(alice_api.mkdir("team"), "cleo@example.org")
+    alice_api.upload("pay", b"x")
+    prompt = alice.terminal()
+    for command, note, answer, outcome in (
+        ("cp pay team", "Gains access: cleo@example.org", "n", "Nothing was changed."),
+        ("mv pay office", "Gains access: bob@example.org", "y", "Moved /pay to /office/pay"),
+        ("mv office/pay /", "Loses access: bob@example.org", "n", "Nothing was changed."),
+    ):
+        prompt.give(command)
+        prompt.expect_exact(note)
+        prompt.expect_exact("Change who has access?")
+        prompt.sendline(answer)
+        prompt.expect_exact(outcome)
+    prompt.give("mv office/pay office/salary")
+    prompt.expect_exact("Moved /office/pay to /office/salary")
+    prompt.give("exit")
+    assert prompt.wait_for_exit() == Exit.OK
+    assert list_paths(alice_api) == ["/office/", "/office/salary", "/team/"]
+
+    # A single command may be part of a script, so it doesn't wait for an answer.
+    single = alice.terminal("cp", "/office/salary", "/team")
+    single.expect_exact("Gains access: cleo@example.org")
+    single.expect_exact("Copied /office/salary")
+    assert single.wait_for_exit() == Exit.OK
+
+
 def test_rm_at_prompt_shows_restore_command(alice: ShellUser, alice_api: GrpcUser) -> None:
     for name in ("it is", "it's", "plain"):
         alice_api.upload(name, b"x")

@@ -132,8 +132,11 @@ def add_yes(parser: CommandParser) -> None:
 
 
 class ChangeCommands:
-    def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
-        """Both callables look up the signed-in user on each call, and raise SessionEnded if no one is signed in."""
+    def __init__(
+        self, session: Callable[[], Session], places: Callable[[], Places], is_prompting: Callable[[], bool]
+    ) -> None:
+        """`session` and `places` look up the signed-in user on each call, and raise SessionEnded if there's none."""
+        self._is_prompting = is_prompting
         self._session = session
         self._places = places
 
@@ -163,4 +166,4 @@ class ChangeCommands:
         EntryRemover(self._session(), self._places()).delete(args.path, args.permanent)
 
     def _changes(self) -> ShellFileOperations:
-        return ShellFileOperations(self._session(), self._places())
+        return ShellFileOperations(self._session(), self._places(), is_prompting=self._is_prompting())

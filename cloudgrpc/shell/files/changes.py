@@ -10,8 +10,9 @@ from cloudgrpc.client.changes import MoveOrCopyTarget
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import Missing, NameTaken, UsageWrong
+from cloudgrpc.shell.files import access_changes
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
-from cloudgrpc.terminal import render
+from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -25,7 +26,8 @@ if TYPE_CHECKING:
 class ShellFileOperations:
     """Creates, moves and copies the signed-in user's files and folders."""
 
-    def __init__(self, session: Session, places: Places) -> None:
+    def __init__(self, session: Session, places: Places, *, is_prompting: bool) -> None:
+        self._is_prompting = is_prompting
         self._session = session
         self._places = places
 
@@ -50,7 +52,7 @@ class ShellFileOperations:
             changes.move(self._session, source, target, if_version)
             print(f"Moved {format_path(source)} to {render.path_words(target.path(source), source.is_folder)}")
 
-        self._apply_to_each(words, to, if_version, move, "moved")
+        self._apply_to_each(words, to, if_version, move, "move")
 
     def copy(
         self, words: Sequence[str], to: str, is_recursive: bool, may_replace: bool, if_version: int | None
@@ -72,7 +74,7 @@ class ShellFileOperations:
             there = render.path_words(target.path(source), source.is_folder)
             print(f"Copied {format_path(source)} to {there} ({_summarise_copy(copied)})")
 
-        self._apply_to_each(words, to, if_version, copy, "copied")
+        self._apply_to_each(words, to, if_version, copy, "copy")
 
     def _apply_to_each(
         self,
@@ -80,13 +82,12 @@ class ShellFileOperations:
         to: str,
         if_version: int | None,
         change: Callable[[RemotePlace, MoveOrCopyTarget], None],
-        verb: str,
+        action: str,
     ) -> None:
         """Apply `change` (a move or a copy) to each source, and report any failures at the end.
 
         `to` must be an existing folder or, if there's only one source, its new name. `if_version` is only used here to
-        check that the source is a single file. `verb` is the past participle to use in the failure summary, such as
-        "moved".
+        check that the source is a single file. `action` is "move" or "copy".
         """
         attempts = BulkOperation()
         sources = attempts.resolve(self._places, words)
@@ -96,10 +97,20 @@ class ShellFileOperations:
                 self._resolve_target(to, sources[0]) if is_single else MoveOrCopyTarget(self._places.folder(to), "")
             )
             check_if_version(if_version, sources)
+            if not self._confirm_access_change(action, sources, target.folder):
+                return
         for source in sources:
             with attempts.attempt():
                 change(source, target)
-        attempts.finish(verb)
+        attempts.finish("moved" if action == "move" else "copied")
+
+    def _confirm_access_change(self, action: str, sources: Sequence[RemotePlace], folder: RemotePlace) -> bool:
+        """At a terminal, say whose access will change. Only ask at the prompt, because scripts can't answer."""
+        lines = access_changes.describe(self._session, action, sources, folder) if terminal.can_hint() else []
+        for line in lines:
+            print(line)
+        should_ask = lines and self._is_prompting and terminal.can_ask()
+        return not should_ask or terminal.confirm_change("Change who has access?")
 
     def _resolve_target(self, path: str, source: RemotePlace) -> MoveOrCopyTarget:
         """Return the target for a single item. If `path` isn't an existing folder, it's the item's new name."""
