@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: a63a42ee407f3b40b4013bb5724c01e5dbe0cc997919cbaad679e34f97dab127
+# sha256 of the proto: 9265b3e7b4709173242634defb24dc00987697406ed4ce24cc83b6c92084cb31

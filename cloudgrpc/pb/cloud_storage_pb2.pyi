@@ -4180,9 +4180,12 @@ class SetCaptionsRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     CAPTIONS_FIELD_NUMBER: _builtins.int
     KEEPS_EXISTING_FIELD_NUMBER: _builtins.int
+    IMPORT_FOLDER_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     keeps_existing: _builtins.bool
     """don't change captions that were previously set or cleared"""
+    import_folder: _builtins.str
+    """For an import: the name of the top-level folder that it fills. Files that more people can open don't get a caption."""
     @_builtins.property
     def captions(self) -> _containers.RepeatedCompositeFieldContainer[Global___PhotoCaption]:
         """up to 100"""
@@ -4193,10 +4196,11 @@ class SetCaptionsRequest(_message.Message):
         session_token: _builtins.str = ...,
         captions: _abc.Iterable[Global___PhotoCaption] | None = ...,
         keeps_existing: _builtins.bool = ...,
+        import_folder: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["captions", b"captions", "keeps_existing", b"keeps_existing", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["captions", b"captions", "import_folder", b"import_folder", "keeps_existing", b"keeps_existing", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4208,20 +4212,26 @@ class SetCaptionsResponse(_message.Message):
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     SKIPPED_IDS_FIELD_NUMBER: _builtins.int
+    WITHHELD_IDS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     @_builtins.property
     def skipped_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """files that aren't the caller's own photos or videos, or are in the trash"""
+
+    @_builtins.property
+    def withheld_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """files that didn't get a caption because of import_folder"""
 
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         skipped_ids: _abc.Iterable[_builtins.str] | None = ...,
+        withheld_ids: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["skipped_ids", b"skipped_ids", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["skipped_ids", b"skipped_ids", "success", b"success", "withheld_ids", b"withheld_ids"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -9165,18 +9175,22 @@ class TrashDuplicateResponse(_message.Message):
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     KEEPS_CAPTION_FIELD_NUMBER: _builtins.int
+    LEAVES_LINKED_ALBUM_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     keeps_caption: _builtins.bool
     """true if the caption stayed with the deleted file, because more people can see the kept one"""
+    leaves_linked_album: _builtins.bool
+    """true if the deleted file was in an album that has a link, which the kept file doesn't join"""
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         keeps_caption: _builtins.bool = ...,
+        leaves_linked_album: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["keeps_caption", b"keeps_caption", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["keeps_caption", b"keeps_caption", "leaves_linked_album", b"leaves_linked_album", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -5314,7 +5314,7 @@ class StorageServiceServicer:
 
     def TrashDuplicate(self, request, context):
         """Added: move a file to the trash, but only if the caller still has another file with the same content. The kept file
-        inherits its date, caption, albums, and favourite and hidden flags.
+        inherits its date, caption, albums without a link, and favourite and hidden flags.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -1825,7 +1825,7 @@ class StorageServiceStub:
     """Added: list groups of duplicates among the caller's own files, largest file size first."""
     TrashDuplicate: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.TrashDuplicateRequest, _cloud_storage_pb2.TrashDuplicateResponse]
     """Added: move a file to the trash, but only if the caller still has another file with the same content. The kept file
-    inherits its date, caption, albums, and favourite and hidden flags.
+    inherits its date, caption, albums without a link, and favourite and hidden flags.
     """
 
 @_typing.type_check_only
@@ -1847,7 +1847,7 @@ class StorageServiceAsyncStub(StorageServiceStub):
     """Added: list groups of duplicates among the caller's own files, largest file size first."""
     TrashDuplicate: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.TrashDuplicateRequest, _cloud_storage_pb2.TrashDuplicateResponse]  # type: ignore[assignment]
     """Added: move a file to the trash, but only if the caller still has another file with the same content. The kept file
-    inherits its date, caption, albums, and favourite and hidden flags.
+    inherits its date, caption, albums without a link, and favourite and hidden flags.
     """
 
 class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
@@ -1902,7 +1902,7 @@ class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.TrashDuplicateResponse, _abc.Awaitable[_cloud_storage_pb2.TrashDuplicateResponse]]:
         """Added: move a file to the trash, but only if the caller still has another file with the same content. The kept file
-        inherits its date, caption, albums, and favourite and hidden flags.
+        inherits its date, caption, albums without a link, and favourite and hidden flags.
         """
 
 def add_StorageServiceServicer_to_server(servicer: StorageServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...

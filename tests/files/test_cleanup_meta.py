@@ -183,7 +183,7 @@ def test_concurrent_deletion_of_both_duplicates_rejects_one(database, alice, put
     outcomes = database.race(
         [partial(duplicates.trash, alice, first_id, other_id), partial(duplicates.trash, alice, other_id, first_id)]
     )
-    assert sorted(type(outcome).__name__ for outcome in outcomes) == ["LastCopy", "bool"]
+    assert sorted(type(outcome).__name__ for outcome in outcomes) == ["LastCopy", "LeftBehind"]
     assert len(largest(database, alice)) == 1
 
 
@@ -288,8 +288,8 @@ def test_caption_stays_with_trashed_duplicate_if_more_people_can_see_the_kept_fi
     private_id = put("a.jpg", "equal")
     written = {private_id: Caption("A bad day", ("Ada",)), beside_id: Caption("Kribi")}
     database.run(captions.store, alice, written, keeps_existing=False)
-    assert database.run(duplicates.trash, alice, private_id, shared_id)
-    assert not database.run(duplicates.trash, alice, beside_id, shared_id)
+    assert database.run(duplicates.trash, alice, private_id, shared_id).caption
+    assert not database.run(duplicates.trash, alice, beside_id, shared_id).caption
     assert database.read(captions.get_for_file, shared_id) == Caption("Kribi")
     assert database.read(captions.get_for_file, private_id) == written[private_id]
 

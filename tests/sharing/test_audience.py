@@ -9,6 +9,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import rejected
+from support.media_files import jpeg
 
 PROMISE = "Other visitors won"
 
@@ -191,6 +192,54 @@ def test_upload_page_only_promises_privacy_while_no_one_else_can_read(anna):
     assert PROMISE in requests.get(url).text
     anna.link_several(album_id=album_id)
     assert PROMISE not in requests.get(url).text
+
+
+def test_album_with_upload_only_link_counts_as_file_request(anna):
+    album_id = anna.album("Wedding").album_id
+    assert not anna.audience(album_id=album_id).has_file_request
+    anna.link_several(album_id=album_id, access="drop")
+    assert anna.audience(album_id=album_id).has_file_request
+
+
+def test_kept_duplicate_does_not_join_album_that_has_link(anna):
+    deleted_id, kept_id = (anna.upload(name, b"same").file_id for name in ("Poster.jpg", "Before I resign.jpg"))
+    url = anna.link_several(album_id=anna.album("Public", deleted_id).album_id).url
+    request = pb.TrashDuplicateRequest(session_token=anna.token, file_id=deleted_id, kept_file_id=kept_id)
+    response = anna.cluster.storage.TrashDuplicate(request)
+    assert counts(anna.audience(kept_id).audience) == (0, 0, 0)
+    assert "resign" not in requests.get(url).text
+    assert response.leaves_linked_album
+    anna.cluster.history.RestoreFile(pb.RestoreFileRequest(session_token=anna.token, file_id=deleted_id))
+    assert counts(anna.audience(deleted_id).audience) == (0, 1, 0)
+
+
+def test_imported_caption_is_withheld_from_copy_that_more_people_can_open(anna):
+    photos, office, public = (anna.mkdir(name) for name in ("Photos", "Office", "Public"))
+    partner = add_member(anna, photos, "Ben")
+    anna.share(public, partner.email)
+    anna.link(public)
+    add_member(anna, office, "Cleo")
+    file_ids = [anna.upload("a.jpg", jpeg(), folder=folder).file_id for folder in (photos, public, office)]
+    captions = [pb.PhotoCaption(file_id=file_id, people=["Ada"]) for file_id in file_ids]
+    request = pb.SetCaptionsRequest(session_token=anna.token, captions=captions, import_folder="Photos")
+    assert anna.cluster.files.SetCaptions(request).withheld_ids == file_ids[2:]
+    lookups = [pb.GetPhotoDetailsRequest(session_token=anna.token, file_id=file_id) for file_id in file_ids]
+    assert [list(anna.cluster.files.GetPhotoDetails(one).caption.people) for one in lookups] == [["Ada"], ["Ada"], []]
+
+
+def test_folder_key_learns_no_names_and_nothing_outside_its_folder(anna):
+    secret = anna.mkdir("Secret")
+    team = anna.mkdir("Team", secret)
+    add_member(anna, secret, "Cleo")
+    key = anna.add_key(folder="/Secret/Team").key
+    with rejected("PERMISSION_DENIED"):
+        anna.cluster.sharing.GetAudience(pb.GetAudienceRequest(session_token=key, file_ids=[team]))
+    with rejected("PERMISSION_DENIED"):
+        anna.cluster.sharing.PreviewAccessChange(pb.PreviewAccessChangeRequest(session_token=key, action="restore"))
+    resolve = anna.cluster.files.ResolvePath
+    assert resolve(pb.ResolvePathRequest(session_token=key, with_members=True)).audience == pb.Audience(people=1)
+    with rejected("NOT_FOUND"):
+        resolve(pb.ResolvePathRequest(session_token=key, folder_id=secret, with_members=True))
 
 
 @pytest.mark.parametrize("protocol", ["grpc", "webdav"])

@@ -41,7 +41,7 @@ class StorageCleanup:
         groups, next_position = await self._db.read(duplicates.list_page, person, _parse_page_token(page_token), limit)
         return groups, write_token(*next_position) if next_position else ""
 
-    async def trash_duplicate(self, person: Principal, file_id: str, kept_file_id: str) -> bool:
+    async def trash_duplicate(self, person: Principal, file_id: str, kept_file_id: str) -> duplicates.LeftBehind:
         """Move a file to the trash if the kept file has the same content; see `duplicates.trash`."""
         return await self._db.run(duplicates.trash, person, file_id, kept_file_id)
 

@@ -16,7 +16,7 @@ from cloudgrpc.core.photos.captions import MAX_PER_CALL, Caption
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta.files import favourites, file_search, recent_files, word_search
 from cloudgrpc.meta.files.file_search import SearchFilter
-from cloudgrpc.meta.photos import captions, details, photo_dates, timeline
+from cloudgrpc.meta.photos import captions, details, imported_captions, photo_dates, timeline
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
@@ -91,12 +91,16 @@ class FileSearch:
         return await self._db.read(details.get_for_photo, person, file_id)
 
     async def set_captions(
-        self, person: Principal, by_file_id: dict[str, Caption], *, keeps_existing: bool
-    ) -> list[str]:
-        """Store photo captions; see `captions.store`. Raises: InvalidField."""
+        self, person: Principal, by_file_id: dict[str, Caption], import_folder: str, *, keeps_existing: bool
+    ) -> tuple[list[str], list[str]]:
+        """Store photo captions; see `imported_captions.store`. Raises: InvalidField."""
         if len(by_file_id) > MAX_PER_CALL:
             raise InvalidField(field="captions", reason=f"must have at most {MAX_PER_CALL} items")
-        return await self._db.run(captions.store, person, by_file_id, keeps_existing=keeps_existing)
+        if import_folder:
+            return await self._db.run(
+                imported_captions.store, person, by_file_id, import_folder, keeps_existing=keeps_existing
+            )
+        return await self._db.run(captions.store, person, by_file_id, keeps_existing=keeps_existing), []
 
     async def set_photo_date(
         self, person: Principal, file_id: str, taken_at: int | None, *, keeps_correction: bool

@@ -78,3 +78,8 @@ def subtract(grants: Iterable[Grant], others: Iterable[Grant]) -> list[Grant]:
     """Return the grants whose readers have none of the `others`."""
     other_keys = {grant.reader_key for grant in others}
     return [grant for grant in grants if grant.reader_key not in other_keys]
+
+
+def reveals_captions(grants: Iterable[Grant], others: Iterable[Grant]) -> bool:
+    """Return whether `grants` show captions to anyone that `others` don't. Public links never show captions."""
+    return any(grant.kind not in PUBLIC_LINKS for grant in subtract(grants, others))

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
-from cloudgrpc.core.sharing.audience import PUBLIC_LINKS, subtract
+from cloudgrpc.core.sharing.audience import reveals_captions
 from cloudgrpc.errors import LastCopy, Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import prefer_indexes
@@ -50,6 +50,14 @@ class _Candidate:
     claimed_by: str
 
 
+@dataclass(frozen=True)
+class LeftBehind:
+    """What the kept file didn't inherit from a deleted duplicate, because it would have revealed something."""
+
+    caption: bool
+    linked_album: bool
+
+
 def list_page(person: Principal, start: SizeCursor, limit: int) -> tuple[list[list[DeletableFile]], SizeCursor | None]:
     """Return groups of duplicates among the person's own files, largest files first.
 
@@ -74,12 +82,12 @@ def list_page(person: Principal, start: SizeCursor, limit: int) -> tuple[list[li
     return _describe_groups(person, groups), next_start
 
 
-def trash(person: Principal, file_id: str, kept_file_id: str) -> bool:
+def trash(person: Principal, file_id: str, kept_file_id: str) -> LeftBehind:
     """Move a file to the trash, but only if the person has another live, readable file with its content.
 
-    The kept file inherits the deleted file's date, marks and albums. It also inherits the caption, unless more people
-    would then see it. Return whether a caption was left behind for that reason. A Live Photo is only deleted as a
-    whole, and only if both its picture and its video have duplicates in the kept one.
+    The kept file inherits the deleted file's date and marks, and its albums that have no link. It also inherits the
+    caption, unless more people would then see it. A Live Photo is only deleted as a whole, and only if both its picture
+    and its video have duplicates in the kept one.
 
     The check and the deletion happen under the drive's lock, so if two tabs each delete the file that the other keeps,
     the second request is rejected.
@@ -103,17 +111,18 @@ def trash(person: Principal, file_id: str, kept_file_id: str) -> bool:
         if not matches:
             raise LastCopy(name=video.name)
         replacements.append((video, matches[0]))
-    keeps_caption = False
+    keeps_caption = leaves_linked_album = False
     for deleted, survivor in replacements:
         if _would_reveal_caption(deleted, survivor):
             keeps_caption = True
         else:
             captions.merge(person, deleted.entry_id, survivor.entry_id)
         changes.trash(person, deleted.entry_id)
+        leaves_linked_album |= albums.transfer_memberships(deleted, survivor)
         _transfer_marks(person, deleted, survivor)
     for survivor in (kept, *kept_videos):
         photo_dates.copy_if_better(file.version_id or "", survivor.version_id or "")
-    return keeps_caption
+    return LeftBehind(keeps_caption, leaves_linked_album)
 
 
 def _would_reveal_caption(file: AccessibleEntry, kept: AccessibleEntry) -> bool:
@@ -122,9 +131,7 @@ def _would_reveal_caption(file: AccessibleEntry, kept: AccessibleEntry) -> bool:
     kept_caption = captions.get_for_file(kept.entry_id)
     if kept_caption.joined(captions.get_for_file(file.entry_id)) == kept_caption:
         return False
-    # Public links never show captions.
-    new_readers = subtract(readers.list_grants(kept), readers.list_grants(file))
-    return any(grant.kind not in PUBLIC_LINKS for grant in new_readers)
+    return reveals_captions(readers.list_grants(kept), readers.list_grants(file))
 
 
 def _get_live_photo_videos(person: Principal, picture: AccessibleEntry) -> list[AccessibleEntry]:
@@ -132,7 +139,6 @@ def _get_live_photo_videos(person: Principal, picture: AccessibleEntry) -> list[
 
 
 def _transfer_marks(person: Principal, file: AccessibleEntry, kept: AccessibleEntry) -> None:
-    albums.transfer_memberships(file, kept)
     if favourites.filter_ids(person, [file.entry_id]):
         favourites.mark(person, kept.entry_id, is_favourite=True)
     # Only transfer the file's own hidden mark. Otherwise, cleaning up a hidden folder of old backups would hide all the

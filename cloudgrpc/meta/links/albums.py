@@ -19,7 +19,7 @@ from cloudgrpc.errors import AlbumFull, AlbumUnknown, InvalidField, TooManyAlbum
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import change_tokens, descriptions, tree
+from cloudgrpc.meta.files import audiences, change_tokens, descriptions, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.file_search import SearchHit
 from cloudgrpc.meta.files.models import Entry, Version
@@ -207,25 +207,33 @@ def append(album_id: str, entry_id: str) -> None:
     AlbumMember.create(member_id=new_id(), album=album_id, entry=entry_id, number=(last or 0) + 1, added_at=now())
 
 
-def transfer_memberships(file: AccessibleEntry, kept: AccessibleEntry) -> None:
-    """Add `kept` to every album that shows `file`. Raises: AlbumFull.
+def transfer_memberships(file: AccessibleEntry, kept: AccessibleEntry) -> bool:
+    """Add `kept` to the albums that show `file`, and return whether one was skipped because it has a link.
 
-    If `file` is a direct member of the album, `kept` takes its place.
+    A link would publish the name and future versions of `kept`. If `file` is a direct member of an album, `kept` takes
+    its place.
+
+    Raises: AlbumFull.
     """
     memberships = AlbumMember.select(AlbumMember.album, AlbumMember.entry, AlbumMember.number).join(Album)
     memberships = memberships.where(~Album.is_selection)
     done_ids = {album_id for album_id, _, _ in rows(memberships.where(AlbumMember.entry.in_(kept.path_ids)))}
     showing = memberships.where(AlbumMember.entry.in_(file.path_ids)).order_by(AlbumMember.entry != file.entry_id)
+    linked_ids = audiences.albums_linked_since(kept.owner_id, 0)
+    has_skipped = False
     for album_id, entry_id, number in rows(showing):
         if album_id in done_ids:
             continue
         done_ids.add(album_id)
-        if entry_id == file.entry_id:
+        if album_id in linked_ids:
+            has_skipped = True
+        elif entry_id == file.entry_id:
             _remove(album_id, [entry_id])
             AlbumMember.create(member_id=new_id(), album=album_id, entry=kept.entry_id, number=number, added_at=now())
         else:
             check_fits(kept.owner_id, album_id, 1)
             append(album_id, kept.entry_id)
+    return has_skipped
 
 
 def remove_subtree(album_id: str, entry: Entry) -> None:

@@ -96,7 +96,8 @@ def report_album(person: Principal, album_id: str) -> AccessReport:
     found = readers.find(person.account_id, paths, with_inside=True)
     links = readers.list_album_grants(person.account_id, album_id)
     inside = subtract([*found.grants, *found.inside], links)
-    return AccessReport(_describe(person, links, MAX_LISTED), _describe(person, inside), found.has_file_request)
+    has_file_request = found.has_file_request or readers.has_album_request(album_id)
+    return AccessReport(_describe(person, links, MAX_LISTED), _describe(person, inside), has_file_request)
 
 
 def count_others(person: Principal, entry: AccessibleEntry) -> ReaderCounts:

@@ -111,6 +111,12 @@ def list_album_grants(owner_id: str, album_id: str) -> list[Grant]:
     return [_to_grant(row, owner_id, moment) for row in _links_to_album(album_id, moment)]
 
 
+@prepared.exists
+def has_album_request(album_id: str) -> Any:
+    """Return whether an album has an upload-only link, even an expired one."""
+    return Link.select(Link.link_id).where(Link.album == album_id, Link.access == "drop")
+
+
 def is_in_album(owner_id: str, paths: Sequence[Sequence[str]]) -> bool:
     """Return whether any album shows these entries or something inside them, even an album without a link."""
     if _album_members_among(sorted({entry_id for path in paths for entry_id in path})):

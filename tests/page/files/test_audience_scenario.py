@@ -102,6 +102,37 @@ def test_pupils_cannot_read_each_others_homework_unless_teacher_chooses_that(vis
     expect(tab.page.get_by_text(tab.say("Public link"))).to_have_count(0)
 
 
+def test_reopening_link_asks_before_it_reveals_received_files(visit, idle_cluster, review, how):
+    teacher = new_person(idle_cluster, "Mme Ngo")
+    maths = teacher.mkdir("Maths")
+    link = teacher.link(maths)
+    teacher.link(maths, access="drop")
+    idle_cluster.change(f"UPDATE link SET until_at = 1 WHERE link_id = '{link.link_id}'")
+    tab = visit(teacher, "/", *how)
+    tab.menu("Maths", "Share")
+    tab.press("Send a link", "tab")
+    tab.touch(tab.page.locator(".link summary"))
+    for answer, link_count in (("Cancel", 0), ("Change link anyway", 1)):
+        expect(tab.field("Expires")).to_have_value("date")
+        tab.field("Expires").select_option("")
+        tab.sees("Let others see the files you've received?")
+        review(tab, "reopen-link")
+        tab.press(answer)
+        expect(access_row(tab, tab.say("Anyone with the link can download"))).to_have_count(link_count)
+        assert teacher.audience(maths).audience.public_links == link_count
+
+    album_id = teacher.album("Trip").album_id
+    teacher.link_several(album_id=album_id, access="drop")
+    tab.page.goto(f"/albums/{album_id}")
+    tab.press("Share")
+    tab.touch(tab.page.locator(".link summary"))
+    tab.field("Visitors can").select_option("read")
+    tab.sees("Let others see the files you've received?")
+    tab.press("Cancel")
+    expect(tab.field("Visitors can")).to_have_value("drop")
+    assert teacher.audience(album_id=album_id).audience.public_links == 0
+
+
 def test_who_has_access_names_people_and_folders_and_changes_can_be_undone(visit, idle_cluster, review, how):
     anna = new_person(idle_cluster, "Anna Mbarga")
     clients = anna.mkdir("Clients")

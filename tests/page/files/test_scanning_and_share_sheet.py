@@ -17,6 +17,7 @@ IS_ON_TOP = """(element) => {
     const {x, y, width, height} = element.getBoundingClientRect();
     return [y + 2, y + height - 2].every((at) => element.contains(document.elementFromPoint(x + width / 2, at)));
 }"""
+ABORT_WRITES = "() => { IDBObjectStore.prototype.put = function () { this.transaction.abort(); }; }"
 FILL_STORAGE = (
     """() => { IDBObjectStore.prototype.put = () => { throw new DOMException("", "QuotaExceededError"); }; }"""
 )
@@ -125,6 +126,18 @@ def test_unsaved_files_are_kept_for_their_owner_and_hidden_from_another_account(
     phone.sees("You have an unfinished scan.")
     phone.sees("1 file is waiting to be saved.")
     assert user.download(user.ls(folder).files[0].file_id) == jpeg()
+
+
+def test_scanned_page_survives_change_of_account_on_full_phone(phone, user):
+    phone.page.goto("/scan")
+    choose(phone, "Take a photo", "button", jpeg())
+    wait_for_kept(phone, "page.jpg")
+    close_tab(phone)
+    phone.page.add_init_script(f"({ABORT_WRITES})()")
+    phone.sign_in_as(new_user(user.cluster))
+    phone.page.goto("/scan")
+    phone.sees("Add a photo of each page")
+    assert phone.page.evaluate(KEPT_PATHS) == ["page.jpg"]
 
 
 @pytest.mark.parametrize("source", ["camera", "share sheet"])

@@ -81,8 +81,9 @@ def test_household_shares_and_searches_photos(visit, production):
     search_photos(ada_tab)
     add_shared_photo_to_album(ada_tab, ada)
     import_hide_and_deduplicate(ben_tab, ada_tab, ben)
-    ben.unshare(ben.shares()[0].share_token)
-    check_only_own_copy_remains(ada_tab, ben.resolve("/Photos").folder.folder_id)
+    folder_id = ben.resolve("/Photos").folder.folder_id
+    ben.unshare(ben.shares(folder_id)[0].share_token)
+    check_only_own_copy_remains(ada_tab, folder_id)
 
 
 def share_and_view_photos(ben_tab, ada_tab):
@@ -159,16 +160,22 @@ def add_shared_photo_to_album(ada_tab, ada):
 
 def import_hide_and_deduplicate(ben_tab, ada_tab, ben):
     export = {}
-    for name, fields in {"beach.jpg": {"description": "Kribi"}, "secret.jpg": {"inLockedFolder": True}}.items():
+    facts = {
+        "beach.jpg": {"description": "Kribi"},
+        "secret.jpg": {"inLockedFolder": True},
+        "team.jpg": {"description": "My last day"},
+    }
+    for name, fields in facts.items():
         export[f"Takeout/{name}"] = jpeg(None) + name.encode()
         export[f"Takeout/{name}.json"] = json.dumps({"photoTakenTime": {"timestamp": "1550145600"}, **fields}).encode()
+    ben.share(ben.upload("team.jpg", export["Takeout/team.jpg"]).file_id, "colleague@example.org")
     phone = SimulatedPhone(ben_tab)
     phone.write(export)
     phone.pick("Takeout")
     ben_tab.page.goto("/backup/takeout")
     ben_tab.press("Choose Takeout folder")
     ben_tab.press("Import")
-    ben_tab.sees("Import another folder")
+    ben_tab.sees("Captions and names weren't added to photos that you've already shared.")
 
     ben_tab.page.goto("/photos")
     ben_tab.link(BEN_PHOTOS[1]).tap()

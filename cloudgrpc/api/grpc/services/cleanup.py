@@ -32,8 +32,10 @@ class CleanupRpcs:
     async def TrashDuplicate(self, request: pb.TrashDuplicateRequest, caller: Caller) -> pb.TrashDuplicateResponse:
         file_id = serializers.file_id(request.file_id)
         kept_file_id = serializers.file_id(request.kept_file_id)
-        keeps_caption = await self._cleanup.trash_duplicate(caller, file_id, kept_file_id)
-        return pb.TrashDuplicateResponse(success=True, keeps_caption=keeps_caption)
+        left = await self._cleanup.trash_duplicate(caller, file_id, kept_file_id)
+        return pb.TrashDuplicateResponse(
+            success=True, keeps_caption=left.caption, leaves_linked_album=left.linked_album
+        )
 
 
 def _deletable_file(deletable: DeletableFile) -> pb.DeletableFile:

@@ -305,8 +305,10 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
         captions = {
             serializers.file_id(item.file_id): Caption(item.text, tuple(item.people)) for item in request.captions
         }
-        skipped_ids = await self._searching.set_captions(caller, captions, keeps_existing=request.keeps_existing)
-        return pb.SetCaptionsResponse(success=True, skipped_ids=skipped_ids)
+        skipped_ids, withheld_ids = await self._searching.set_captions(
+            caller, captions, request.import_folder, keeps_existing=request.keeps_existing
+        )
+        return pb.SetCaptionsResponse(success=True, skipped_ids=skipped_ids, withheld_ids=withheld_ids)
 
     async def SetPhotoDate(self, request: pb.SetPhotoDateRequest, caller: Caller) -> pb.SetPhotoDateResponse:
         taken_at = parse_timestamp_us(request.taken_at, "taken_at") if request.taken_at else None

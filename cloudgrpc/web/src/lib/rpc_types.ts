@@ -822,11 +822,13 @@ export interface PhotoCaption {
 export interface SetCaptionsRequest {
   captions?: PhotoCaption[];
   keepsExisting?: boolean;
+  importFolder?: string;
 }
 
 export interface SetCaptionsResponse {
   success?: boolean;
   skippedIds?: string[];
+  withheldIds?: string[];
 }
 
 export interface SetPhotoDateRequest {
@@ -1642,6 +1644,7 @@ export interface TrashDuplicateRequest {
 export interface TrashDuplicateResponse {
   success?: boolean;
   keepsCaption?: boolean;
+  leavesLinkedAlbum?: boolean;
 }
 
 export interface GetStorageTiersRequest {

@@ -119,14 +119,15 @@ function FileList({ list }: { list: ListName }): JSX.Element {
   const trashChosen = () =>
     work.run(async () => {
       if (!await confirmEmptyFolders(chosen)) return;
-      let note = "";
+      const notes = new Set<string>();
       const outcome = await runForEach(chosen, async (file) => {
-        const { keepsCaption } = await trashOne(file);
-        if (keepsCaption) note = t("A caption is in the trash too, because more people can see the copy you kept.");
+        const { keepsCaption, leavesLinkedAlbum } = await trashOne(file);
+        if (keepsCaption) notes.add(t("A caption is in the trash too, because more people can see the copy you kept."));
+        if (leavesLinkedAlbum) notes.add(t("The copy you kept wasn't added to albums that have a link."));
       });
       pick([]);
       loaded.set(removeDeleted({ groups, nextPageToken }, outcome.done, isOfCopies ? 2 : 1));
-      await reportTrashed({ ...outcome, done: withLiveVideos(outcome.done) }, note);
+      await reportTrashed({ ...outcome, done: withLiveVideos(outcome.done) }, [...notes].join(" "));
     });
   const showMore = () =>
     work.run(() => loadNextPage(list, { groups, nextPageToken }).then(loaded.set, (error) => toast(errorText(error))));

@@ -2,13 +2,17 @@
 import { call } from "../../../lib/api.ts";
 import { inBatches } from "../../../lib/batches.ts";
 import { withRetries } from "../../transfers/index.ts";
+import { FOLDER } from "../active_backup.ts";
 import type { Photo } from "../missing_files.ts";
 import type { Contents } from "./contents.ts";
 
 const BATCH_SIZE = 100;
 
-/** Send the photos' metadata. Include duplicates, whose sidecar files may have more. Raises: ApiError. */
-export async function applyMetadata(photos: Photo[], { facts, locked }: Contents): Promise<void> {
+/**
+ * Send the photos' metadata. Include duplicates, whose sidecar files may have more. Return the photos that got no
+ * caption because their copy in the drive is shared with more people than the import's folder. Raises: ApiError.
+ */
+export async function applyMetadata(photos: Photo[], { facts, locked }: Contents): Promise<Photo[]> {
   const known = photos
     .filter(({ item, fileId }) => fileId && (facts.has(item) || locked.has(item)))
     .map(({ item, fileId }) => ({ ...facts.get(item), fileId, isLocked: locked.has(item) }));
@@ -24,7 +28,11 @@ export async function applyMetadata(photos: Photo[], { facts, locked }: Contents
   const captions = known
     .filter(({ caption, people }) => caption || people?.length)
     .map(({ fileId, caption, people }) => ({ fileId, text: caption, people }));
+  const withheld = new Set<string | undefined>();
   for (const batch of inBatches(captions, BATCH_SIZE)) {
-    await withRetries(() => call("FileService/SetCaptions", { captions: batch, keepsExisting: true }));
+    const request = { captions: batch, keepsExisting: true, importFolder: FOLDER };
+    const { withheldIds = [] } = await withRetries(() => call("FileService/SetCaptions", request));
+    for (const id of withheldIds) withheld.add(id);
   }
+  return photos.filter(({ fileId }) => withheld.delete(fileId));
 }

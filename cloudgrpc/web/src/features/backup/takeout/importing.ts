@@ -29,7 +29,7 @@ export type Import =
   | { step: "failed"; error: unknown; retry(): void }
   | { step: "ready"; plan: Plan }
   | { step: "sending"; plan: Plan; endedCount: number }
-  | { step: "done"; plan: Plan; albumCount: number; failures: AlbumFailure[] };
+  | { step: "done"; plan: Plan; albumCount: number; failures: AlbumFailure[]; uncaptioned: Photo[] };
 
 export const currentImport = signal<Import | undefined>(undefined);
 
@@ -153,15 +153,16 @@ function getTargetFolder(photo: Photo, { locked }: Contents): string {
 
 async function finishImport(plan: Plan): Promise<void> {
   currentImport.value = { step: "sending", plan, endedCount: plan.uploads.length };
+  let uncaptioned: Photo[];
   try {
-    await applyMetadata(plan.photos, plan.contents);
+    uncaptioned = await applyMetadata(plan.photos, plan.contents);
   } catch (error) {
     currentImport.value = { step: "failed", error, retry: () => finishImport(plan) };
     return;
   }
   const albums = collectAlbums(plan);
   const failures = await importAlbums(albums);
-  currentImport.value = { step: "done", plan, albumCount: albums.length - failures.length, failures };
+  currentImport.value = { step: "done", plan, albumCount: albums.length - failures.length, failures, uncaptioned };
 }
 
 /** Return the albums with the files that have been uploaded. Locked photos are never added to albums. */

@@ -153,7 +153,7 @@ function ImportButtons({ plan }: { plan?: Plan }): JSX.Element {
   );
 }
 
-function Done({ plan, albumCount, failures }: Extract<Import, { step: "done" }>): JSX.Element {
+function Done({ plan, albumCount, failures, uncaptioned }: Extract<Import, { step: "done" }>): JSX.Element {
   const wanted = filterByState(plan.photos, "absent");
   const unsentPaths = wanted.filter(({ fileId }) => !fileId).map(({ item }) => item.path);
   return (
@@ -175,6 +175,11 @@ function Done({ plan, albumCount, failures }: Extract<Import, { step: "done" }>)
               : t("New photos weren't added because the album is shared by link. You can add them yourself.")}
           </Note>
         ))}
+        {uncaptioned.length > 0 && (
+          <Note icon="people" paths={uncaptioned.map(({ item }) => item.path)}>
+            {t("Captions and names weren't added to photos that you've already shared.")}
+          </Note>
+        )}
         <ImportNotes plan={plan} />
       </div>
       <div class="buttons">

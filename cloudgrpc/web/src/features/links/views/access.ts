@@ -3,9 +3,10 @@ import { type Answers, call, paginate } from "../../../lib/api.ts";
 import { sortByName } from "../../../lib/collation.ts";
 import { t } from "../../../lib/language.ts";
 import { type Loaded, useFresh } from "../../../lib/loading.ts";
-import type { ShareEntry } from "../../../lib/rpc_types.ts";
+import type { LinkInfo, LinkOptions, ShareEntry } from "../../../lib/rpc_types.ts";
+import { serverNow } from "../../../lib/session.ts";
 import { confirmAction } from "../../../ui/dialogs.tsx";
-import { fetchAudience, type Shareable } from "../links.ts";
+import { fetchAudience, isInvitation, type Shareable } from "../links.ts";
 
 export type Access = Answers["SharingService/GetAudience"] & {
   /** The item's own shares, which can be changed here. */
@@ -28,8 +29,12 @@ export async function fetchShares(fileId: string): Promise<ShareEntry[]> {
   return sortByName(rows, ({ sharedWithEmail }) => sharedWithEmail);
 }
 
-/** Return whether to go ahead with a new link or invitation. Ask first if it would reveal a file request's uploads. */
-export async function confirmRevealingUploads(access: Loaded<Access>, way: "link" | "people"): Promise<boolean> {
+/** Return whether to go ahead with a link or invitation. Ask first if it would reveal a file request's uploads. */
+export async function confirmRevealingUploads(
+  access: Loaded<Access>,
+  way: "link" | "people",
+  button = t(way === "link" ? "Create link anyway" : "Invite anyway"),
+): Promise<boolean> {
   if (!access.data!.hasFileRequest) return true;
   const isLink = way === "link";
   return await confirmAction({
@@ -39,6 +44,18 @@ export async function confirmRevealingUploads(access: Loaded<Access>, way: "link
         ? "Anyone with this link can download the files that people sent to your file request. To collect more files, send the file request instead."
         : "Everyone you invite can open all the files that people send to your file request. To collect files privately, send them the file request instead.",
     ),
-    button: t(isLink ? "Create link anyway" : "Invite anyway"),
+    button,
   });
+}
+
+/** Return whether to save a link's options. Ask first if they'd let it reveal a file request's uploads. */
+export async function confirmLinkChange(
+  access: Loaded<Access>,
+  link: LinkInfo,
+  options: LinkOptions,
+): Promise<boolean> {
+  const canRead = ({ access, until }: Pick<LinkOptions, "access" | "until">) =>
+    access !== "drop" && !(until && Date.parse(until) <= serverNow());
+  if (canRead(link) || !canRead({ ...link, ...options })) return true;
+  return await confirmRevealingUploads(access, isInvitation(link) ? "people" : "link", t("Change link anyway"));
 }

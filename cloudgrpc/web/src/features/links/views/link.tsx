@@ -7,12 +7,14 @@ import { useRef, useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { msg, t, translate } from "../../../lib/language.ts";
+import type { Loaded } from "../../../lib/loading.ts";
 import type { LinkInfo, LinkOptions } from "../../../lib/rpc_types.ts";
 import { startupData } from "../../../lib/session.ts";
 import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { End, Option } from "../../../ui/options.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { copyLink, isInvitation, isRequest, isWorking } from "../links.ts";
+import { type Access, confirmLinkChange } from "./access.ts";
 import { AccessSelect } from "./access_select.tsx";
 import type { ItemLinks } from "./item_links.ts";
 import { HideLocation } from "./locations.tsx";
@@ -32,29 +34,33 @@ export function waitForSaves(): Promise<unknown> {
 interface Props {
   link: LinkInfo;
   links: ItemLinks;
+  access: Loaded<Access>;
   /** Whether to mention photo locations. */
   hasPhotos?: boolean;
   copyIsMain?: boolean;
   children: ComponentChildren;
 }
 
-export function LinkEditor({ link, links, hasPhotos, copyIsMain, children }: Props): JSX.Element {
+export function LinkEditor({ link, links, access, hasPhotos, copyIsMain, children }: Props): JSX.Element {
   const { maxDays } = links;
   const [outcome, setOutcome] = useState<{ done?: keyof typeof OUTCOMES; error?: unknown }>({});
-  const [failures, setFailures] = useState(0);
+  const [resets, setResets] = useState(0);
   const address = useRef<HTMLInputElement>(null);
   const { linkId } = link;
+  const showSavedValues = () => setResets((count) => count + 1);
   const fail = (error: unknown) => {
     setOutcome({ error });
-    setFailures((count) => count + 1); // resets the fields to their saved values
+    showSavedValues();
     if (!address.current) toast(errorText(error));
   };
   const save = (options: LinkOptions) => {
     setOutcome({});
-    pendingSaves = pendingSaves.then(() => call("SharingService/ChangeLink", { linkId, options })).then((answer) => {
+    pendingSaves = pendingSaves.then(async () => {
+      if (!await confirmLinkChange(access, link, options)) return showSavedValues();
+      const answer = await call("SharingService/ChangeLink", { linkId, options });
       links.update(answer.link ?? link);
       setOutcome((last) => last.error ? last : { done: "saved" });
-    }, fail);
+    }).catch(fail);
   };
   const copy = async () => {
     address.current?.select();
@@ -96,10 +102,10 @@ export function LinkEditor({ link, links, hasPhotos, copyIsMain, children }: Pro
         </button>
       </div>
       {children}
-      {isInvitation(link) && <InvitationFields key={failures} link={link} maxDays={maxDays} save={save} end={end} />}
+      {isInvitation(link) && <InvitationFields key={resets} link={link} maxDays={maxDays} save={save} end={end} />}
       {hasPhotos && ["read", "upload"].includes(link.access ?? "") && (
         <HideLocation
-          key={failures}
+          key={resets}
           isChecked={!!link.hidePosition}
           change={(hidePosition) => save({ hidePosition })}
         />
@@ -107,7 +113,7 @@ export function LinkEditor({ link, links, hasPhotos, copyIsMain, children }: Pro
       {!isInvitation(link) && (
         <details>
           <summary>{t("Options")}</summary>
-          <LinkFields key={failures} link={link} maxDays={maxDays} save={save} end={end} />
+          <LinkFields key={resets} link={link} maxDays={maxDays} save={save} end={end} />
         </details>
       )}
       <p class="hint">

@@ -53,6 +53,7 @@ export function LinkPanel({ file, links, access }: Props & { file: Shareable }):
           key={link.linkId}
           link={link}
           links={links}
+          access={access}
           hasPhotos={hasPhotos}
           copyIsMain={isHome && link === first}
         >
@@ -74,7 +75,7 @@ export function InvitationLinks({ links, access }: Props): JSX.Element {
     <>
       {invitations.length > 0 && <h3>{t("Invitation link")}</h3>}
       {invitations.map((link) => (
-        <LinkEditor key={link.linkId} link={link} links={links}>
+        <LinkEditor key={link.linkId} link={link} links={links} access={access}>
           <p class="hint">{t("Anyone with this link can sign in and join the folder, even people you've removed.")}</p>
           <SendLink link={link} links={links} isMain={false} label={t("Send invitation on WhatsApp")} />
         </LinkEditor>

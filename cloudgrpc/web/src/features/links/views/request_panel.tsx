@@ -69,7 +69,7 @@ export function RequestPanel({ file, links, access, switchTo }: Props): JSX.Elem
         />
       )}
       {byWay.request.map((link) => (
-        <LinkEditor key={link.linkId} link={link} links={links}>
+        <LinkEditor key={link.linkId} link={link} links={links} access={access}>
           <SendLink
             link={link}
             links={links}

@@ -28,7 +28,7 @@ const tracked = new Map<Upload, KeptUpload & { isRemoved?: boolean }>();
 /** Upload files and keep them until that has succeeded. Returns whether the browser could store them. */
 export async function keepAndUpload(files: Pick<KeptFile, "key" | "file" | "path">[], to: Target): Promise<boolean> {
   const target = { folderId: to.folderId, path: to.path };
-  const userId = account.value?.userId ?? getCacheOwner();
+  const userId = getOwnerId();
   const records = files.map(({ key, file, path }) => ({
     key,
     file,
@@ -48,7 +48,9 @@ export async function keepAndUpload(files: Pick<KeptFile, "key" | "file" | "path
 /** Add or replace kept files, and return whether that succeeded. */
 export async function storeKeptFiles(records: KeptFile[]): Promise<boolean> {
   requestPersistentStorage();
-  return !!await inKeptFiles("readwrite", (store) => records.map((record) => store.put(record)).pop());
+  // Record the owner now, because a full phone may reject that write when someone else signs in.
+  const owned = records.map((record) => ({ ...record, userId: record.userId ?? getOwnerId() }));
+  return !!await inKeptFiles("readwrite", (store) => owned.map((record) => store.put(record)).pop());
 }
 
 export async function deleteKeptFiles(records: Pick<KeptFile, "key">[]): Promise<void> {
@@ -111,6 +113,10 @@ export function syncKeptUploads(): void {
       keepAndUpload([record], ROOT);
     }
   }
+}
+
+function getOwnerId(): string | undefined {
+  return account.value?.userId ?? getCacheOwner();
 }
 
 function hasLostFolder({ state, error }: Upload): boolean {
