@@ -98,6 +98,31 @@ def test_removed_member_loses_cached_pages_but_not_unsaved_files(phone, user, ow
     assert phone.page.evaluate(KEPT_PATHS) == ["page.jpg"]
 
 
+@pytest.mark.parametrize("path", ["/", "/shared"])
+def test_removed_member_loses_cached_pages_without_opening_folder_again(phone, user, owner, folder, path):
+    owner.unshare(file_id=folder, email=user.email)
+    phone.page.goto(path)
+    assert_forgotten(phone)
+
+
+def test_everyday_deletions_keep_cached_pictures(phone, user, owner, folder):
+    owner.share(folder, user.email, "write")
+    own = user.mkdir("Mine")
+    for path, parent in [("/files/Mine", own), (f"/shared/{folder}", folder)]:
+        for name in ("a.jpg", "b.jpg"):
+            user.upload(name, jpeg(), folder=parent)
+        phone.page.goto(path)
+        phone.touch(phone.link("a.jpg"))
+        phone.page.wait_for_url("**/preview/*")
+        phone.press("Delete")
+        phone.sees("“{name}” moved to trash.", name="a.jpg")
+    phone.page.goto("/files/Mine")
+    phone.lists("b.jpg")
+    user.delete(own)
+    phone.sees("This file or folder no longer exists.")
+    assert all(phone.page.evaluate(IS_CACHED, url) for url in phone.cached_urls)
+
+
 def test_phone_signed_out_remotely_loses_cached_pages_but_not_unsaved_files(phone, user, folder):
     scan_page(phone)
     phone.page.goto(f"/shared/{folder}/Staff")

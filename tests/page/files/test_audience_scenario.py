@@ -167,6 +167,10 @@ def test_who_has_access_names_people_and_folders_and_changes_can_be_undone(visit
     tab.keys("ArrowDown", "ArrowDown")
     expect(role).to_have_value("write")
     review(tab, "unsaved-role")
+    expect(tab.page.get_by_role("button", name=f"{tab.say('Remove')}: {ben.email}")).to_have_count(0)
+    tab.touch(tab.page.locator(".access").get_by_role("button", name=tab.say("Cancel")))
+    expect(role).to_have_value("read")
+    tab.keys("ArrowDown")
     assert [share.permission for share in anna.shares(bank)] == ["read"]
     tab.press("Save")
     tab.sees("{who} can now edit.", who=f"Ben Etoa ({ben.email})")

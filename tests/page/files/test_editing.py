@@ -168,6 +168,24 @@ def test_sign_out_asks_before_deleting_draft(visit, user):
     assert tab.page.evaluate(READ_DRAFTS) == []
 
 
+def test_draft_survives_another_account_on_full_phone(visit, user):
+    file_id = user.upload("a.txt", b"first").file_id
+    colleague = new_user(user.cluster)
+    user.share(file_id, colleague.email, "write")
+    tab = visit(user, "/")
+    tab.lists("a.txt")
+    tab.page.wait_for_function("() => localStorage.getItem('cached-account')")
+    tab.page.goto(f"/edit/{file_id}")
+    write(tab, "second")
+    tab.page.add_init_script(
+        "IDBObjectStore.prototype.put = () => { throw new DOMException('', 'QuotaExceededError') }"
+    )
+    for person, text in [(colleague, "first"), (user, "second")]:
+        tab.sign_in_as(person)
+        tab.page.goto(f"/edit/{file_id}")
+        expect(tab.page.locator("textarea")).to_have_value(text)
+
+
 def test_draft_is_kept_for_its_author_when_session_ends_and_someone_else_signs_in(visit, user):
     file_id = user.upload("a.txt", b"first").file_id
     colleague = new_user(user.cluster)

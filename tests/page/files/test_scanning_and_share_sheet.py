@@ -109,6 +109,7 @@ def test_unsaved_files_are_kept_for_their_owner_and_hidden_from_another_account(
     phone.cluster.wait(lambda: len(phone.page.evaluate(KEPT_PATHS)) == 3)
     close_tab(phone, connection)
 
+    phone.page.add_init_script(f"({FILL_STORAGE})()")
     phone.sign_in_as(other)
     phone.page.goto("/save")
     phone.sees("No files are waiting to be saved.")
@@ -138,6 +139,20 @@ def test_scanned_page_survives_change_of_account_on_full_phone(phone, user):
     phone.page.goto("/scan")
     phone.sees("Add a photo of each page")
     assert phone.page.evaluate(KEPT_PATHS) == ["page.jpg"]
+
+
+@pytest.mark.parametrize("is_same_person", [True, False])
+def test_file_shared_after_session_ended_never_waits_for_previous_account(phone, user, bill, is_same_person):
+    phone.context.clear_cookies()
+    phone.share(bill)
+    phone.field("Email address").wait_for()
+    phone.sign_in_as(user if is_same_person else new_user(user.cluster))
+    phone.page.reload()
+    if is_same_person:
+        expect(phone.field("Name")).to_have_value(bill.name)
+    else:
+        phone.sees("The files you shared weren't received. Try sharing them again.")
+        wait_for_kept(phone)
 
 
 @pytest.mark.parametrize("source", ["camera", "share sheet"])

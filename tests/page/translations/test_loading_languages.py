@@ -43,6 +43,13 @@ def test_web_app_falls_back_to_english_until_translations_load(visit, user):
     tab.sees("Files")
 
 
+def test_interrupted_download_of_translations_is_retried(visit, idle_cluster):
+    tab = visit(idle_cluster, "about:blank", "phone", "fr", service_workers="block")
+    tab.context.route(lambda url: "/messages-" in url and "try=" not in url, lambda route: route.abort())
+    tab.page.goto("/")
+    tab.sees("Send me a code")
+
+
 def test_language_chosen_after_install_works_offline(visit, user):
     tab = visit(user, "/", "phone")
     tab.page.evaluate("navigator.serviceWorker.ready")

@@ -51,6 +51,13 @@ const refusedIds = new Set<string>();
 /** A counter that goes up whenever the server refuses something that this device may have cached. */
 export const refusalCount = signal(0);
 
+let isOrdinaryDeletion = (_id: string) => false;
+
+/** Set the check for missing entries that don't mean that a share has ended. Clearing the caches costs mobile data. */
+export function setOrdinaryDeletionCheck(check: (id: string) => boolean): void {
+  isOrdinaryDeletion = check;
+}
+
 /** Count a refusal if `answer` shows that an entry is gone, once rather than every time it's asked for. */
 async function watchAccess<T>(id: string | undefined, answer: Promise<T>): Promise<T> {
   if (!id) return answer;
@@ -59,7 +66,7 @@ async function watchAccess<T>(id: string | undefined, answer: Promise<T>): Promi
     refusedIds.delete(id);
     return result;
   } catch (error) {
-    if (isGone(error) && !refusedIds.has(id)) {
+    if (isGone(error) && !refusedIds.has(id) && !isOrdinaryDeletion(id)) {
       refusedIds.add(id);
       refusalCount.value++;
     }

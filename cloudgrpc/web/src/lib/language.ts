@@ -80,7 +80,9 @@ function loadNeededParts(code: string): Promise<unknown> {
 }
 
 function loadFile(code: string, file: string): Promise<unknown> {
-  const loaded = loadBundle<{ default: Record<string, Translation> }>(file).then((part) => {
+  const load = () => loadBundle<{ default: Record<string, Translation> }>(file);
+  // Try twice, because signing out or switching accounts clears the HTTP cache, which can break a download.
+  const loaded = load().catch(load).then((part) => {
     const known = translations.peek();
     translations.value = { ...known, [code]: { ...known[code], ...part.default } };
   }, () => loads.delete(file));

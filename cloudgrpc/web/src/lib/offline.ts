@@ -32,6 +32,7 @@ const CLEAR_TIMEOUT_MS = 5000;
 const CLEAR_DELAY_MS = 3000;
 
 let isCleared = false;
+let checkedShares: string | undefined;
 
 /** Fetch data for a view like `call`, but return the last response to the same request when offline. */
 export async function callWithCache<M extends Method>(method: M, request: Requests[M]): Promise<Answers[M]> {
@@ -110,6 +111,28 @@ export function watchRefusals(): void {
   effect(() => void (refusalCount.value && Promise.all([clearCachedLists(), clearCachedContent()])));
 }
 
+/**
+ * Find out whether a share with cached lists has ended, because a removed member may never open it again while online.
+ * The server is only asked about those that aren't among the `current` shares, and only when that list has changed.
+ */
+export async function checkCachedShares(current: { fileId?: string }[]): Promise<void> {
+  const currentIds = current.map(({ fileId }) => fileId);
+  if (checkedShares === currentIds.join()) return;
+  checkedShares = currentIds.join();
+  const cachedIds = (await listCachedRequests()).filter(({ url }) => url.includes("/ResolvePath?"))
+    .map(({ url }): string => JSON.parse(decodeURIComponent(new URL(url).search.slice(1))).folderId);
+  for (const folderId of new Set(cachedIds)) {
+    if (!folderId || currentIds.includes(folderId)) continue;
+    try {
+      await call("FileService/ResolvePath", { folderId });
+    } catch (error) {
+      if (isGone(error)) refusalCount.value++;
+      else checkedShares = undefined;
+      return;
+    }
+  }
+}
+
 /** Clear what was cached for a session that has ended. Unsaved work and the backup's progress are kept. */
 export async function clearSessionCaches(): Promise<void> {
   // A visitor who has never signed in here has nothing to clear, and would only download the web app again.
@@ -122,10 +145,15 @@ async function clearCachedResponses(): Promise<void> {
   await globalThis.caches?.delete(RESPONSE_CACHE).catch(() => {});
 }
 
+async function listCachedRequests(): Promise<readonly Request[]> {
+  const exists = await globalThis.caches?.has(RESPONSE_CACHE).catch(() => false);
+  return exists ? await (await caches.open(RESPONSE_CACHE)).keys() : [];
+}
+
 async function clearCachedLists(): Promise<void> {
-  if (!await globalThis.caches?.has(RESPONSE_CACHE).catch(() => false)) return;
+  const lists = (await listCachedRequests()).filter(({ url }) => url.includes("/FileService/"));
+  if (!lists.length) return;
   const cache = await caches.open(RESPONSE_CACHE);
-  const lists = (await cache.keys()).filter(({ url }) => url.includes("/FileService/"));
   await Promise.all(lists.map((key) => cache.delete(key)));
 }
 

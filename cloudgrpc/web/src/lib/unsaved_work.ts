@@ -6,6 +6,8 @@ import { inDrafts, inKeptFiles, type InStore, type KeptFile } from "./database.t
 
 /** localStorage key: the ID of the account that was last signed in here. */
 export const CACHE_OWNER = "cached-account";
+/** sessionStorage key: set when files from another app were dropped, until this tab has told the user. */
+export const DROPPED_FILES = "dropped-files";
 
 interface Owned {
   key: string;
@@ -40,21 +42,39 @@ export function isOnlyCopy({ target, isConfirmed }: KeptFile): boolean {
   return !!target || !isConfirmed;
 }
 
-/** Hide an account's unsaved work from whoever signs in next. */
+/** Check whether a file came from another app, and no signed-in account has seen it yet. */
+export function isUnclaimed({ userId, isConfirmed, target, scan }: KeptFile): boolean {
+  return !userId && !isConfirmed && !target && !scan;
+}
+
+/** Record who owns the files from other apps. The service worker that stores them doesn't know who is signed in. */
+export function claimSharedFiles(userId: string): Promise<unknown> {
+  return replaceEach<KeptFile>(inKeptFiles, (kept) => isUnclaimed(kept) ? { ...kept, userId } : kept);
+}
+
+/**
+ * Hide an account's unsaved work from whoever signs in next.
+ *
+ * Files that arrived from another app after the session had ended could be either person's, so neither gets them.
+ */
 export async function setAsideUnsavedWork(userId: string): Promise<void> {
+  if ((await listKeptFiles()).some(isUnclaimed)) sessionStorage.setItem(DROPPED_FILES, "yes");
   await Promise.all([
-    replaceEach<KeptFile>(inKeptFiles, (kept) => kept.userId || !isOnlyCopy(kept) ? kept : { ...kept, userId }),
+    replaceEach<KeptFile>(
+      inKeptFiles,
+      (kept) => kept.userId || !isOnlyCopy(kept) || isUnclaimed(kept) ? kept : { ...kept, userId },
+    ),
     // A draft's key is its file's ID, and the next account may edit the same shared file.
     replaceEach(
       inDrafts,
-      (draft) => draft.userId ? draft : { ...draft, key: getSetAsideKey(draft.key, userId), userId },
+      (draft) => draft.userId ? draft : { ...draft, key: getDraftKey(draft.key, userId), userId },
     ),
   ]);
   await deleteWhere(({ userId }) => !userId);
 }
 
-/** Return the key under which an account's draft for a file was set aside. */
-export function getSetAsideKey(fileId: string, userId = getCacheOwner()): string {
+/** Return the key of an account's draft for a file. */
+export function getDraftKey(fileId: string, userId = getCacheOwner()): string {
   return `${userId} ${fileId}`;
 }
 

@@ -1,7 +1,8 @@
 /** The list being shown (a folder, search results or another list), kept up to date. Previews step through it too. */
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
-import { ApiError, call, isError, isOnline, refusalCount } from "../../../lib/api.ts";
+import { ApiError, call, isError, isOnline, refusalCount, setOrdinaryDeletionCheck } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
+import { checkCachedShares } from "../../../lib/offline.ts";
 import { address, navigate, parse, pathTo } from "../../../lib/router.ts";
 import type { AlbumInfo, Audience, SharedFileEntry } from "../../../lib/rpc_types.ts";
 import { isSignedIn, refreshStorage } from "../../../lib/session.ts";
@@ -101,6 +102,8 @@ let isRefreshing = false;
 let pendingChanges = 0;
 /** The entries added since the latest refresh began, which its responses may not include. */
 let addedEntries: Entry[] = [];
+/** The entries that the user has most recently deleted. */
+let removedIds = new Set<string>();
 
 /** Return whether the URL points to a folder, rather than a list of files from several folders. */
 export function isFolderList(path: string): boolean {
@@ -129,6 +132,7 @@ export function watchListing(): void {
     untracked(() => openListing(path));
   });
   refusalCount.subscribe(() => cachedLists.clear());
+  setOrdinaryDeletionCheck(isOrdinaryDeletion);
   let touchedAt = performance.now();
   let lookedAt = touchedAt;
   for (const kind of ACTIVITY_EVENTS) addEventListener(kind, () => touchedAt = performance.now());
@@ -169,6 +173,7 @@ export async function refresh(): Promise<void> {
     }
     if (read !== refreshCount.peek()) return;
     if (isOnline.value) confirmationTimes.set(path, new Date());
+    if (path === "/" && isOnline.value) checkCachedShares(fresh.shares ?? []);
     let months = fresh.months && applyCounts(listing.value.months ?? [], fresh.months);
     if (months?.length && newest) {
       const [count, range] = [countPhotos(months), { newest: "9999", oldest: "" }];
@@ -208,9 +213,18 @@ function withEntries(known: Entry[], added: Entry[]): Entry[] {
 
 /** Remove entries from the list immediately, because reloading a large folder takes seconds. */
 export function removeEntries(entries: Entry[]): void {
-  const gone = new Set(entries.map(({ id }) => id));
-  addedEntries = addedEntries.filter(({ id }) => !gone.has(id));
-  updateEntries((known) => known.filter(({ id }) => !gone.has(id)));
+  removedIds = new Set(entries.map(({ id }) => id));
+  addedEntries = addedEntries.filter(({ id }) => !removedIds.has(id));
+  updateEntries((known) => known.filter(({ id }) => !removedIds.has(id)));
+}
+
+/** Check whether a missing entry was in the user's own drive, or was deleted by the user. */
+function isOrdinaryDeletion(id: string): boolean {
+  const { path, entries } = listing.peek();
+  const { place } = parse(path);
+  const isOwnList = place === "files" || place === "hidden" || (place === "photos" && !parsePhotoFilter(path).folderId);
+  return removedIds.has(id) || (!!path && isOwnList) ||
+    entries.some((entry) => entry.id === id && entry.parent.permission === "own");
 }
 
 /** Update the displayed entries without waiting for the list to reload. */

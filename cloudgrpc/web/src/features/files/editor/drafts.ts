@@ -4,7 +4,7 @@ import { inDrafts } from "../../../lib/database.ts";
 import { isGatewayError } from "../../../lib/errors.ts";
 import { numberedName } from "../../../lib/free_names.ts";
 import { account, refreshAccount } from "../../../lib/session.ts";
-import { getSetAsideKey, requestPersistentStorage } from "../../../lib/unsaved_work.ts";
+import { getCacheOwner, getDraftKey, requestPersistentStorage } from "../../../lib/unsaved_work.ts";
 import { contentUrl, type Entry, fromFoundEntry } from "../entries.ts";
 import { decode, decodeTextFile, encode, MAX_TEXT_BYTES, type TextFormat } from "../preview/text.ts";
 import { isEditable } from "../preview/views.ts";
@@ -52,7 +52,7 @@ export async function getStoredDraft(fileId: string): Promise<Draft | undefined>
 }
 
 async function readDraft(fileId: string): Promise<Draft | undefined> {
-  for (const key of [fileId, getSetAsideKey(fileId)]) {
+  for (const key of [fileId, getDraftKey(fileId)]) {
     const stored = await inDrafts<Draft & { userId?: string } | undefined>("readonly", (store) => store.get(key));
     if (!stored) continue;
     delete stored.userId;
@@ -67,9 +67,12 @@ export function isUnsaved({ text, saved, unanswered }: Draft): boolean {
 /** Store a draft if it has unsaved changes, or delete it otherwise. Return false if the browser can't store it. */
 export async function storeDraft(draft: Draft): Promise<boolean> {
   if (isUnsaved(draft)) requestPersistentStorage();
+  // Record the owner now, because a full phone may reject that write when someone else signs in.
+  const userId = account.peek()?.userId ?? getCacheOwner();
+  const key = userId ? getDraftKey(draft.key, userId) : draft.key;
   const storedKey = await inDrafts("readwrite", (store) => {
-    store.delete(getSetAsideKey(draft.key));
-    return isUnsaved(draft) ? store.put(draft) : void store.delete(draft.key);
+    store.delete(draft.key);
+    return isUnsaved(draft) ? store.put({ ...draft, key, userId }) : void store.delete(key);
   });
   return !!storedKey || !isUnsaved(draft);
 }

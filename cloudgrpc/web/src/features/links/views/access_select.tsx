@@ -29,6 +29,10 @@ export function AccessSelect({ value, isBusy, save, children, ...attributes }: P
     select.current?.focus();
     save(chosen);
   };
+  const cancel = () => {
+    show(undefined);
+    select.current?.focus();
+  };
   const onKeyDown = (event: KeyboardEvent) => {
     // These keys open the list, which then gets the key presses.
     isKeyDown.current = ![" ", "Enter", "F4"].includes(event.key) && !event.altKey;
@@ -51,7 +55,12 @@ export function AccessSelect({ value, isBusy, save, children, ...attributes }: P
       >
         {children}
       </select>
-      {isUnsaved && <button type="button" class="button" onClick={() => commit(shown.value)}>{t("Save")}</button>}
+      {isUnsaved && (
+        <>
+          <button type="button" class="button" onClick={() => commit(shown.value)}>{t("Save")}</button>
+          <button type="button" class="button plain" onClick={cancel}>{t("Cancel")}</button>
+        </>
+      )}
     </>
   );
 }

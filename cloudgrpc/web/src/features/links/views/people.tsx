@@ -171,7 +171,11 @@ export function PeopleList({ fileId, access }: Props): JSX.Element {
             >
               <PermissionOptions />
             </AccessSelect>
-            <IconButton icon="close" name={`${t("Remove")}: ${share.sharedWithEmail}`} onClick={() => remove(share)} />
+            <IconButton
+              icon="person-remove"
+              name={`${t("Remove")}: ${share.sharedWithEmail}`}
+              onClick={() => remove(share)}
+            />
           </li>
         ))}
       </ul>

@@ -8,6 +8,7 @@ import { shortDate } from "../../../lib/format.ts";
 import { fileKind } from "../../../lib/kinds.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
+import { checkCachedShares } from "../../../lib/offline.ts";
 import { address, pathTo } from "../../../lib/router.ts";
 import type { LinkInfo } from "../../../lib/rpc_types.ts";
 import { Empty, Shown } from "../../../ui/loading_states.tsx";
@@ -99,6 +100,7 @@ async function readAccepted(): Promise<IncomingShare[]> {
     call("FileService/GetSharedFiles", { pageSize: 1000, pageToken, consent: "accepted" })
   );
   for await (const { sharedFiles = [] } of listed) rows.push(...sharedFiles);
+  checkCachedShares(rows);
   return sortByName(rows, ({ filename }) => filename);
 }
 

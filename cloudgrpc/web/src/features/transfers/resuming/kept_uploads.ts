@@ -5,7 +5,14 @@
 import { signal } from "@preact/signals";
 import { isError } from "../../../lib/api.ts";
 import { inKeptFiles, type KeptFile } from "../../../lib/database.ts";
-import { getCacheOwner, listKeptFiles, requestPersistentStorage } from "../../../lib/unsaved_work.ts";
+import {
+  claimSharedFiles,
+  DROPPED_FILES,
+  getCacheOwner,
+  isUnclaimed,
+  listKeptFiles,
+  requestPersistentStorage,
+} from "../../../lib/unsaved_work.ts";
 import { t } from "../../../lib/language.ts";
 import { account } from "../../../lib/session.ts";
 import { toast } from "../../../ui/dialogs.tsx";
@@ -65,8 +72,11 @@ export async function resumeKeptUploads(userId: string): Promise<KeptFile[]> {
     tracked.delete(upload);
     removeFromList([upload]);
   }
+  if (sessionStorage.getItem(DROPPED_FILES)) toast(t("The files you shared weren't received. Try sharing them again."));
+  sessionStorage.removeItem(DROPPED_FILES);
   const kept = await listKeptFiles();
   if (!kept.length) return kept;
+  if (kept.some(isUnclaimed)) await claimSharedFiles(userId);
   requestPersistentStorage(); // the service worker, which stores files from other apps, isn't allowed to ask
   if (kept.some(({ isConfirmed }) => !isConfirmed)) waitingChanges.value++;
   const tabs = await getOpenTabs();
