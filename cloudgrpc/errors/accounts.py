@@ -214,7 +214,7 @@ class OidcNotReauthenticated(NotNow):
 class OidcReviewNeeded(NotNow):
     code = "oidc_review_needed"
     words = (
-        "This account was created through a sign-in provider. Before you change that link, sign in with an emailed "
+        "This account was created through a sign-in provider. Before you do this, sign in with an emailed "
         "code and confirm whether you created the account."
     )
     hint = "The web app asks you after you sign in with a code."

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
     from cloudgrpc.errors import CloudError
     from cloudgrpc.meta.accounts.access_keys import ListedKey
+    from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import DriveLimits, Principal
 
@@ -39,11 +40,19 @@ class AccessKeys:
         self._limits = limits
         self._next_check_s = 0.0
 
-    async def add(self, user: str, terms: AccessKeyOptions, operator: str = "") -> tuple[str, ListedKey]:
-        """Create a key, and return it with its details. Raises: see `access_keys.create`."""
+    async def add(self, user: str, terms: AccessKeyOptions, operator: str) -> tuple[str, ListedKey]:
+        """Create a key as an admin, and return it with its details. Raises: see `access_keys.create`."""
         key = PREFIX + secrets.token_hex(KEY_BYTES)
         listed = await self._db.run(
             access_keys.create, user, terms, self._digest(key), self._limits, visitor=VISITOR.get(), operator=operator
+        )
+        return key, listed
+
+    async def add_own(self, caller: Caller, terms: AccessKeyOptions) -> tuple[str, ListedKey]:
+        """Create a key for the caller, and return it with its details. Raises: see `access_keys.create_own`."""
+        key = PREFIX + secrets.token_hex(KEY_BYTES)
+        listed = await self._db.run(
+            access_keys.create_own, caller, terms, self._digest(key), self._limits, visitor=VISITOR.get()
         )
         return key, listed
 

@@ -57,7 +57,7 @@ class DeviceSignIn:
         terms = AccessKeyOptions(request.name, is_for_device=True)
         visitor = VISITOR.get()
         await self._db.run(
-            access_keys.create_if_missing, caller.account_id, terms, request.key_digest, self._limits, visitor=visitor
+            access_keys.create_if_missing, caller, terms, request.key_digest, self._limits, visitor=visitor
         )
 
     async def collect(self, secret: str) -> tuple[str, str] | None:

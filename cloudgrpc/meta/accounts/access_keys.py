@@ -23,7 +23,7 @@ from cloudgrpc.errors import (
     NoServiceAccount,
     TooManyAccessKeys,
 )
-from cloudgrpc.meta.accounts import users
+from cloudgrpc.meta.accounts import accounts, users
 from cloudgrpc.meta.accounts.models import AccessKey, Account
 from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now, rows
@@ -37,6 +37,7 @@ from cloudgrpc.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
+    from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.files.tree import DriveLimits
 
 # The maximum number of keys per account.
@@ -125,16 +126,24 @@ def create(user: str, terms: AccessKeyOptions, digest: str, limits: DriveLimits,
     return listed
 
 
-def create_if_missing(account_id: str, terms: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any) -> None:
-    """Create a key unless the account already has it.
+def create_own(caller: Caller, terms: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any) -> ListedKey:
+    """Create a key for a signed-in user. Raises: SessionEnded, and the same errors as `create`."""
+    tree.lock([caller.account_id])
+    # The session may have been signed out, and all keys revoked, while this transaction was waiting for the lock.
+    accounts.refresh_caller(caller)
+    return create(caller.account_id, terms, digest, limits, **cause)
 
-    Raises: DeviceLinkEnded if another account has the key, and the same errors as `create`.
+
+def create_if_missing(caller: Caller, terms: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any) -> None:
+    """Create a key unless the caller's account already has it.
+
+    Raises: DeviceLinkEnded if another account has the key, and the same errors as `create_own`.
     """
-    tree.lock([account_id])
+    tree.lock([caller.account_id])
     key = AccessKey.get_or_none(AccessKey.digest == digest)
     if key is None:
-        create(account_id, terms, digest, limits, **cause)
-    elif key.account_id != account_id:
+        create_own(caller, terms, digest, limits, **cause)
+    elif key.account_id != caller.account_id:
         raise DeviceLinkEnded
 
 

@@ -2,7 +2,7 @@
 
 An account that was created without our own code may belong to an impostor (account pre-hijacking). Its link stays under
 review until a session that has proved the address answers. The impostor's sessions can't answer, and can't hide the
-question by removing or replacing the link.
+question by removing or replacing the link, or by signing the owner out as soon as they arrive.
 """
 
 from __future__ import annotations
@@ -16,7 +16,12 @@ from cloudgrpc.errors import OidcReviewNeeded
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.accounts.models import OidcLink, Session
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.prepared import update_row
+
+# How long the owner's new session is protected from the others. It's short, so that an honest user who never answers
+# can still sign out a lost device.
+TIME_TO_ANSWER_US = 10 * 60 * 1_000_000
 
 
 class SignedInUser(Protocol):
@@ -72,6 +77,16 @@ def is_reserved_for_owner(caller: SignedInUser) -> bool:
     return is_under_review(caller.account_id) and not _has_proved_address(caller.session_id)
 
 
+def check_can_sign_out(caller: SignedInUser, targets: Any) -> None:
+    """Check that signing out the sessions that match `targets` won't stop the owner from answering.
+
+    The account must be locked. Raises: OidcReviewNeeded.
+    """
+    is_new = Session.created_at > now() - TIME_TO_ANSWER_US
+    if is_reserved_for_owner(caller) and _select_proved_sessions().where(targets, is_new).exists():
+        raise OidcReviewNeeded
+
+
 def confirm(caller: SignedInUser) -> None:
     """Record that the linked identity is the owner's. Raises: OidcReviewNeeded."""
     link = _find_under_review(caller.account_id)
@@ -92,5 +107,8 @@ def _find_under_review(account_id: str) -> Any:
 
 @prepared.exists
 def _has_proved_address(session_id: str) -> Any:
-    query = Session.select(Session.digest).where(Session.session_id == session_id)
-    return query.where(Session.passkey_id == "", Session.oidc_link_id == "")
+    return _select_proved_sessions().where(Session.session_id == session_id)
+
+
+def _select_proved_sessions() -> Any:
+    return Session.select(Session.digest).where(Session.passkey_id == "", Session.oidc_link_id == "")

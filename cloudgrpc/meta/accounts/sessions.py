@@ -10,11 +10,12 @@ from peewee import Case
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.errors import SessionUnknown
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import oidc_links, pairing, passkeys
+from cloudgrpc.meta.accounts import oidc_links, oidc_reviews, pairing, passkeys
 from cloudgrpc.meta.accounts.accounts import find_caller, revoke_sign_in_link
 from cloudgrpc.meta.accounts.models import Session
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.prepared import records
 
 if TYPE_CHECKING:
@@ -64,15 +65,14 @@ def revoke(caller: Caller, session_id: str, visitor: PeerInfo) -> None:
     Unless it is the current session, also remove the passkeys that it added or signed in with, and any link to an
     identity provider that it added, so that a lost device can't sign in again.
 
-    Raises: SessionUnknown.
+    Raises: SessionUnknown, OidcReviewNeeded.
     """
+    is_target = (Session.account == caller.account_id) & (Session.session_id == session_id)
     if session_id != caller.session_id:
+        tree.lock([caller.account_id])
+        oidc_reviews.check_can_sign_out(caller, is_target)
         passkeys.remove_for_session(caller, session_id, visitor)
-    if (
-        not Session.delete()
-        .where((Session.account == caller.account_id) & (Session.session_id == session_id))
-        .execute()
-    ):
+    if not Session.delete().where(is_target).execute():
         raise SessionUnknown(session_id=session_id)
     if session_id != caller.session_id:
         oidc_links.remove_unless_used_by(caller, visitor, made_in=session_id)
@@ -85,11 +85,15 @@ def revoke_others(caller: Caller, visitor: PeerInfo) -> int:
 
     All passkeys are removed too, because phones sync them with each other. Unused sign-in links and pairing codes are
     also revoked, and so is a link to an identity provider that the current session didn't add or use.
+
+    Raises: OidcReviewNeeded.
     """
+    others = (Session.account == caller.account_id) & (Session.session_id != caller.session_id)
+    tree.lock([caller.account_id])
+    oidc_reviews.check_can_sign_out(caller, others)
     revoke_sign_in_link(caller.account_id)
     pairing.revoke_all(caller.account_id)
     passkeys.remove(caller.account_id, visitor=visitor)
-    others = (Session.account == caller.account_id) & (Session.session_id != caller.session_id)
     count = int(Session.delete().where(others).execute())
     oidc_links.remove_unless_used_by(caller, visitor)
     if count:

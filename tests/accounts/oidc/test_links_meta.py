@@ -172,6 +172,30 @@ def test_creator_of_account_cannot_hide_identity_from_owner(database, method):
     assert database.read(oidc_reviews.is_due, log_in_with_code(database))
 
 
+def test_creator_of_account_cannot_sign_out_owner_before_they_have_had_time_to_answer(database):
+    impostor = enroll(database, ticket())
+    owner = log_in_with_code(database)
+    with pytest.raises(OidcReviewNeeded):
+        database.run(sessions.revoke, impostor, owner.session_id, visitor())
+    with pytest.raises(OidcReviewNeeded):
+        database.run(sessions.revoke_others, impostor, visitor())
+    database.run(sessions.revoke, impostor, log_in(database).session_id, visitor())
+
+    # An honest user who never answered can still sign out a lost device.
+    database.sql("UPDATE session SET created_at = 0")
+    assert database.run(sessions.revoke_others, impostor, visitor()) == 1
+
+
+def test_request_that_was_waiting_during_removal_cannot_create_key(database):
+    impostor = enroll(database, ticket())
+    remove(database, log_in_with_code(database), revokes_all_access=True)
+    options, limits = AccessKeyOptions(name="sync"), limits_from_settings(Drive())
+    for create in (access_keys.create_own, access_keys.create_if_missing):
+        with pytest.raises(SessionEnded):
+            database.run(create, impostor, options, "digest", limits)
+    assert not database.rows("SELECT 1 FROM access_key")
+
+
 def test_link_that_created_account_can_be_removed_on_server_without_email(database):
     person = enroll(database, ticket())
     remove(database, person, NO_EMAIL)

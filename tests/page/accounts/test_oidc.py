@@ -61,6 +61,12 @@ def sign_out(tab):
     tab.sees("Send me a code")
 
 
+def expire_session(tab):
+    tab.page.wait_for_function("() => localStorage.getItem('session-expiry')")
+    tab.context.clear_cookies(name=f"cloudgrpc-{tab.cluster.settings['web_port']}")
+    tab.page.evaluate("localStorage.setItem('session-expiry', Date.now())")
+
+
 def expand_section(tab):
     tab.page.locator("summary", has_text=NAME).click()
 
@@ -94,7 +100,7 @@ def test_existing_user_links_with_code_then_needs_no_email_when_session_ends(vis
     expect(tab.page.get_by_text(owner.email).first).to_be_visible()
     urls = []
     tab.context.on("request", lambda request: urls.append(request.url))
-    tab.context.clear_cookies(name=f"cloudgrpc-{site.settings['web_port']}")
+    expire_session(tab)
     tab.page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
     tab.sees("Sign in again to continue")
     tab.press(SIGN_IN, provider=NAME)  # the provider still knows this browser
@@ -118,7 +124,7 @@ def test_upload_resumes_after_signing_in_again_through_provider(visit, site, pro
     tab.press("Add")
     with tab.page.expect_file_chooser() as chooser:
         tab.press("Photos and files", "menuitem")
-    tab.context.clear_cookies(name=f"cloudgrpc-{site.settings['web_port']}")
+    expire_session(tab)
     chooser.value.set_files(file)
     tab.sees("Sign in again to continue")
     with tab.context.expect_page() as opened:
@@ -157,7 +163,7 @@ def test_next_person_on_same_browser_cannot_use_providers_cookie(visit, site, pr
     tab.sees("Welcome")
 
     # An ordinary sign-in is one press, and "Change" asks again.
-    tab.context.clear_cookies(name=f"cloudgrpc-{site.settings['web_port']}")
+    expire_session(tab)
     tab.page.goto(f"{provider.public_url}/signin")
     tab.press(SIGN_IN, provider=NAME)
     tab.press("Change")
@@ -178,6 +184,25 @@ def test_next_person_on_same_browser_cannot_use_providers_cookie(visit, site, pr
     tab.press("Cancel")
     tab.sees("Connect a device")
     assert not site.auth.GetOidcLink(pb.GetOidcLinkRequest(session_token=bob.token), timeout=CALL_S).HasField("link")
+
+
+@pytest.mark.parametrize("is_reloaded", [False, True])
+def test_provider_asks_who_is_there_after_sign_out_from_another_device(visit, site, provider, is_reloaded):
+    dora = provider.add_user()
+    tab = visit(site, "/account", "phone")
+    sign_in_and_confirm(tab, dora)
+    expect(tab.field("Your name")).to_be_visible()
+    tab.press("Open my files")
+    expect(tab.field("Name")).to_have_value("Aïcha Ndi")
+    site.change(f"DELETE FROM session WHERE oidc_link_id IN (SELECT link_id FROM oidc_link WHERE subject = '{dora}')")
+    if is_reloaded:
+        tab.page.reload()
+    else:
+        tab.page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
+    with tab.page.expect_request(lambda request: "code_challenge=" in request.url) as sent:
+        tab.press(SIGN_IN, provider=NAME)
+    assert "prompt=login" in sent.value.url
+    expect(tab.page.get_by_label("Username")).to_be_empty()
 
 
 def test_address_that_provider_calls_verified_still_needs_our_code(visit, site, provider):
@@ -222,6 +247,17 @@ def test_owner_is_asked_about_identity_that_created_account(visit, make_cluster,
         assert not cluster.rows("SELECT 1 FROM oidc_link")
         with rejected("UNAUTHENTICATED", "session_ended"):
             impostor.mkdir("Again")
+
+        # The email sends the owner to Account, where removing the link must revoke just as much.
+        tab, impostor = open_as_owner("reader@example.org")
+        request = pb.AddAccessKeyRequest(session_token=impostor.token, options=pb.AccessKeyOptions(name="sync"))
+        cluster.auth.AddAccessKey(request, timeout=CALL_S)
+        tab.press("Account", "link")
+        expand_section(tab)
+        tab.touch(tab.page.locator("details", has_text=NAME).get_by_role("button", name="Remove", exact=True))
+        tab.page.get_by_role("dialog").get_by_role("button", name="Remove").click()
+        cluster.wait(lambda: not cluster.rows("SELECT 1 FROM oidc_link"), what="the link's removal")
+        assert not cluster.rows("SELECT 1 FROM access_key")
 
         tab, _ = open_as_owner("honest@example.org")
         tab.press("It was me")

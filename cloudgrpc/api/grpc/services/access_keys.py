@@ -27,7 +27,7 @@ class AccessKeyRpcs:
     _devices: DeviceSignIn
 
     async def AddAccessKey(self, request: pb.AddAccessKeyRequest, caller: Caller) -> pb.AddAccessKeyResponse:
-        key, listed = await self._access_keys.add(caller.account_id, parse_key_options(request.options))
+        key, listed = await self._access_keys.add_own(caller, parse_key_options(request.options))
         return pb.AddAccessKeyResponse(success=True, key=key, info=key_info(listed))
 
     async def ListAccessKeys(self, _request: pb.ListAccessKeysRequest, caller: Caller) -> pb.ListAccessKeysResponse:

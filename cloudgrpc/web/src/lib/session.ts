@@ -16,6 +16,8 @@ const NEARLY_FULL_RATIO = 0.9;
 const SIGNING_OUT = "signing-out";
 /** localStorage key: set while the identity provider's cookie may not belong to the next person who signs in. */
 export const OIDC_REAUTHENTICATE = "oidc-reauthenticate";
+/** localStorage key: when the session was last known to expire, by this device's clock. */
+const SESSION_EXPIRY = "session-expiry";
 const SIGN_OUT_TIMEOUT_MS = 10_000;
 const SIGN_OUT_RETRY_MS = 5000;
 
@@ -74,6 +76,7 @@ export async function refreshAccount(): Promise<void> {
   if (await setCacheOwner(answer.userId ?? "")) return refreshAccount();
   if (isOnline.peek()) clockLagMs.value = Date.parse(answer.askedAt ?? "") - Date.now() || 0;
   account.value = answer;
+  localStorage.setItem(SESSION_EXPIRY, String(Date.parse(answer.sessionExpiresAt ?? "") - clockLagMs.peek()));
   // Report this device's time to a home server. Its network may have no time server, and it won't free any space until
   // another clock confirms its own.
   if (startupData.isAtHome && !answer.closesAt) {
@@ -119,11 +122,17 @@ export function distrustProviderCookie(): void {
   if (startupData.oidc) localStorage.setItem(OIDC_REAUTHENTICATE, "yes");
 }
 
+/** Call this when the session has ended. If it hadn't expired, it was signed out from another device. */
+export function recordSessionEnd(): void {
+  if (Date.now() < Number(localStorage.getItem(SESSION_EXPIRY))) distrustProviderCookie();
+}
+
 /** Sign out and clear the account's local data. Offline, the session ends at the next connection. */
 export async function signOut(options: { keepsUnsavedWork: boolean }): Promise<void> {
   // Hold other requests until the page reloads. They would be rejected, and ask the user to sign in again.
   setPendingSignOut(() => new Promise(() => {}));
   localStorage.setItem(SIGNING_OUT, "yes");
+  localStorage.removeItem(SESSION_EXPIRY);
   distrustProviderCookie();
   setCookie(startupData.signedOutCookie!, "yes");
   await clearOfflineData(options);

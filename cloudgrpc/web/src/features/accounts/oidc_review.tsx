@@ -35,7 +35,7 @@ export function OidcReviewPage(): JSX.Element | null {
   );
 }
 
-async function removeAllAccess(): Promise<void> {
+export async function removeAllAccess(): Promise<void> {
   const text = t(
     "This removes that sign-in method, signs out all other devices, and revokes all access keys and passkeys. You'll then see this account's shares and links.",
   );

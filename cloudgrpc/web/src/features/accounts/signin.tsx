@@ -9,7 +9,15 @@ import { size } from "../../lib/format.ts";
 import { language, type Message, msg, t, translate } from "../../lib/language.ts";
 import { STAY_SIGNED_IN } from "../../lib/offline.ts";
 import { address, navigate } from "../../lib/router.ts";
-import { account, distrustProviderCookie, hasNoShop, isSignedIn, signOut, startupData } from "../../lib/session.ts";
+import {
+  account,
+  distrustProviderCookie,
+  hasNoShop,
+  isSignedIn,
+  recordSessionEnd,
+  signOut,
+  startupData,
+} from "../../lib/session.ts";
 import { Brand, Contact, Terms } from "../../ui/brand.tsx";
 import { openDialog } from "../../ui/dialogs.tsx";
 import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
@@ -385,6 +393,7 @@ function NameField({ name, error }: { name: string; error: unknown }): JSX.Eleme
 
 /** Ask the user to sign in again in a dialog. Throws if they close it or the previous account is unknown. */
 export async function signInWithDialog(): Promise<void> {
+  recordSessionEnd();
   const email = account.value?.email;
   const isDone = email && await openDialog<boolean>((close) => <SignInAgainDialog email={email} close={close} />);
   if (isDone) return;

@@ -13,6 +13,7 @@ import { useAsyncAction } from "../../../ui/forms.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 import { getProviderName, goToProvider, USES_OIDC } from "../oidc.tsx";
+import { removeAllAccess } from "../oidc_review.tsx";
 import { hasNoEmail } from "../sign_in_link.ts";
 
 export function OidcLink({ onRemoved }: { onRemoved: () => void }): JSX.Element | null {
@@ -23,6 +24,8 @@ export function OidcLink({ onRemoved }: { onRemoved: () => void }): JSX.Element 
   const provider = startupData.oidc?.name ?? (oldIssuer && new URL(oldIssuer).hostname);
   if (!provider) return null;
   const remove = async () => {
+    // Removing only the link would hide the question, and leave an impostor's keys and passkeys working.
+    if (account.value?.oidcReviewDue) return removeAllAccess();
     const text = t(
       hasNoEmail(email)
         ? "Other devices that signed in with {provider} will be signed out. We can't email you a code, so you may need a link from the admin to sign in again."
