@@ -43,7 +43,7 @@ SLOW_READ_S = 8
 SERVERS = ("gateway", "database", "decoders", "caddy", "nodes")
 
 # A release supports the change log if it contains this file.
-CHANGE_LOG = "cloudgrpc/actions/backups/log_shipping.py"
+CHANGE_LOG = "cloudgrpc/actions/*/log_shipping.py"
 
 # MinIO stores two data shards and one parity shard.
 MINIO_COPIES = 1.5
@@ -88,7 +88,7 @@ class CrowdBenchmark:
         evening = PeakLoad(self._drive, self._options.seconds, self._options.warm_up_s)
         with ExitStack() as watches:
             log_figures = {}
-            if (checkout / CHANGE_LOG).exists():
+            if any(checkout.glob(CHANGE_LOG)):
                 cluster = self._drive.cluster
                 log_figures = watches.enter_context(log_monitor.watching(cluster, cluster.node_folder("node1")))
             figures = self._drive.run(evening.play())

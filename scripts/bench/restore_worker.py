@@ -12,16 +12,22 @@ import gc
 import json
 import sys
 import time
+from importlib import import_module
 from pathlib import Path
 
 import psutil
 
 from cloudgrpc import __version__, config
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.backups import backup, restoring
 from cloudgrpc.meta.models import DATABASE
 from support.metadata import generated
 from support.metadata.meta_database import MASTER_KEYS, Meta, opened, sealing_with
+
+try:
+    from cloudgrpc.meta.backups import backup, restoring
+except ImportError:
+    # The package's name up to 0.7.0.
+    backup, restoring = (import_module(f"cloudgrpc.meta.database.{name}") for name in ("backup", "restoring"))
 
 NODES = 2
 CHECKED_TABLES = ("entry", "version", "chunk", "extent", "copy", "media", "drive_total")

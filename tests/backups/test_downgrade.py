@@ -41,7 +41,7 @@ from pathlib import Path
 from cloudgrpc import __version__, config
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.meta import db, schema
-from cloudgrpc.meta.backups import money_journal, restoring
+from cloudgrpc.meta.database import money_journal, restoring
 from cloudgrpc.meta.encryption import sealing
 
 assert __version__ == "0.4.0"
