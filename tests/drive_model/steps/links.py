@@ -68,7 +68,7 @@ def play(history: ModelHistory) -> None:
     path = history.model.path(file)
     history.say(f"{owner}'s phone asks for an address to play {path}")
     app = SyncAppClient(history.users[owner], for_device=True)
-    form = f"fileId={app.details(path)['oc:fileid']}".encode()
+    form = f"fileId={app.file_id(path)}".encode()
     headers = {"Authorization": f"Bearer {app.key}", "OCS_APIRequest": "true", "Accept": "application/json"}
     status, body = history.drive.http("POST", "/ocs/v2.php/apps/dav/api/v1/direct", form, Content_Type=FORM, **headers)
     played = None

@@ -71,6 +71,12 @@ class SyncAppClient(DavClient):
         (properties,) = self.browse(path, "0").values()
         return properties
 
+    def file_id(self, path: str) -> str:
+        """Return a file's ID. Unlike `details`, this doesn't wait for a new image's dimensions."""
+        body = f"<d:propfind {NAMESPACES}><d:prop><oc:fileid/></d:prop></d:propfind>"
+        (properties,) = self.multistatus("PROPFIND", self.root + quote(path), body, Depth="0").values()
+        return properties["oc:fileid"]
+
     def ocs(self, verb: str, path: str, status: int = 200, /, **form: object) -> Any:
         """Send an OCS request and return the data from its response."""
         response = self.send(verb, f"/ocs/v2.php{path}", status, form, OCS_APIRequest="true", Accept="application/json")
