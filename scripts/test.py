@@ -1,7 +1,7 @@
 """Set everything up, then run the checks and tests.
 
 With no arguments, this runs ruff, the quick tests on SQLite, and one scenario per topic against a real cluster. That
-takes under five minutes on two cores. With topics, paths or other pytest arguments such as -k WORD, it runs only the
+takes about five minutes on two cores. With topics, paths or other pytest arguments such as -k WORD, it runs only the
 selected tests, including slow ones, and skips the checks.
 
 Tests that need a program such as Chromium or rclone are skipped if it's missing, unless the CI variable is set. A

@@ -52,6 +52,7 @@ def read_rows(data: bytes, piece: int = 1000) -> list[list[Any]]:
 
 
 @given(st.lists(st.tuples(VALUES, VALUES).map(list)), st.integers(1, 300))
+@pytest.mark.lengthy
 def test_packed_rows_round_trip(rows: list[list[Any]], piece: int) -> None:
     data = build_backup(rows)
     check_seal(data, piece)

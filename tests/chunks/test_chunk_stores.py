@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
 
 
 INVALID_IDS = [
@@ -108,7 +108,6 @@ def test_put_is_idempotent(store: Any) -> None:
     assert store.page("", 10) == [chunk.chunk_id]
 
 
-@pytest.mark.lengthy
 def test_concurrent_puts_of_same_chunk_keep_it_intact(store: Any) -> None:
     chunk = random_chunk(100_000)
 
@@ -120,7 +119,6 @@ def test_concurrent_puts_of_same_chunk_keep_it_intact(store: Any) -> None:
     assert store.page("", 10) == [chunk.chunk_id]
 
 
-@pytest.mark.lengthy
 def test_concurrent_small_puts_each_get_their_own_result(store: Any) -> None:
     good, wrong = [random_chunk(4096) for _ in range(40)], random_chunk(4096)
     wrong = ChunkData(wrong.chunk_id, b"other bytes", wrong.checksum)
@@ -158,7 +156,6 @@ def test_put_rejects_malformed_checksum(store: Any) -> None:
             store.put(ChunkData("a" * 32, b"x", checksum))
 
 
-@pytest.mark.lengthy
 def test_invalid_chunk_id_is_rejected_without_side_effects(store: Any, tmp_path: Path) -> None:
     kept = random_chunk()
     store.put(kept)
@@ -207,7 +204,6 @@ def test_deleted_chunk_can_be_stored_again(store: Any) -> None:
 
 
 @pytest.mark.parametrize("limit", [1, 2, 7, 25, 100])
-@pytest.mark.lengthy
 def test_paging_lists_every_id_once_in_order(store: Any, limit: int) -> None:
     ids = {chunk.chunk_id for chunk in [random_chunk(10) for _ in range(20)]}
     ids |= {f"ab{number:030x}" for number in range(5)}  # same prefix, so these share a folder on disk
@@ -220,7 +216,6 @@ def test_paging_lists_every_id_once_in_order(store: Any, limit: int) -> None:
     assert seen == sorted(ids)
 
 
-@pytest.mark.lengthy
 def test_page_can_start_after_unknown_id(store: Any) -> None:
     for prefix in ("00", "7f", "ff"):
         store.put(make_chunk(b"x", prefix + "5" * 30))

@@ -64,7 +64,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
 
 SUCCEEDS, DECLINED, WAITING = "237670000001", "237670000011", "237670000012"
 RESPONSE_LOST, NOT_CREATED, ERROR_BUT_CREATED = "237670000022", "237670000017", "237670000018"
@@ -305,7 +305,6 @@ def test_open_payment_is_reused_and_request_id_maps_to_one_payment(buying: Sandb
     assert buying.buy(WAITING).payment_id != first.payment_id
 
 
-@pytest.mark.lengthy
 def test_joining_payment_is_rejected_beyond_request_id_limit(buying: SandboxCustomer) -> None:
     first = buying.buy(WAITING)
     for number in range(payments.MAX_JOINED_REQUESTS):
@@ -326,7 +325,6 @@ def test_concurrent_purchases_of_same_tier_create_one_payment(buying: SandboxCus
     assert len(buying.campay.sandbox.transactions) == 1
 
 
-@pytest.mark.lengthy
 @pytest.mark.parametrize("effect", range(9))
 def test_crash_at_any_purchase_step_never_charges_without_granting_storage(
     buying: SandboxCustomer, effect: int

@@ -22,7 +22,7 @@ from support.metadata.backups import another_database, back_up, read_records, re
 from support.metadata.meta_database import visitor
 from support.metadata.seller import PRICE, SellerHarness
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
 
 A, B, C = "ULTAB7Q2XA", "ULTAB7Q2XB", "ULTAB7Q2XC"
 D = "ULTAB7Q2XD"
@@ -148,7 +148,6 @@ def test_old_row_other_currency_or_different_cents_do_not_match(shop):
     assert [shop.outcome(shop.claim(id_)) for id_ in (A, B, C)] == ["too_old", "other_currency", "other_amount"]
 
 
-@pytest.mark.lengthy
 @pytest.mark.parametrize("claimed_id", [AIRTEL_ID, ""])
 def test_payers_transaction_is_suggested_and_attaching_it_uses_up_both_ids(shop, claimed_id):
     shop.forward(shop.mpesa.receive(A, PRICE))
@@ -228,7 +227,6 @@ def test_cash_deposit_does_not_stop_automatic_confirmations(shop):
     assert shop.outcome(shop.claim(A)) == "completed"
 
 
-@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("later_report", "outcome"),
     [
@@ -327,7 +325,6 @@ def test_erasure_removes_payer_and_expiry_keeps_only_used_ids(shop, alice):
     assert "WANJIKU" not in str(shop.database.digest())
 
 
-@pytest.mark.lengthy
 def test_restore_keeps_used_ids_reversals_and_forwarder_key_revocation(shop, request, tmp_path):
     shop.forward(shop.mpesa.receive(A, PRICE))
     shop.forward(shop.mpesa.receive(B, PRICE))

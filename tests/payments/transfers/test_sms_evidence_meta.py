@@ -22,7 +22,7 @@ from support.metadata.backups import another_database, back_up, read_records, re
 from support.metadata.meta_database import visitor
 from support.metadata.seller import PRICE, SellerHarness
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
 
 A, B, C, D = "ULTAB7Q2XA", "ULTAB7Q2XB", "ULTAB7Q2XC", "ULTAB7Q2XD"
 JOHN = "JOHN OTIENO 0733000222"
@@ -101,7 +101,6 @@ def outcomes(shop, *transaction_ids):
     return [shop.outcome(shop.claim(transaction_id)) for transaction_id in transaction_ids]
 
 
-@pytest.mark.lengthy
 @pytest.mark.parametrize("payer", ["OKELLO PAUL (256770000412)", "256770000412", "SOMEONE ELSE"])
 @pytest.mark.parametrize("is_reordered", [False, True])
 def test_reversal_without_matching_id_or_number_holds_payment(database, payer, is_reordered):
@@ -135,7 +134,6 @@ def test_unmatched_reversal_stored_by_previous_release_holds_payment(shop):
     assert outcomes(shop, A) == ["reversed"]
 
 
-@pytest.mark.lengthy
 @pytest.mark.parametrize("layout", ["", *UNKNOWN_DEBITS])
 @pytest.mark.parametrize("is_reordered", [False, True])
 def test_money_sent_back_to_payer_is_held(shop, layout, is_reordered):
@@ -176,7 +174,6 @@ def test_balance_drop_by_payment_amount_holds_it_when_sms_was_lost(shop):
     assert outcomes(shop, A) == ["returned"]
 
 
-@pytest.mark.lengthy
 @pytest.mark.parametrize("next_sms", ["payment", "unknown payment", "debit", "debit with unnamed fee"])
 @pytest.mark.parametrize("is_payment_late", [False, True])
 def test_lost_return_with_fee_holds_payment_once_any_sms_shows_the_drop(shop, next_sms, is_payment_late):
@@ -303,7 +300,6 @@ def test_one_customer_cannot_teach_layout(shop, alice):
     assert not shop.layouts()
 
 
-@pytest.mark.lengthy
 @pytest.mark.parametrize("note", ["x ID:UZZ9999999", "x Bal:Ksh{balance}", "Ksh5,000 Bal:Ksh{more} ID:UZZ9999999"])
 def test_payer_note_cannot_supply_fields_of_learned_layout(shop, note):
     teach(shop, WITH_NOTE)
@@ -316,7 +312,6 @@ def test_payer_note_cannot_supply_fields_of_learned_layout(shop, note):
     assert outcomes(shop, B) == ["completed"]
 
 
-@pytest.mark.lengthy
 @pytest.mark.parametrize(
     "ending",
     [
@@ -426,7 +421,6 @@ def test_waiting_payments_show_gap_in_balance(shop):
     assert [claim.balance_gap for claim in shop.open_claims().values()] == [-1013, -1013]
 
 
-@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("limit", "amount", "outcome"),
     [(0, 554, "other_amount"), (54, 554, "completed"), (54, 555, "other_amount"), (54, 499, "other_amount")],
@@ -477,7 +471,6 @@ def test_payment_without_statement_leaves_list_after_35_days(shop):
     assert not shop.database.read(transactions.list_recent_unchecked)
 
 
-@pytest.mark.lengthy
 def test_restore_keeps_holds_and_does_not_bring_back_removed_layout(shop, request, tmp_path):
     teach(shop, FOREIGN)
     shop.forward(shop.mpesa.receive(A, PRICE))
