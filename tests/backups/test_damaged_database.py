@@ -238,6 +238,23 @@ def test_doctor_finds_a_damaged_key_and_the_gateway_repairs_it(make_cluster, req
     assert "backup.failed" not in warning_codes(cluster)
 
 
+def test_damaged_key_is_repaired_as_soon_as_the_node_with_a_good_copy_returns(make_cluster):
+    cluster = make_cluster(nodes=1, movable=True, **SETTINGS)
+    file_id = enroll_and_back_up(cluster).upload("photo", b"photo").file_id
+    cluster.run_round("change log")
+    cluster.kill("node1")
+    cluster.change("UPDATE node SET is_online = FALSE")
+    flip_bit(cluster, "account")
+    cluster.pass_time(61 * 60)
+    cluster.run_round("backups")
+    assert "keys_damaged" in warning_codes(cluster)
+
+    cluster.start_nodes("node1")
+    cluster.run_round("backups")
+    assert "keys_damaged" not in warning_codes(cluster)
+    assert cluster.login(ALICE).download(file_id) == b"photo"
+
+
 def test_key_without_a_good_copy_warns_but_lets_backups_pass_and_expire(make_cluster):
     cluster = make_cluster(nodes=1, movable=True, **SETTINGS)
     cluster.enroll(ALICE).upload("photo", b"photo")

@@ -67,6 +67,8 @@ class LiveKeyRepair:
         self._unrepaired: list[StoredKey] = []
         # The nodes that have already been searched for the unrepaired keys, without success.
         self._searched_ids: set[str] = set()
+        # The nodes that have triggered a retry. Each gets only one per check, because a search reads whole backups.
+        self._retried_ids: set[str] = set()
         self._has_run = False
 
     async def run(self, *, with_files: bool) -> int:
@@ -74,8 +76,18 @@ class LiveKeyRepair:
 
         `with_files` also checks the file keys, which takes much longer.
         """
+        self._retried_ids.clear()
         # Always check file keys on the first run, so that any warning about them reappears after a restart.
-        with_files = with_files or not self._has_run
+        return await self._repair(with_files=with_files or not self._has_run)
+
+    async def retry_on_new_nodes(self, online_ids: set[str]) -> None:
+        """Try the unrepaired keys again if a node that the last search missed is now online."""
+        new_ids = online_ids - self._searched_ids - self._retried_ids
+        if self._unrepaired and new_ids:
+            self._retried_ids |= new_ids
+            await self._repair(with_files=True)
+
+    async def _repair(self, *, with_files: bool) -> int:
         check = await self._db.read(stored_keys.check, with_files=with_files)
         if (check.unrepaired or self._unrepaired) and not with_files:
             # A replacement account key is verified against the account's file keys.
@@ -83,8 +95,7 @@ class LiveKeyRepair:
         if check.unrepaired:
             node_ids = {store.name for store, _ in await self._reader.bases.list_by_node()}
             if check.unrepaired != self._unrepaired or not node_ids <= self._searched_ids:
-                await _find_good_copies(self._reader, check)
-                self._searched_ids = node_ids
+                self._searched_ids = await _find_good_copies(self._reader, check)
         if check.replacements:
             await self._db.run(stored_keys.replace, check.replacements)
             log.warning("replaced %d damaged encryption keys with good copies", len(check.replacements))
@@ -103,17 +114,24 @@ class LiveKeyRepair:
         return [KeysDamaged(count=len(self._unrepaired))] if self._unrepaired else []
 
 
-async def _find_good_copies(reader: BackupReader, check: KeyCheck) -> None:
-    """Search the full backups and then the segments, newest first, until every damaged key has a replacement."""
+async def _find_good_copies(reader: BackupReader, check: KeyCheck) -> set[str]:
+    """Search the full backups and then the segments, newest first, until every damaged key has a replacement.
+
+    Return the nodes that responded throughout the search.
+    """
+    responders: list[set[str]] = []
     for kind in (reader.bases, reader.segments):
         if not check.unrepaired:
-            return
+            break
+        listing = await kind.find()
+        responders.append(listing.answered)
         with spool.open_spool(reader.folder) as file:
-            for stored in (await kind.find()).files:
+            for stored in listing.files:
                 try:
                     await spool.receive(file, kind.read(stored))
                     await in_thread(lambda: check.find_replacements(iter_keys(read_parts(file))))
                 except BackupUnreadable:
                     continue
                 if not check.unrepaired:
-                    return
+                    break
+    return set.intersection(*responders) if responders else set()

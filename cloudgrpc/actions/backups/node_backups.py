@@ -109,6 +109,9 @@ class NodeBackups:
             if clock.monotonic() >= self._key_check_s:
                 self._key_check_s = clock.monotonic() + self._every_us / SECOND_US
                 await self._key_repair.run(with_files=False)
+            else:
+                online_ids = {node.node_id for node in (await self._nodes.view()).values() if node.is_online}
+                await self._key_repair.retry_on_new_nodes(online_ids)
             series = await self._db.read(node_backups.get_series)
             if self._is_backup_due(series):
                 await self._create_due_backup(series)
