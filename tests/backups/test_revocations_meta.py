@@ -15,8 +15,8 @@ from cloudgrpc.core.backups.revocations import RevocationKind, stricter_terms
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.link_policy import LinkOptions, LinkPolicy
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations
-from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations, sessions
+from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.backups import journal, money_replay, restored_access, restoring, revocation_replay, revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes
@@ -28,7 +28,7 @@ from cloudgrpc.meta.payments import vouchers
 from cloudgrpc.meta.sharing import contacts, sharing
 from support.metadata.backups import another_database, back_up, find_faults, journal_records, read_records, restore
 from support.metadata.credentials import add_credentials
-from support.metadata.meta_database import LIMITS, visitor
+from support.metadata.meta_database import LIMITS, session, visitor
 from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH
 
@@ -479,3 +479,22 @@ def test_late_revocation_applies_even_if_subject_changed_on_new_timeline(databas
         restored.run(revocation_replay.replay, late, unseen_after_at=forked_at)
         assert not restored.rows("SELECT 1 FROM link")
         assert restored.rows("SELECT email FROM account WHERE disabled_reason = 'fraud'") == [("new@example.org",)]
+
+
+@pytest.mark.parametrize("signed_out_by", ["owner", "admin"])
+def test_replay_signs_out_session_that_older_database_still_has(database, alice, bob, signed_out_by):
+    phone = database.run(lambda: accounts.open_session(Account.get_by_id(alice.account_id), session()))
+    row = database.run(lambda: Session.select().where(Session.session_id == phone.session_id).dicts().get())
+    if signed_out_by == "owner":
+        database.run(sessions.revoke, alice, phone.session_id, visitor())
+    else:
+        database.run(account_admin.disable, alice.email, "stolen phone", "boss", visitor())
+        database.run(account_admin.enable, alice.email, "boss", visitor())
+    records = journal_records(database)
+    remaining = database.rows("SELECT session_id FROM session ORDER BY 1")
+    assert (bob.session_id,) in remaining
+
+    database.sql("DELETE FROM revocation")
+    database.run(lambda: Session.insert(**row).execute())
+    database.run(revocation_replay.replay, records)
+    assert database.rows("SELECT session_id FROM session ORDER BY 1") == remaining

@@ -28,6 +28,7 @@ ARCHIVE = FOLDER.with_name(f"{FOLDER.name}.tar.gz")
 RELEASE_0_4_0 = "1df63262"
 RELEASE_0_5_0 = "ab349c22"
 RELEASE_0_6_0 = "0e1ede37"
+RELEASE_0_7_0 = "030f443"
 # The cache of earlier release archives, with one folder per commit.
 RELEASED_ARCHIVES = Path("/var/tmp/cloudgrpc-released")
 NODES = 2

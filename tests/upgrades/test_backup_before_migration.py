@@ -4,17 +4,22 @@ from __future__ import annotations
 
 import os
 import subprocess
+import sys
 from dataclasses import replace
 
 import pytest
 
+from backups.test_change_log import check_out
 from backups.test_node_backups import reopen
 from cloudgrpc import cli
 from cloudgrpc.errors import DatabaseInUse, SchemaNewer, UpgradeBackupFailed
 from cloudgrpc.meta import schema_steps
+from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
-from support.executable import RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0
+from support.clients.grpc_user import CALL_S, rejected
+from support.executable import RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, RELEASE_0_7_0
 from support.next_version import NEXT_STEP, add_next_migration, copy_source
+from support.processes.environment import clean_environment
 from support.program import ROOT, free_port
 from upgrades.saved_archives import unpack
 
@@ -92,6 +97,27 @@ def test_rollback_restores_files_and_keeps_keys_and_revocations(make_cluster, po
     assert run_offline(cluster, "rollback-database") == 0
     switch_gateway(cluster, next_version)
     assert phone.names() == ["later"]
+
+
+@pytest.mark.release
+def test_rollback_to_0_7_0_replays_signed_out_device(make_cluster, next_version, tmp_path):
+    released = check_out(RELEASE_0_7_0, tmp_path / "released")
+    cluster = make_cluster(nodes=1, start=False)
+    cluster.checkout = released
+    stolen = cluster.start().enroll(ALICE)
+    switch_gateway(cluster, next_version)
+    laptop = cluster.login(ALICE)
+    cluster.auth.EndSession(pb.EndSessionRequest(session_token=laptop.token, others=True), timeout=CALL_S)
+    cluster.stop_gateway()
+    (revocation,) = cluster.rows("SELECT kind, subject FROM revocation")
+
+    command = [sys.executable, "-m", "cloudgrpc", "admin", "rollback-database", "--data-dir", cluster.data, "--yes"]
+    subprocess.run(command, cwd=released, env=clean_environment() | {"PYTHONPATH": str(released)}, check=True)
+    assert cluster.rows("SELECT kind, subject FROM revocation") == [revocation]
+    switch_gateway(cluster, released)
+    reopen(cluster)
+    with rejected("UNAUTHENTICATED"):
+        stolen.names()
 
 
 def test_gateway_does_not_migrate_if_backup_fails(make_cluster):

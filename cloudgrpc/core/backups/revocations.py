@@ -27,7 +27,7 @@ class RevocationKind(StrEnum):
     BLOCK_LIST = "block_list"
     ALBUM_MEMBER = "album_member"
     ACCESS_KEY = "access_key"
-    # Also used for links to an OpenID Connect provider, because earlier releases reject a log with an unknown kind.
+    # Also used for sessions and OpenID Connect links, because earlier releases reject a log with an unknown kind.
     PASSKEY = "passkey"
     CERTIFICATE = "certificate"
     INVITATION = "invitation"

@@ -169,6 +169,7 @@ def disable(user: str, reason: str, operator: str, visitor: PeerInfo) -> str:
     # Keep the sessions as tombstones until the account is re-enabled, so that clients can be told why they were signed
     # out.
     is_open = (Session.account == account.account_id) & (Session.expires_at > 0)
+    revocations.record_sessions(is_open)
     session_count = Session.update(expires_at=0, renewal_us=0, peer="", client="").where(is_open).execute()
     revocations.record(RevocationKind.ACCOUNT, account.account_id)
     disabled = kinds.AccountDisabledEvent(email=account.email, reason=reason, sessions_ended=session_count)

@@ -13,6 +13,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import oidc_links, oidc_reviews, pairing, passkeys
 from cloudgrpc.meta.accounts.accounts import find_caller, revoke_sign_in_link
 from cloudgrpc.meta.accounts.models import Session
+from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
@@ -72,6 +73,7 @@ def revoke(caller: Caller, session_id: str, visitor: PeerInfo) -> None:
         tree.lock([caller.account_id])
         oidc_reviews.check_can_sign_out(caller, is_target)
         passkeys.remove_for_session(caller, session_id, visitor)
+        revocations.record_sessions(is_target)
     if not Session.delete().where(is_target).execute():
         raise SessionUnknown(session_id=session_id)
     if session_id != caller.session_id:
@@ -94,6 +96,7 @@ def revoke_others(caller: Caller, visitor: PeerInfo) -> int:
     revoke_sign_in_link(caller.account_id)
     pairing.revoke_all(caller.account_id)
     passkeys.remove(caller.account_id, visitor=visitor)
+    revocations.record_sessions(others)
     count = int(Session.delete().where(others).execute())
     oidc_links.remove_unless_used_by(caller, visitor)
     if count:

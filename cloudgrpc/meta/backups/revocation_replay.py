@@ -289,7 +289,9 @@ def _revoke_access_key(key_id: str, records: JournalRecords) -> bool:
     return bool(AccessKey.delete().where(AccessKey.key_id == key_id).execute())
 
 
-def _remove_passkey_or_oidc_link(subject: str, _records: JournalRecords) -> bool:
+def _remove_credential(subject: str, _records: JournalRecords) -> bool:
+    """Remove the session, passkey or OpenID Connect link with this ID. Summaries don't count sessions."""
+    Session.delete().where(Session.session_id == subject).execute()
     Session.delete().where((Session.passkey_id == subject) | (Session.oidc_link_id == subject)).execute()
     passkey_count = Passkey.delete().where(Passkey.passkey_id == subject).execute()
     link_count = OidcLink.delete().where(OidcLink.link_id == subject).execute()
@@ -328,7 +330,7 @@ HANDLERS: dict[RevocationKind, Callable[[str, JournalRecords], bool]] = {
     RevocationKind.BLOCK_LIST: _apply_to_block_list,
     RevocationKind.ALBUM_MEMBER: _remove_album_member,
     RevocationKind.ACCESS_KEY: _revoke_access_key,
-    RevocationKind.PASSKEY: _remove_passkey_or_oidc_link,
+    RevocationKind.PASSKEY: _remove_credential,
     RevocationKind.CERTIFICATE: _revoke_certificate,
     RevocationKind.INVITATION: _withdraw_invitation,
 }

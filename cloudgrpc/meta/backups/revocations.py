@@ -4,22 +4,21 @@ A revocation is a timestamped tombstone that only identifies its subject, such a
 with the subject's current row. A missing row means that the subject was deleted. After a restore, `revocation_replay`
 applies both.
 
-Sessions don't need revocations, because every restore signs everyone out. A named admin key keeps its row when it's
-revoked.
+A restore signs everyone out, but a database that is only slightly behind keeps its sessions. So a session that's signed
+out from another device needs a revocation too. A named admin key keeps its row when it's revoked.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts.models import Session
 from cloudgrpc.meta.backups.models import Revocation
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now
-
-if TYPE_CHECKING:
-    from cloudgrpc.core.backups.revocations import RevocationKind
+from cloudgrpc.meta.db import now, rows
 
 # How long revocations are kept. Backups include them, so the newest backup can be used to correct a restore from a much
 # older one.
@@ -31,6 +30,12 @@ def record(kind: RevocationKind, subject: str) -> None:
     # The timestamp must increase with each change, even if the clock was set back.
     timestamp = max(now(), recorded_at(kind, subject) + 1)
     store(kind, subject, timestamp)
+
+
+def record_sessions(condition: Any) -> None:
+    """Record that the matching sessions are being signed out. Call this before deleting them."""
+    for (session_id,) in rows(Session.select(Session.session_id).where(condition)):
+        record(RevocationKind.PASSKEY, session_id)
 
 
 def store(kind: RevocationKind, subject: str, moment: int) -> None:
