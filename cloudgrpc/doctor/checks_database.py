@@ -58,7 +58,8 @@ def _advice(config: Config) -> str:
             "Start the database server, or check [database] host, port, name, user, password and sslmode (DB_HOST, …)."
         )
     return tr(
-        "Stop the gateway, move the database somewhere else and start the gateway again. Then restore the backup from "
+        "If you use `serve` or the container, run `cloudgrpc serve --recover`. Otherwise, "
+        "stop the gateway, move the database somewhere else and start the gateway again. Then restore the backup from "
         "the nodes by running: cloudgrpc admin backups --restore newest"
     )
 

@@ -22,7 +22,7 @@ def translate_error(error: Exception) -> Exception:
     is_operational = isinstance(
         error, peewee.OperationalError | peewee.InterfaceError | sqlite3.OperationalError | psycopg2.OperationalError
     )
-    is_damage = _is_damage(error)
+    is_damage = reports_damage(error)
     # The other DatabaseError subclasses indicate bugs in our own code.
     if is_operational or is_damage or type(error) is peewee.DatabaseError:
         reason = _root_cause_message(error)
@@ -33,7 +33,7 @@ def translate_error(error: Exception) -> Exception:
     return error
 
 
-def _is_damage(error: BaseException) -> bool:
+def reports_damage(error: BaseException) -> bool:
     """Return whether this driver or peewee error, or any error that led to it, reports data corruption."""
     if not isinstance(error, peewee.PeeweeException | sqlite3.Error | psycopg2.Error):
         return False
@@ -42,7 +42,7 @@ def _is_damage(error: BaseException) -> bool:
     # Python raises this exact class, rather than a subclass, for SQLITE_CORRUPT and SQLITE_NOTADB.
     if type(error) is sqlite3.DatabaseError or str(error).startswith(_NOT_UTF_8):
         return True
-    return error.__context__ is not None and _is_damage(error.__context__)
+    return error.__context__ is not None and reports_damage(error.__context__)
 
 
 def _root_cause_message(error: BaseException) -> str:

@@ -77,7 +77,7 @@ config.toml. Press Ctrl-C to stop the server.
         type=Path,
         help=tr(
             "recover a lost server using its disks and recovery code, or using KIT (a recovery kit or recovery.sealed "
-            "file)"
+            "file); also replaces a damaged database"
         ),
     )
     tasks.add_argument(

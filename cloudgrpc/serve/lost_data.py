@@ -24,7 +24,9 @@ def has_keys(config: Config) -> bool:
 
 
 def has_database(config: Config) -> bool:
-    return bool(config.database.host) or (config.data_folder / SQLITE_FILE).exists()
+    path = config.data_folder / SQLITE_FILE
+    # A file system repair can leave an empty file, which SQLite would treat as a new database.
+    return bool(config.database.host) or (path.exists() and path.stat().st_size > 0)
 
 
 def describe_loss(state: ServerState, data_folder: Path) -> str:

@@ -1,4 +1,4 @@
-"""`serve --recover`: restore a lost data folder from the disks and the recovery code.
+"""`serve --recover`: restore a lost data folder or a damaged database from the disks and the recovery code.
 
 This command restores the keys and marks the state as recovering. The server then starts the gateway and the nodes it
 found, and this command restores the database through them. The questions are asked here, because the server may have no
@@ -11,7 +11,7 @@ from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError, ServeFailed
-from cloudgrpc.serve import disks, lost_data, settings
+from cloudgrpc.serve import damaged_database, disks, lost_data, settings
 from cloudgrpc.serve.health import open_admin_client
 from cloudgrpc.serve.options import format_command, report
 from cloudgrpc.serve.server import Server
@@ -48,10 +48,12 @@ def recover(options: ServeOptions, args: argparse.Namespace) -> None:
             server.check()
             if not locks.is_locked(folder / RUNNING_LOCK):
                 raise ServeFailed(reason=tr("the server has stopped; check its log"))
-            return local_ids <= _list_node_ids(folder)
+            return not read_state(folder).move_database_to and local_ids <= _list_node_ids(folder)
 
         # A join code from the empty database would be invalid after the restore.
         machine.wait_for(tr("Waiting for the nodes…"), have_nodes_joined, NODES_TIMEOUT_S)
+        if read_state(folder).move_database_to:
+            raise ServeFailed(reason=tr("the server couldn't move the damaged database; check its log"))
         lost_ids = (args.lost or "").replace(",", " ").split()
         is_asking = terminal.can_ask() and not args.yes
         recovery.restore_server(None, recovery.MissingNodes(lost_ids, local_ids, is_asking=is_asking))
@@ -75,7 +77,8 @@ def _begin(options: ServeOptions, kit_path: Path) -> None:
     state.folders = [str(disk) for disk in options.folders] or state.folders
     config = settings.load(folder, tolerated=[])
     has_keys = lost_data.has_keys(config) and bool(state.cluster_id or state.is_recovering)
-    if has_keys and lost_data.has_database(config) and not state.is_recovering:
+    is_damaged = bool(state.move_database_to) or damaged_database.is_damaged(config)
+    if has_keys and lost_data.has_database(config) and not (state.is_recovering or is_damaged):
         raise ServeFailed(
             reason=tr(
                 "{folder} already contains a working server; to recover a different one, use an empty data folder",
@@ -100,6 +103,9 @@ def _begin(options: ServeOptions, kit_path: Path) -> None:
         saved.folders = state.folders
         disks.adopt(saved, own_stores, folder)
         saved.is_recovering = True
+        if is_damaged and not state.move_database_to:
+            saved.move_database_to = damaged_database.choose_folder_name()
+            report(tr("The damaged database will be kept in {folder}.", folder=folder / saved.move_database_to))
 
 
 def _finish(folder: Path) -> None:

@@ -11,9 +11,9 @@ import time
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.errors import CloudError, FolderInUse, ServeFailed
+from cloudgrpc.errors import CloudError, FolderInUse, ServeFailed, SetupFailed
 from cloudgrpc.network import home_address, rpc
-from cloudgrpc.serve import disks, health, lost_data, nightly_export, settings, welcome
+from cloudgrpc.serve import damaged_database, disks, health, lost_data, nightly_export, settings, welcome
 from cloudgrpc.serve.nodes import LocalNodes, needs_admin
 from cloudgrpc.serve.options import format_command, report
 from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, edit_state, read_state
@@ -88,8 +88,7 @@ class Server:
     def _run(self) -> None:
         try:
             self._wait_for_recovery()
-            config = self._configure()
-            self._start_gateway(config)
+            config = self._start()
             threading.Thread(target=self._supervisor.watch, name="watch", daemon=True).start()
             self._maintain(config)
         except Exception as error:  # noqa: BLE001 - `check` raises it in the main thread
@@ -109,6 +108,33 @@ class Server:
             ):
                 time.sleep(UPDATE_INTERVAL_S)
 
+    def _start(self) -> Config:
+        """Start the gateway. If a damaged database prevents that, wait for `--recover` and try again."""
+        while True:
+            self._wait_for_previous_gateway()
+            if read_state(self._folder).move_database_to:
+                damaged_database.move_aside(self._folder)
+            try:
+                config = self._configure()
+                self._start_gateway(config)
+            except (ServeFailed, SetupFailed):
+                if not damaged_database.is_damaged(settings.load(self._folder, tolerated=[])):
+                    raise
+            else:
+                return config
+            # Don't exit, because the admin can only run a command in a container that's running.
+            message = damaged_database.describe(self._folder)
+            self._save_problem(message)
+            report(message)
+            while not read_state(self._folder).move_database_to:
+                time.sleep(UPDATE_INTERVAL_S)
+
+    def _replace_damaged_database(self) -> None:
+        """Restart the gateway with an empty database. The nodes keep running, so that they get its last changes."""
+        self._supervisor.stop(self._gateway, GATEWAY_STOP_TIMEOUT_S)
+        damaged_database.move_aside(self._folder)
+        self._supervisor.start(self._gateway)
+
     def _configure(self) -> Config:
         """Save the settings and the new disks, and create the certificate authority."""
         with edit_state(self._folder) as state:
@@ -124,12 +150,14 @@ class Server:
         machine.run_cli("certs", "init", "--name", config.cluster.gateway_host or "localhost", "--yes")
         return config
 
-    def _start_gateway(self, config: Config) -> None:
-        """Start the gateway and wait until it's ready. Raises: ServeFailed, FolderInUse, PortInUse."""
-        # If `serve` was killed, its previous gateway may still be shutting down.
+    def _wait_for_previous_gateway(self) -> None:
+        """Wait for a gateway that's still shutting down after `serve` was killed. Raises: FolderInUse."""
         waiting = tr("Waiting for the previous gateway to stop…")
         if not machine.wait_for(waiting, lambda: not locks.is_locked(self._folder / LOCK_FILE), GATEWAY_STOP_TIMEOUT_S):
             raise FolderInUse(folder=self._folder)
+
+    def _start_gateway(self, config: Config) -> None:
+        """Start the gateway and wait until it's ready. Raises: ServeFailed, PortInUse."""
         # The gateway would run without the web app if its default port were taken.
         rpc.check_port(config.web_host, config.web.port, "--url, or --set web.port=PORT")
         self._supervisor.start(self._gateway)
@@ -148,6 +176,8 @@ class Server:
         while not self._stopping.is_set():
             wait_s = UPDATE_INTERVAL_S
             try:
+                if read_state(self._folder).move_database_to:
+                    self._replace_damaged_database()
                 state = self._update_state()
                 try:
                     nodes.update(state)

@@ -52,6 +52,8 @@ class ServerState(msgspec.Struct):
     address: str = ""
     is_owner_pending: bool = False
     is_recovering: bool = False
+    # The subfolder that a damaged database is waiting to be moved to, or "". See `damaged_database`.
+    move_database_to: str = ""
     # Why the server can't store and read files, or "" if its last test passed.
     problem: str = ""
 

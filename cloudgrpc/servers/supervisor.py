@@ -50,10 +50,10 @@ class Supervisor:
                 child.start()
                 self._children[child.name] = child
 
-    def stop(self, child: ChildProcess) -> None:
+    def stop(self, child: ChildProcess, timeout_s: float = STOP_TIMEOUT_S) -> None:
         with self._starting:
             child.terminate()
-        child.wait_stopped(STOP_TIMEOUT_S)
+        child.wait_stopped(timeout_s)
 
     def watch(self) -> None:
         """Restart children that fail, until `close` is called."""

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import json
 import shutil
+import sqlite3
 import subprocess
 import sys
 import tempfile
+from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -109,4 +111,42 @@ def test_recovery_waits_for_an_answer_about_missing_nodes(server: ServedServer, 
     server.run("serve", "--recover", "--lost", "remote,local1,local2")
     server.wait_for(RUNNING)
     assert list(server.disks[1].iterdir()) == []
+    server.stop()
+
+
+def test_recovery_replaces_damaged_database_and_keeps_it(server: ServedServer) -> None:
+    database = server.data / "metadata.sqlite3"
+    server.start()
+    key = server.sign_in(server.wait_for(LINK))
+    wait_until(lambda: server.admin("--status")["backup_made_at"], "the first backup", PATIENCE_S)
+    assert server.request_file("PUT", "notes.txt", key, b"notes").ok
+    assert "working server" in server.run("serve", "--recover", exit_code=Exit.NOT_NOW).stderr
+    server.stop()
+
+    # The gateway can't start with this damage.
+    damaged = bytes(4096) + database.read_bytes()[4096:]
+    database.write_bytes(damaged)
+    server.start(until="so the server can't start")
+    assert "--recover" in server.run("serve", "--check", exit_code=Exit.FAILED).stdout
+    server.run("serve", "--recover")
+    server.wait_for(RUNNING)
+    (kept,) = server.data.glob("damaged-database-*/metadata.sqlite3")
+    assert kept.read_bytes() == damaged
+    wait_until(lambda: server.admin("--status")["backup_made_at"], "the next backup", PATIENCE_S)
+    server.stop()
+
+    # The gateway runs with this damage, so the recovery has to stop it.
+    with closing(sqlite3.connect(database)) as connection:
+        (page,) = connection.execute("SELECT rootpage FROM sqlite_master WHERE name = 'voucher'").fetchone()
+        (page_bytes,) = connection.execute("PRAGMA page_size").fetchone()
+    with database.open("r+b") as file:
+        file.seek((page - 1) * page_bytes)
+        file.write(bytes(page_bytes))
+    server.start()
+    assert server.request_file("PUT", "last.txt", key, b"last").ok
+    server.run("serve", "--recover")
+    wait_until_healthy(server)
+    assert len(list(server.data.glob("damaged-database-*/metadata.sqlite3"))) == 2
+    assert server.request_file("GET", "notes.txt", key).content == b"notes"
+    assert server.request_file("GET", "last.txt", key).content == b"last"
     server.stop()

@@ -361,7 +361,8 @@ class DatabaseCorrupt(AdminWarning):
     words = "The database is damaged: {reason}."
     gravity = "critical"
     hint = (
-        "Stop the gateway, move the database somewhere else and start the gateway again. Then restore the backup from "
+        "If you use `serve` or the container, run `cloudgrpc serve --recover`. Otherwise, "
+        "stop the gateway, move the database somewhere else and start the gateway again. Then restore the backup from "
         "the nodes by running: cloudgrpc admin backups --restore newest"
     )
     reason: str

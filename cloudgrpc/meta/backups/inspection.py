@@ -16,6 +16,7 @@ from cloudgrpc.core.clock import ClockState
 from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta.clock import confirmed_time
 from cloudgrpc.meta.connection import build_parameters
+from cloudgrpc.meta.db_errors import reports_damage
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -123,6 +124,26 @@ def inspect_sqlite(path: Path, timeout_s: float) -> SqliteInspection:
                 raise
             return SqliteInspection(steps, None)
         return SqliteInspection(steps, faults)
+
+
+def is_sqlite_damaged(path: Path) -> bool:
+    """Read a whole SQLite database without changing it. Raises: DatabaseUnavailable, as for a locked file."""
+    with _connect_sqlite(path) as connection:
+        try:
+            if connection.execute("PRAGMA integrity_check(1)").fetchall() != [("ok",)]:
+                return True
+            # The integrity check doesn't notice text that is no longer valid UTF-8.
+            for (table,) in connection.execute("SELECT name FROM sqlite_master WHERE type = 'table'").fetchall():
+                for _ in connection.execute(f'SELECT * FROM "{table}"'):  # noqa: S608 - our own tables
+                    pass
+        except UnicodeDecodeError:
+            # SQLite's error message quotes the damaged schema.
+            return True
+        except sqlite3.Error as error:
+            if not reports_damage(error):
+                raise
+            return True
+    return False
 
 
 def read_postgres_migrations(settings: config.Database, connect_s: int = CONNECT_S) -> tuple[str, list[str]]:
