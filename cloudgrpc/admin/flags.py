@@ -65,6 +65,7 @@ _USAGES = (
         "copy SQLite to PostgreSQL and verify every\nrow; stop the gateway first",
     ),
     ("rollback", "rollback-database", "go back to this version after an upgrade;\nstop the gateway first"),
+    ("reverted", "mark-reverted", "protect sync apps' newer files after you\nrevert to a snapshot"),
     ("reset", "reset-database", "erase a development database"),
     ("keys", "key add NAME --role view|operate", "create another admin key"),
     ("keys", "key list, key revoke NAME", "list or revoke admin keys"),
@@ -81,7 +82,7 @@ _USAGES = (
 DATABASE_SUBCOMMANDS = {
     usage.split()[0]: f"cloudgrpc.servers.database.{module}"
     for module, usage, _ in _USAGES
-    if module in {"migrate", "rollback", "reset"}
+    if module in {"migrate", "rollback", "reverted", "reset"}
 }
 SUBCOMMANDS = {
     name: f"cloudgrpc.admin.commands.{module}"
@@ -270,7 +271,7 @@ Rotate a secret without downtime. Each step tells you what to run next:
 
 
 def build_database_parser(subcommand: str, common: argparse.ArgumentParser) -> argparse.ArgumentParser:
-    """Build the parser for a subcommand that opens the database directly, while no gateway is using it."""
+    """Build the parser for a subcommand that opens the database directly."""
     parser = argparse.ArgumentParser(
         prog=f"cloudgrpc admin {subcommand}", parents=[common], formatter_class=argparse.RawDescriptionHelpFormatter
     )
@@ -296,6 +297,13 @@ cloudgrpc upgrade --back instead."""
         parser.epilog = """examples:
   cloudgrpc admin rollback-database
   cloudgrpc admin rollback-database --data-dir /srv/drive --yes"""
+    elif subcommand == "mark-reverted":
+        parser.description = """Run this after you revert the server to a snapshot, before users can connect.
+Sync apps will upload their newer files again instead of deleting them, and
+everyone will be signed out. The gateway can be running or stopped."""
+        parser.epilog = """examples:
+  cloudgrpc admin mark-reverted
+  cloudgrpc admin mark-reverted --data-dir /srv/drive --yes"""
     else:
         parser.description = """Delete everything in the configured database: accounts, files, payments and
 nodes. This is intended for development and can't be undone. First stop all

@@ -192,6 +192,12 @@ class DriveMoving(Unavailable):
     hint = "You can still view files. Try again later to make changes."
 
 
+class DatabaseUnchecked(Unavailable):
+    code = "database_unchecked"
+    words = "The server has just started and is checking that its data is up to date."
+    hint = "Syncing will continue in a few minutes."
+
+
 class DatabaseUnavailable(Unavailable):
     code = "database_unavailable"
     words = "The database is unavailable: {reason}."
@@ -205,7 +211,8 @@ class DatabaseDamaged(DatabaseUnavailable):
     code = "database_damaged"
     words = "The database is damaged: {reason}."
     hint = (
-        "If you're the admin, stop the gateway, move the damaged database somewhere else and start the gateway again. "
+        "If you're the admin and use `serve` or the container, run `cloudgrpc serve --recover`. "
+        "Otherwise, stop the gateway, move the damaged database somewhere else and start the gateway again. "
         "Then restore the backup from the nodes: cloudgrpc admin backups --restore newest"
     )
     page_words = ("The server's database is damaged. The admin needs to restore it.",)

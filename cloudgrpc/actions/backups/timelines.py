@@ -79,6 +79,8 @@ class Timelines:
     ) -> None:
         # Set when a timeline was found, so that `run_once` replays it immediately.
         self.replay_wanted = asyncio.Event()
+        # The nodes whose log has been compared with the database since startup.
+        self.checked_ids: set[str] = set()
         self._db = database
         self._store = store
         self._nodes = nodes
@@ -112,7 +114,7 @@ class Timelines:
     async def wait_for_first_check(self) -> None:
         """Wait until the database has been checked against the nodes once, or the nodes have timed out.
 
-        Reads wait too, because a sync app that saw an older database would delete its newer files.
+        Reads wait too, because an older database may allow revoked access. Sync apps also wait for `ListingGuard`.
         """
         if not self._is_on:
             return
@@ -127,7 +129,7 @@ class Timelines:
         view = await self._nodes.view()
         self._probes = {node_id: probe for node_id, probe in self._probes.items() if not probe.done()}
         to_probe = [node for node in view.values() if node.is_online and node.node_id not in self._probes]
-        probes = {node.node_id: asyncio.create_task(self._probe(node)) for node in to_probe}
+        probes = {node.node_id: asyncio.create_task(self.probe(node)) for node in to_probe}
         self._probes |= probes
 
         waiting = set(probes.values() or self._probes.values())
@@ -148,7 +150,7 @@ class Timelines:
         online = [node for node in (await self._nodes.view()).values() if node.is_online]
         self._compared_ids &= {node.node_id for node in online}
         responses = await asyncio.gather(
-            *(self._probe(node) for node in online if node.node_id not in self._compared_ids)
+            *(self.probe(node) for node in online if node.node_id not in self._compared_ids)
         )
         last_name = (await self._db.read(change_log.get_state)).last_name
         has_changed = any(responses) or last_name < self._last_name or self._is_comparison_due
@@ -163,6 +165,7 @@ class Timelines:
         finding_count = self._finding_count
         found = await self._store.find(is_quick=True)
         await self.record(found)
+        self.checked_ids.update(found.answered)
         self._covered_count = max(self._covered_count, finding_count)
         return found
 
@@ -263,7 +266,7 @@ class Timelines:
             if any(self._unknown_ids.values()):
                 await self.replay(await self.compare())
 
-    async def _probe(self, node: NodeState) -> bool:
+    async def probe(self, node: NodeState) -> bool:
         """Check a node for a later generation or later segments. Return whether it responded."""
         try:
             own_serial = get_serial((await self._db.quick_read(change_log.get_state)).last_name)

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
+    from cloudgrpc.actions.backups.listing_guard import ListingGuard
     from cloudgrpc.actions.files.file_search import FileSearch
     from cloudgrpc.actions.webdav.resources import DavResources
     from cloudgrpc.api.http.streamed_response import BodyWriter
@@ -54,7 +55,15 @@ NAME_RESULTS_PER_PAGE = 25
 class AppSearch:
     """The search routes for the apps. `public_url` is the setting from [web]."""
 
-    def __init__(self, searching: FileSearch, resources: DavResources, methods: DavMethods, public_url: str) -> None:
+    def __init__(
+        self,
+        searching: FileSearch,
+        resources: DavResources,
+        methods: DavMethods,
+        listing_guard: ListingGuard,
+        public_url: str,
+    ) -> None:
+        self._listing_guard = listing_guard
         self._searching = searching
         self._resources = resources
         self._methods = methods
@@ -85,6 +94,9 @@ class AppSearch:
         return await self._respond(headers.build_dav_request(request, caller, tuple(filter(None, names)), mount), query)
 
     async def _respond(self, dav: DavRequest, query: SearchQuery) -> Response:
+        # Android deletes its offline copies of the photos that a search leaves out.
+        if dav.is_by_app and query.number is None:
+            await self._listing_guard.check()
         entry_ids = await self._find_ids(dav, query)
 
         async def write_body(write: BodyWriter) -> None:

@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 
     from starlette.requests import Request
 
+    from cloudgrpc.actions.backups.listing_guard import ListingGuard
     from cloudgrpc.actions.photos.previews import PreviewProvider
     from cloudgrpc.actions.transfers.checksums import ContentChecksums
     from cloudgrpc.actions.transfers.downloads import Downloads
@@ -78,8 +79,10 @@ class DavMethods:
         *,
         archives: ZipDownloadRoute,
         downloads: Downloads,
+        listing_guard: ListingGuard,
         public_url: str,
     ) -> None:
+        self._listing_guard = listing_guard
         self._archives = archives
         self._downloads = downloads
         self._previews = previews
@@ -172,15 +175,32 @@ class DavMethods:
                 response.headers.update(_id_header(dav, written))
         return response
 
+    async def _check_listing(self, request: Request, dav: DavRequest) -> None:
+        """Check that a sync app may list this path. Raises: DatabaseUnchecked.
+
+        Requests that are part of an upload are always allowed: the apps look up the file that they've sent, and Android
+        lists the folder that it has just created.
+        """
+        if self._listing_guard.is_open:
+            return
+        with suppress(Missing):
+            _, resource = await self._resources.find(dav, with_usage=False)
+            is_new = resource.entry is not None and resource.entry.created_at > self._listing_guard.started_at
+            if isinstance(resource.entry, File) or (is_new and headers.is_android(request)):
+                return
+        await self._listing_guard.check()
+
     async def propfind(self, request: Request, dav: DavRequest) -> Response:
         """Return an entry's properties and, for a folder at depth 1, the properties of its members.
 
         The response is streamed if it lists members or needs checksums to be computed, which can be slow.
 
-        Raises: DepthInfinite for a folder with infinite depth.
+        Raises: DepthInfinite for a folder with infinite depth; DatabaseUnchecked.
         """
         depth = headers.parse_depth(request, "0", "1", INFINITY)
         requested = bodies.parse_propfind(await read_xml_body(request))
+        if dav.is_by_app and depth != "0":
+            await self._check_listing(request, dav)
         has_usage = not properties.QUOTA.isdisjoint(requested.names)
         has_checksums = properties.CHECKSUMS in requested.names and not dav.is_by_app
         place, resource = await self._resources.find(dav, with_usage=has_usage, with_checksums=has_checksums)

@@ -94,6 +94,15 @@ def resume(operator: str, grace_us: int, *, force: bool) -> None:
         abandoned_timelines.start_expiry(grace_us, hold.backup_id)
 
 
+def mark_reverted() -> None:
+    """Protect a database that the admin has reverted, without waiting for a node to show what it lacks."""
+    disable_timeouts()
+    locked(Cluster.select()).get()
+    restoring.skip_lost_changes(DAY_US)
+    for table in (*UNLOGGED_CREDENTIALS, Countdown):
+        table.delete().execute()
+
+
 def replay(records: JournalRecords, unseen_after_at: int) -> None:
     """Apply a recorded timeline's revocations and payments. See `revocation_replay`.
 

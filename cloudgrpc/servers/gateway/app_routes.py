@@ -42,10 +42,11 @@ def with_webdav(
         components.photos.previews,
         archives=ZipDownloadRoute(calls, components.transfers.archives, components.transfers.downloads),
         downloads=components.transfers.downloads,
+        listing_guard=components.database.listing_guard,
         public_url=public_url,
     )
     chunking = ChunkedUploadRoutes(components.transfers.part_uploads, dav, public_url)
-    search = AppSearch(components.drive.search, resources, dav, public_url)
+    search = AppSearch(components.drive.search, resources, dav, components.database.listing_guard, public_url)
     routes = [
         *Login(components.users.device_sign_in, components.users.access_keys, public_url).routes(keys),
         *ServerInfo(config, components.users.site, components.drive.files, components.public_links.links).routes(keys),

@@ -33,6 +33,7 @@ from cloudgrpc.actions.backups.backups import Backups
 from cloudgrpc.actions.backups.cluster_choice import ClusterChoice
 from cloudgrpc.actions.backups.corruption_monitor import CorruptionMonitor
 from cloudgrpc.actions.backups.key_repair import LiveKeyRepair
+from cloudgrpc.actions.backups.listing_guard import ListingGuard
 from cloudgrpc.actions.backups.log_maintenance import LogMaintenance
 from cloudgrpc.actions.backups.log_shipping import LogShipper
 from cloudgrpc.actions.backups.node_backups import NodeBackups
@@ -691,6 +692,10 @@ class DatabaseComponents:
             self.timelines.run_once, lease=None, is_pausable=False, wanted=self.timelines.replay_wanted
         )
         registry.add({"timelines": check_timelines}, warnings=self.timelines.get_warnings, close=self.timelines.close)
+        self.listing_guard = ListingGuard(
+            database, self.timelines, nodes, gateway.cluster.is_local, has_change_log=bool(config.upkeep.backup_s)
+        )
+        registry.add(close=self.listing_guard.close)
         self.log_shipper = LogShipper(
             database,
             store,
