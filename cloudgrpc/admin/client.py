@@ -438,8 +438,9 @@ class AdminClient:
     def disconnect_forwarder(self) -> None:
         self._gateway.call(self._admin.DisconnectForwarder, pb.DisconnectForwarderRequest(admin_key=self._key))
 
-    def places(self) -> pb.GetPaymentPlacesResponse:
-        return self._gateway.call(self._admin.GetPaymentPlaces, pb.GetPaymentPlacesRequest(admin_key=self._key))
+    def places(self, check_number: str = "") -> pb.GetPaymentPlacesResponse:
+        request = pb.GetPaymentPlacesRequest(admin_key=self._key, check_number=check_number)
+        return self._gateway.call(self._admin.GetPaymentPlaces, request)
 
     def set_payment_numbers(self, places: list[pb.PaymentPlace]) -> pb.SetPaymentPlacesResponse:
         request = pb.SetPaymentPlacesRequest(admin_key=self._key, places=places)

@@ -16807,15 +16807,19 @@ class GetPaymentPlacesRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    CHECK_NUMBER_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
+    check_number: _builtins.str
+    """a number that the admin is about to save; optional"""
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
+        check_number: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "check_number", b"check_number"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16876,9 +16880,12 @@ class GetPaymentPlacesResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     PLACES_FIELD_NUMBER: _builtins.int
     HAS_ALERTS_FIELD_NUMBER: _builtins.int
+    LOOKS_MISTYPED_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     has_alerts: _builtins.bool
     """the gateway has an email address or webhook for reporting claims"""
+    looks_mistyped: _builtins.bool
+    """check_number looks like a mobile number with one digit too few or too many"""
     @_builtins.property
     def places(self) -> _containers.RepeatedCompositeFieldContainer[Global___PaymentPlace]: ...
     def __init__(
@@ -16887,10 +16894,11 @@ class GetPaymentPlacesResponse(_message.Message):
         success: _builtins.bool = ...,
         places: _abc.Iterable[Global___PaymentPlace] | None = ...,
         has_alerts: _builtins.bool = ...,
+        looks_mistyped: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["has_alerts", b"has_alerts", "places", b"places", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["has_alerts", b"has_alerts", "looks_mistyped", b"looks_mistyped", "places", b"places", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

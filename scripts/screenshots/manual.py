@@ -63,10 +63,11 @@ def set_up_shop(tab: ConsoleTab) -> Views:
     tab.page.goto("/admin/settings")
     tab.enter(admin_key(tab.cluster))
     tab.change("Prices")
-    tab.field("ID").first.wait_for()
-    for _ in range(tab.field("ID").count() - 1):
+    tab.field("Days").first.wait_for()
+    for _ in range(tab.field("Days").count()):
         tab.press("Remove")
-    _fill(tab, {"Name": "Monthly", "Storage (MB)": "10240", "Price (XAF)": PRICE, "Days": "30", "ID": "monthly"})
+    tab.press("Add")
+    _fill(tab, {"Name": "Monthly", "Storage (MB)": "10240", "Price (XAF)": PRICE, "Days": "30"})
     yield "prices", _find_dialog(tab)
     tab.answer("Save")
     tab.press("To confirm", "link")

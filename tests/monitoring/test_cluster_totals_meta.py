@@ -135,7 +135,8 @@ def test_payments_are_counted_by_status(database: Meta, alice: Caller) -> None:
         database.sql(
             "INSERT INTO payment (payment_id, account_id, email, tier_id, tier_name, mode, provider, phone, state,"
             " storage_bytes, price_xaf, amount_xaf, created_at) VALUES"
-            f" ('p{number}', '{alice.account_id}', 'a', 't{number}', 't', 'demo', 'mtn', '2', '{state}', 1, 500, 10, 1)"
+            f" ('p{number}', '{alice.account_id}', 'a', 't{number}', 't', 'production', 'mtn', '2',"
+            f" '{state}', 1, 500, 10, 1)"
         )
     counts = count(database)
     assert counts.payments == {"completed": 2, "failed": 1, "pending": 1}

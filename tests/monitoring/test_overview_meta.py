@@ -40,7 +40,7 @@ def pay(
     database.sql(
         "INSERT INTO payment (payment_id, account_id, email, tier_id, tier_name, mode, provider, phone, state,"
         " storage_bytes, price_xaf, amount_xaf, created_at, completed_at) VALUES"
-        f" ('{payment_id}', '{person.account_id}', '{person.email}', '{payment_id}', 't', 'demo', 'mtn', '2',"
+        f" ('{payment_id}', '{person.account_id}', '{person.email}', '{payment_id}', 't', 'production', 'mtn', '2',"
         f" '{state}', {GB}, 500, 10, {begun}, {completed or 'NULL'})"
     )
 

@@ -364,13 +364,49 @@ def test_fees_are_shown_with_cents_in_console_and_cli(make_cluster, console):
         paid = customer.buy("237670000001").payment_id
         shop.wait(lambda: customer.payment(paid).status == "completed")
 
-        assert "0.20 XAF" in admin(shop, "sales")
         expect(console(shop, "/payments").page.get_by_text("9.80 XAF").first).to_be_visible()
+        # The sales report leaves out sandbox payments.
+        with shop.transaction("rw") as cursor:
+            cursor.execute("UPDATE payment SET mode = 'production'")
+        assert "0.20 XAF" in admin(shop, "sales")
         tab = console(shop, "/sales", "phone", "fr")
         expect(tab.page.get_by_text("0,20 FCFA")).to_be_visible()
         _, file = tab.download(lambda: tab.press("Download as CSV"))
         (month,) = csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines(), delimiter=";")
         assert month["fees_xaf"] == "0,2"
+
+
+def test_seller_dialogs_read_local_prices_show_errors_and_question_short_numbers(make_cluster, console):
+    shop = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **IDLE)
+    before = {tier["tier_id"]: tier["price"] for tier in admin_json(shop, "price")}
+    tab = console(shop, "/settings", "phone")
+    tab.change("Prices")
+    tab.press("Add")
+    for label, text in {"Name": "Élève\t10", "Storage (MB)": "1024", "Price (XAF)": "2.000"}.items():
+        tab.field(label).last.fill(text)
+    tab.page.get_by_role("button", name="Remove").first.click()
+    del before["starter"]
+    expect(tab.field("Price (XAF)").last).to_have_value("2.000")
+    tab.press("Save")
+    expect(tab.page.locator("dialog .error")).to_be_in_viewport(ratio=1)
+    tab.field("Name").last.fill("Élève 10")
+    tab.answer("Save")
+    assert {tier["tier_id"]: tier["price"] for tier in admin_json(shop, "price")} == before | {"eleve-10": 2000}
+
+    tab = console(shop, "/claims", "phone", "fr")
+    tab.press("Add number")
+    fields = {"Name (for example, “M-Pesa till”)": "MoMo", "Number": "670 00 00 0", "Account holder": "Ndi"}
+    for label, text in fields.items():
+        tab.field(label).fill(text)
+    tab.press("Save number")
+    tab.sees("Is this number correct?")
+    tab.answer("Edit number")
+    expect(tab.page.locator("dialog .error")).to_contain_text("670 00 00 0")
+    assert admin_json(shop, "places") == []
+    tab.press("Save number")
+    tab.press("Save anyway")
+    expect(tab.page.get_by_text("MoMo · 670 00 00 0")).to_be_visible()
+    assert "missing or extra digit" in admin(shop, "places", "add", "Orange", "69000000", "--holder", "Ndi", "--yes")
 
 
 def test_changing_country_suggests_its_currency_and_customers_see_no_other(make_cluster, console, visit):
@@ -386,7 +422,7 @@ def test_changing_country_suggests_its_currency_and_customers_see_no_other(make_
     tab.sees("Nothing is for sale. Set your prices.")
     tab.change("Prices")
     tab.press("Add")
-    tab.answer("Save", {"Name": "Mois", "Storage (MB)": "1024", "Price (XOF)": "1500", "ID": "mois"})
+    tab.answer("Save", {"Name": "Mois", "Storage (MB)": "1024", "Price (XOF)": "1500"})
     tab.sees("Mois · 1 GB · forever · 1,500 XOF")
 
     user = shop.enroll("awa@example.sn")

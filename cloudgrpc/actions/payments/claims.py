@@ -145,6 +145,10 @@ class PaymentClaims:
     async def places(self) -> Sequence[PaymentNumber]:
         return await self._db.read(payment_numbers.get_current)
 
+    async def looks_mistyped(self, number: str) -> bool:
+        settings = await self._db.read(site.get_current, self._configured_site)
+        return phone.looks_mistyped(number, settings.country)
+
     async def set_payment_numbers(self, operator: AdminIdentity, numbers: Sequence[PaymentNumber]) -> None:
         """Replace all payment numbers. Raises: InvalidField."""
         check_places(numbers)

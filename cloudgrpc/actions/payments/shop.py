@@ -156,4 +156,4 @@ class Shop:
         await self._save_changes()
 
     async def report(self) -> shop_report.ShopReport:
-        return await self._db.read(shop_report.build, self._payments.mode, self._promise.new_account_bytes)
+        return await self._db.read(shop_report.build, self._promise.new_account_bytes)

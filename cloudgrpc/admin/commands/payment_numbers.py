@@ -59,6 +59,8 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
     new = pb.PaymentPlace(name=args.place, number=args.number, holder=args.holder, instruction=args.instruction)
+    if client.places(check_number=args.number).looks_mistyped:
+        common.print_status(f"{args.number} looks like a mobile number with a missing or extra digit. Please check it.")
     if common.confirm_unless_yes(args, [], f"Let customers send money to {format_payment_number(new)}?"):
         others = [number for number in client.places().places if not _has_name(number, args.place)]
         client.set_payment_numbers([*others, new])

@@ -73,6 +73,30 @@ def format_international(typed: str, country: str) -> str:
     return phonenumbers.format_number(number, phonenumbers.PhoneNumberFormat.INTERNATIONAL) if number else ""
 
 
+def looks_mistyped(typed: str, country: str) -> bool:
+    """Return whether this looks like a mobile number with one digit too few or too many.
+
+    This is only a reason to ask, because a till or bank account number can look like that too.
+    """
+    digits = SEPARATORS.sub("", clean_number(typed)) if len(typed) <= MAX_LENGTH else ""
+    if not re.fullmatch(r"\+?[0-9]+", digits) or _is_mobile(digits, country):
+        return False
+    if digits.startswith("+"):
+        return _parse(digits, country) is None
+    splits = [(digits[:index], digits[index:]) for index in range(len(digits) + 1)]
+    longer = [f"{start}{digit}{end}" for start, end in splits for digit in range(10)]
+    shorter = [start + end[1:] for start, end in splits]
+    return any(_is_mobile(candidate, country) for candidate in (*shorter, *longer))
+
+
+def _is_mobile(typed: str, country: str) -> bool:
+    try:
+        normalise(typed, country)
+    except PhoneWrong:
+        return False
+    return True
+
+
 def _parse(typed: str, country: str) -> PhoneNumber | None:
     """Parse a number, or return None if it's invalid. `country` applies if there's no country code."""
     import phonenumbers

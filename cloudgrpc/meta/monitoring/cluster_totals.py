@@ -13,7 +13,7 @@ from cloudgrpc.core.replication.placement import wanted_copies
 from cloudgrpc.core.replication.pool import PoolUsage
 from cloudgrpc.core.replication.tally import compute_redundancy, total
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment
 from cloudgrpc.meta.replication import spread, tallies
 
 
@@ -101,5 +101,6 @@ def _payment_totals() -> tuple[dict[str, int], dict[str, int]]:
 
 @prepared.rows(tuple[str, str, int, prepared.Sum])
 def _payments_by_state_and_currency() -> Any:
-    query = Payment.select(Payment.state, Payment.currency, fn.COUNT(Payment.payment_id), fn.SUM(Payment.amount_xaf))
+    real_amount = fn.SUM(Payment.amount_xaf).filter(IS_REAL_MONEY)
+    query = Payment.select(Payment.state, Payment.currency, fn.COUNT(Payment.payment_id), real_amount)
     return query.group_by(Payment.state, Payment.currency)

@@ -18,7 +18,7 @@ from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.nodes.node_admin import count_stuck_copies, estimate_copies
-from cloudgrpc.meta.payments.models import Payment, Voucher
+from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment, Voucher
 from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.text.collation import sort_key
 
@@ -149,6 +149,6 @@ def _count_payments_since(moment: int) -> dict[str, int]:
 
 
 def _revenue_since(moment: int) -> dict[str, int]:
-    completed = (Payment.state == PaymentState.COMPLETED) & (Payment.completed_at >= moment)
+    completed = (Payment.state == PaymentState.COMPLETED) & (Payment.completed_at >= moment) & IS_REAL_MONEY
     query = Payment.select(Payment.currency, fn.SUM(Payment.amount_xaf)).where(completed).group_by(Payment.currency)
     return {currency: int(amount) for currency, amount in rows(query)}

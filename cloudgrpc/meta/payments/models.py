@@ -12,6 +12,7 @@ from peewee import (
 )
 
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
+from cloudgrpc.core.payments.offers import REAL_MODES
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.models import Table
 
@@ -103,6 +104,10 @@ class Payment(Table):
     class Meta:
         # The unique index on open payments is in the migration, because peewee can't define partial indexes here.
         indexes = ((("account_id", "request_id"), True), (("account_id", "created_at", "payment_id"), False))
+
+
+# The payments that can count as revenue. Those made in Campay's sandbox and demo modes are only tests.
+IS_REAL_MONEY = Payment.mode.in_(REAL_MODES)
 
 
 class LastClaim(Table):

@@ -12,7 +12,7 @@ from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.payments.models import JoinedRequest, Payment, TransactionAlias
+from cloudgrpc.meta.payments.models import IS_REAL_MONEY, JoinedRequest, Payment, TransactionAlias
 
 DAY_US = 86_400_000_000
 
@@ -114,12 +114,13 @@ def get_page(
 def calculate_totals(wanted: PaymentListFilter, currency: str) -> PaymentTotals:
     """Calculate totals for the payments that match a filter.
 
-    Revenue and sold storage exclude refunded payments. Amounts only include payments in `currency`.
+    Revenue and sold storage exclude refunded payments. Amounts only include payments in `currency`. Test payments
+    are left out of every amount except `by_mode`.
     """
     condition = wanted.condition()
     is_in_currency = Payment.currency == currency
     is_paid = Payment.completed_at.is_null(False)
-    amount_in_currency = Case(None, [(is_in_currency, Payment.amount_xaf)], 0)
+    amount_in_currency = Case(None, [(is_in_currency & IS_REAL_MONEY, Payment.amount_xaf)], 0)
     by_state = rows(
         Payment.select(Payment.state, fn.COUNT(Payment.payment_id), fn.SUM(amount_in_currency), fn.SUM(_SOLD_BYTES))
         .where(condition)
@@ -128,10 +129,11 @@ def calculate_totals(wanted: PaymentListFilter, currency: str) -> PaymentTotals:
     counts = {state: count for state, count, _, _ in by_state}
     money = {state: int(amount) for state, _, amount, _ in by_state}
     sizes = {state: int(size) for state, _, _, size in by_state}
-    # The mode is "sandbox", "demo", "production", "voucher" or "transfer". Only the last three are real money.
     paid = Payment.select(Payment.mode, fn.SUM(Payment.amount_xaf), fn.SUM(Payment.fee_cents)).group_by(Payment.mode)
     by_mode = rows(paid.where(condition & is_paid & is_in_currency))
-    others = rows(Payment.select(Payment.currency).where(condition & is_paid & ~is_in_currency).distinct())
+    others = rows(
+        Payment.select(Payment.currency).where(condition & is_paid & IS_REAL_MONEY & ~is_in_currency).distinct()
+    )
     return PaymentTotals(
         currency=currency,
         other_currencies=sorted(code for (code,) in others),
@@ -144,7 +146,7 @@ def calculate_totals(wanted: PaymentListFilter, currency: str) -> PaymentTotals:
         revenue_xaf=money.get(PaymentState.COMPLETED, 0),
         refunded_xaf=money.get(PaymentState.REFUNDED, 0),
         sold_bytes=sizes.get(PaymentState.COMPLETED, 0),
-        days=_daily_totals(condition & is_in_currency),
+        days=_daily_totals(condition & is_in_currency & IS_REAL_MONEY),
     )
 
 

@@ -9,12 +9,11 @@ from typing import Any
 from peewee import fn
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.payments.offers import REAL_MODES
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.payments.models import Payment, Plan
+from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment, Plan
 
 EXPIRING_SOON_US = 14 * DAY_US
 
@@ -51,12 +50,7 @@ class ShopReport:
     paying: AccountGroupTotals
 
 
-def build(mode: str, free_bytes: int) -> ShopReport:
-    """Build the shop report.
-
-    `mode` is the Campay account's mode. Payments in that mode are counted along with real ones, so that a test setup
-    has something to show.
-    """
+def build(free_bytes: int) -> ShopReport:
     current_time = now()
     is_free = overcommit.is_free(free_bytes)
     expiring = Plan.select(Account.email, Plan.storage_bytes, Plan.until_at).join(Account)
@@ -64,7 +58,7 @@ def build(mode: str, free_bytes: int) -> ShopReport:
         Plan.until_at
     )
     return ShopReport(
-        _monthly_totals(mode),
+        _monthly_totals(),
         rows(expiring.limit(MAX_EXPIRING_PLANS)),
         *_count_renewals(current_time),
         _sum_accounts(is_free),
@@ -72,18 +66,17 @@ def build(mode: str, free_bytes: int) -> ShopReport:
     )
 
 
-def _monthly_totals(mode: str) -> dict[tuple[str, str], Counter[str]]:
+def _monthly_totals() -> dict[tuple[str, str], Counter[str]]:
     """Total the revenue, payments, fees and refunds by UTC month and currency, e.g. ("2026-03", "KES").
 
-    Payments in `mode` are counted along with real ones. A refunded payment stays in its original month's revenue, and
-    the refund counts in the month it was made.
+    A refunded payment stays in its original month's revenue, and the refund counts in the month it was made.
     """
     months: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
     for column, name in ((Payment.completed_at, "revenue_xaf"), (Payment.refunded_at, "refunded_xaf")):
         day = column / DAY_US * DAY_US
         sums = fn.SUM(Payment.amount_xaf), fn.COUNT(Payment.payment_id), fn.SUM(Payment.fee_cents)
         query = Payment.select(day, Payment.currency, *sums).group_by(day, Payment.currency)
-        query = query.where(column.is_null(False), Payment.mode.in_([*REAL_MODES, mode]))
+        query = query.where(column.is_null(False), IS_REAL_MONEY)
         # Redeeming a gift or a free voucher has no amount and isn't a sale.
         query = query.where(Payment.amount_xaf > 0)
         for day_at, currency, amount, count, fees in rows(query):

@@ -483,7 +483,10 @@ def test_admin_payment_list_is_paginated_filtered_and_totalled(buying: SandboxCu
             break
     assert [payment.state for payment in listed] == ["refunded", "failed", "completed"]
     totals = buying.shop.run(desk.get_totals(everything))
-    assert (totals.revenue_xaf, totals.refunded_xaf, totals.sold_bytes) == (10, 10, TIER_BYTES)
+    assert (totals.revenue_xaf, totals.refunded_xaf, totals.sold_bytes) == (0, 0, TIER_BYTES)
+    buying.database.sql("UPDATE payment SET mode = 'production'")
+    totals = buying.shop.run(desk.get_totals(everything))
+    assert (totals.revenue_xaf, totals.refunded_xaf) == (10, 10)
     assert totals.by_state == {"completed": 1, "failed": 1, "refunded": 1}
     assert list(totals.days.values()) == [(10, 1)]
     bob_filter = parse_filter("", bob.email.upper(), "", "")

@@ -188,6 +188,9 @@ def test_released_rpcs_return_payment_amount_totals_and_list(shop: AnyCluster, a
     assert {field.number: value for field, value in paid.ListFields()}.items() >= {(5, 10), (6, 10)}
     shop.wait(lambda: read_state(shop, paid.payment_id) == "completed")
     waiting = alice.buy(STAYS_PENDING)
+    # Sandbox payments aren't revenue.
+    with shop.transaction("rw") as cursor:
+        cursor.execute(f"UPDATE payment SET mode = 'production' WHERE payment_id = '{paid.payment_id}'")
     after = shop.admin.GetPaymentStats(pb.PaymentStatsRequest(admin_key=key))
     released_totals = [field.name for field in after.DESCRIPTOR.fields if 2 <= field.number <= 7]
     increases = [getattr(after, name) - getattr(before, name) for name in released_totals]

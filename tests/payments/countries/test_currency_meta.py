@@ -23,13 +23,25 @@ IN_SHILLINGS = replace(MONTH, price_xaf=100, amount_xaf=100, currency="KES")
 TIER = {"tier_id": "month", "name": "Month", "storage_mb": 10, "price_xaf": 100}
 
 
+@pytest.mark.parametrize("mode", ["sandbox", "demo"])
+def test_totals_leave_out_test_payments(database, alice, mode):
+    buy(database, alice)
+    database.sql(f"UPDATE payment SET mode = '{mode}', amount_xaf = 10")
+    buy(database, alice)
+    assert database.read(cluster_totals.count, 1).revenue == {"XAF": 500}
+    assert database.read(overview.overview).revenue_today == {"XAF": 500}
+    assert [month["revenue_xaf"] for month in database.read(shop_report.build, 0).months.values()] == [500]
+    totals = database.read(payment_lists.calculate_totals, payment_lists.PaymentListFilter(), "XAF")
+    assert (totals.revenue_xaf, list(totals.days.values()), totals.by_state) == (500, [(500, 1)], {"completed": 2})
+
+
 def test_totals_keep_currencies_separate(database, alice):
     buy(database, alice)
     buy(database, alice, IN_SHILLINGS)
     both = {"XAF": 500, "KES": 100}
     assert database.read(cluster_totals.count, 1).revenue == both
     assert database.read(overview.overview).revenue_today == both
-    months = database.read(shop_report.build, "production", 0).months
+    months = database.read(shop_report.build, 0).months
     assert {currency: sums["revenue_xaf"] for (_, currency), sums in months.items()} == both
     totals = database.read(payment_lists.calculate_totals, payment_lists.PaymentListFilter(), "KES")
     assert (totals.revenue_xaf, totals.by_mode, totals.other_currencies) == (100, {"production": (100, 0)}, ["XAF"])

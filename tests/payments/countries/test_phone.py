@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cloudgrpc.config import Payments
-from cloudgrpc.core.payments.phone import check_network, get_network, mask, normalise, parse_prefix
+from cloudgrpc.core.payments.phone import check_network, get_network, looks_mistyped, mask, normalise, parse_prefix
 from cloudgrpc.errors import OperatorWrong, PhoneWrong
 
 pytestmark = pytest.mark.quick
@@ -110,3 +110,15 @@ def test_prefix_range_with_mismatched_bounds_is_rejected(told: str) -> None:
         return
     with pytest.raises(ValueError, match=told):
         parse_prefix(told)
+
+
+@pytest.mark.parametrize(
+    ("country", "mistyped", "plausible"),
+    [
+        ("CM", ["670 00 00 0", "70000001", "6700000011", "23767000000", "+23767000000"], ["670000001", "123456", ""]),
+        ("KE", ["0712 000 90", "07120009000"], ["0712000900", "5123456", "+237670000001", "Paybill 247247"]),
+        ("SN", ["77 123 45 6"], ["77 123 45 67", "10005 00001 12345678901 23"]),
+    ],
+)
+def test_payment_number_looks_mistyped_if_one_digit_from_mobile_number(country, mistyped, plausible):
+    assert [number for number in mistyped + plausible if looks_mistyped(number, country)] == mistyped

@@ -74,7 +74,7 @@ def test_redeemed_gift_counts_as_one_sale(database, family):
     child, parent = family
     buy_gift(database, child)
     redeem(database, parent)
-    months = database.read(shop_report.build, "production", 100).months.values()
+    months = database.read(shop_report.build, 100).months.values()
     assert [(month["payments"], month["revenue_xaf"]) for month in months] == [(1, 500)]
 
 

@@ -48,10 +48,13 @@ class AdminClaims:
         return pb.RefusePaymentResponse(success=True, payment=views.admin_record(payment))
 
     async def GetPaymentPlaces(
-        self, _request: pb.GetPaymentPlacesRequest, _admin: AdminIdentity
+        self, request: pb.GetPaymentPlacesRequest, _admin: AdminIdentity
     ) -> pb.GetPaymentPlacesResponse:
         numbers = map(views.payment_number, await self.claims.places())
-        return pb.GetPaymentPlacesResponse(success=True, places=numbers, has_alerts=self.has_alerts)
+        looks_mistyped = await self.claims.looks_mistyped(request.check_number)
+        return pb.GetPaymentPlacesResponse(
+            success=True, places=numbers, has_alerts=self.has_alerts, looks_mistyped=looks_mistyped
+        )
 
     async def SetPaymentPlaces(
         self, request: pb.SetPaymentPlacesRequest, operator: AdminIdentity

@@ -10,6 +10,7 @@ from cloudgrpc.actions.payments.payment_admin import MAX_PAGE_SIZE, parse_filter
 from cloudgrpc.api.grpc.services import payment_serializers as views
 from cloudgrpc.config import SITE_RULES
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
+from cloudgrpc.core.payments.offers import REAL_MODES
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.units import format_day, format_size
 from cloudgrpc.errors import InvalidField
@@ -142,7 +143,7 @@ def _totals_response(totals: PaymentTotals, mode: str) -> pb.PaymentTotalsRespon
     """
     finished = sum(totals.by_state.get(state, 0) for state in FINISHED_STATES)
     paid_xaf, fees_cents = totals.by_mode.get(mode, (0, 0))
-    fees = sum(cents for _, cents in totals.by_mode.values()) / 100
+    fees = sum(cents for paid_mode, (_, cents) in totals.by_mode.items() if paid_mode in {*REAL_MODES, mode}) / 100
     collected = (paid_xaf * 100 - fees_cents) / 100
     return pb.PaymentTotalsResponse(
         currency=totals.currency,

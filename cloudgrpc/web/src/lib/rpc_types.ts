@@ -2564,12 +2564,15 @@ export interface DisconnectForwarderResponse {
   success?: boolean;
 }
 
-export type GetPaymentPlacesRequest = object;
+export interface GetPaymentPlacesRequest {
+  checkNumber?: string;
+}
 
 export interface GetPaymentPlacesResponse {
   success?: boolean;
   places?: PaymentPlace[];
   hasAlerts?: boolean;
+  looksMistyped?: boolean;
 }
 
 export interface SetPaymentPlacesRequest {

@@ -1,6 +1,6 @@
 /** Dialogs and buttons that confirm a change, apply it and report the result. */
 import type { ComponentChildren, JSX } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { isError } from "../../lib/api.ts";
 import { t } from "../../lib/language.ts";
 import { openDialog, toast } from "../../ui/dialogs.tsx";
@@ -90,7 +90,12 @@ export function showInfoDialog(title: string, content: ComponentChildren): void 
 }
 
 export function ErrorMessage({ error }: { error: unknown }): JSX.Element | null {
-  return error ? <p class="error" role="alert">{errorText(error)}</p> : null;
+  const message = useRef<HTMLParagraphElement>(null);
+  // In a long dialog, the message would appear below the visible part.
+  useLayoutEffect(() => {
+    if (message.current?.closest("dialog")) message.current.scrollIntoView({ block: "center" });
+  }, [error]);
+  return error ? <p ref={message} class="error" role="alert">{errorText(error)}</p> : null;
 }
 
 const ROLES = ["view", "operate", "own"] as const;

@@ -119,7 +119,7 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
         <p class="note">
           {t(
             totals.mode
-              ? "Campay payments are in test mode ({mode})."
+              ? "Campay payments are in test mode ({mode}), so they don't count as revenue."
               : "Customers can't buy storage. Add a payment number under “To confirm”, or set up Campay.",
             { mode: totals.mode },
           )}

@@ -1,7 +1,9 @@
 /** The admin's payment numbers, which customers send money to. Changing them requires the gateway's own key. */
 import type { JSX } from "preact";
+import { ApiError } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import type { PaymentPlace } from "../../../lib/rpc_types.ts";
+import { confirmAction as askQuestion } from "../../../ui/dialogs.tsx";
 import { call, currentAdmin } from "../../lib/api.ts";
 import { useLive } from "../../lib/live_updates.ts";
 import { Field } from "../../ui/fields.tsx";
@@ -76,11 +78,22 @@ function editNumber(old?: PaymentPlace): void {
       </>
     ),
     button: t("Save number"),
-    submit: (entered) =>
-      updateNumbers((places) =>
+    submit: async (entered) => {
+      if (entered.number !== old?.number) await checkNumber(entered.number);
+      await updateNumbers((places) =>
         old ? places.map((each) => each.placeId === old.placeId ? entered : each) : [...places, entered]
-      ),
+      );
+    },
   });
+}
+
+/** Ask about a number that looks mistyped, and throw if the admin wants to correct it. */
+async function checkNumber(number: string): Promise<void> {
+  const { looksMistyped } = await call("GetPaymentPlaces", { checkNumber: number });
+  if (!looksMistyped) return;
+  const text = t("{number} looks like a mobile number with a missing or extra digit.", { number });
+  const question = { title: t("Is this number correct?"), text, button: t("Save anyway"), back: t("Edit number") };
+  if (!await askQuestion(question)) throw new ApiError("number_mistyped", text);
 }
 
 function removeNumber(place: PaymentPlace): void {

@@ -1,10 +1,8 @@
 /** The settings page: who can sign up, how the site is presented, and prices. */
 import type { ComponentChildren, JSX } from "preact";
-import { useState } from "preact/hooks";
 import { ApiError } from "../../../lib/api.ts";
-import { currencyName } from "../../../lib/format.ts";
 import { language, type Message, msg, t, translate } from "../../../lib/language.ts";
-import type { SiteResponse, SiteSettings, TierSetting } from "../../../lib/rpc_types.ts";
+import type { SiteResponse, SiteSettings } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
 import { useLive } from "../../lib/live_updates.ts";
 import { formatTier } from "../../lib/texts.ts";
@@ -13,6 +11,7 @@ import { Item, Live, Section } from "../../ui/parts.tsx";
 import { CustomTextFields, readCustomTexts } from "../../ui/custom_texts.tsx";
 import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
 import { countryName, RegionFields } from "./region.tsx";
+import { TierFields } from "./tier_fields.tsx";
 
 const MAX_LOGO_BYTES = 128 << 10;
 const RULES: Record<string, Message> = {
@@ -283,55 +282,4 @@ async function readLogo(file: Blob): Promise<SiteSettings> {
   return {
     logo: btoa(Array.from(new Uint8Array(await file.arrayBuffer()), (byte) => String.fromCharCode(byte)).join("")),
   };
-}
-
-function TierFields({ first, currency }: { first: TierSetting[]; currency: string | undefined }): JSX.Element {
-  const [tiers, setTiers] = useState(first.map(({ days, ...tier }): TierSetting => days ? { ...tier, days } : tier));
-  // Numbers are kept as strings, exactly as typed, which protobuf's JSON format accepts.
-  const bound = (at: number, name: keyof TierSetting) => ({
-    value: tiers[at][name] ?? "",
-    onInput: ({ currentTarget: { value } }: { currentTarget: HTMLInputElement }) =>
-      setTiers((last) => last.map((tier, place) => place === at ? { ...tier, [name]: value } : tier)),
-  });
-  return (
-    <>
-      <input
-        type="hidden"
-        name="tiers"
-        value={JSON.stringify(tiers.map((tier) => ({ ...tier, priceXaf: tier.price, days: tier.days || 0 })))}
-      />
-      {tiers.map((_, at) => (
-        <fieldset key={at} class="tier-fields">
-          <Field label={t("Name")} required {...bound(at, "name")} />
-          <Field label={t("Storage (MB)")} type="number" min="1" required {...bound(at, "storageMb")} />
-          <Field
-            label={t("Price ({currency})", { currency: currencyName(currency) })}
-            type="number"
-            min="1"
-            required
-            {...bound(at, "price")}
-          />
-          <Field
-            label={t("Days")}
-            type="number"
-            min="0"
-            max="3660"
-            placeholder={t("forever")}
-            {...bound(at, "days")}
-          />
-          <Field label={t("ID")} required {...bound(at, "tierId")} />
-          <Field label={t("Description")} {...bound(at, "description")} />
-          <ActionButton
-            class="plain"
-            name={t("Remove")}
-            run={() => setTiers(tiers.filter((_, place) => place !== at))}
-          />
-        </fieldset>
-      ))}
-      <p class="hint">
-        {t("Customers see 30 days as a month and 365 days as a year. Existing purchases won't change.")}
-      </p>
-      <ActionButton name={t("Add")} run={() => setTiers([...tiers, {}])} />
-    </>
-  );
 }
