@@ -376,6 +376,10 @@ class AdminClient:
     def claims(self) -> list[pb.PaymentClaim]:
         return list(self._gateway.call(self._admin.ListClaims, pb.ListClaimsRequest(admin_key=self._key)).claims)
 
+    def unclaimed_orders(self) -> list[pb.PaymentClaim]:
+        reply = self._gateway.call(self._admin.ListClaims, pb.ListClaimsRequest(admin_key=self._key))
+        return list(reply.unclaimed_orders)
+
     def confirm_payment(
         self, payment_id: str, transaction_id: str, amount: int, difference: str, claimed_id: str | None = None
     ) -> pb.PaymentRecord:
@@ -407,6 +411,9 @@ class AdminClient:
             transaction_id=transaction_id,
         )
         return self._gateway.call(self._admin.RefusePayment, request).payment
+
+    def confirm_balance(self, sms_id: str) -> None:
+        self._gateway.call(self._admin.ConfirmBalance, pb.ConfirmBalanceRequest(admin_key=self._key, sms_id=sms_id))
 
     def keep_payment(self, payment_id: str) -> None:
         self._gateway.call(self._admin.KeepPayment, pb.KeepPaymentRequest(admin_key=self._key, payment_id=payment_id))

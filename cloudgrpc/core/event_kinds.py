@@ -484,6 +484,10 @@ class SmsLayoutRemoved(ClusterEvent):
     code = "forwarder.layout_removed"
     words = "a learned payment SMS format from {sender} was removed"
     sender: str
+class BalanceConfirmed(ClusterEvent):
+    code = "forwarder.balance_confirmed"
+    words = "the balance reported by {sender} was confirmed"
+    sender: str
 class TransactionExcluded(ClusterEvent):
     code = "transactions.excluded"
     words = "transaction {reference} was marked as not for storage"

@@ -131,7 +131,7 @@ class ReferenceTaken(Exists):
 class TransactionUsed(Exists):
     code = "transaction_used"
     words = "Transaction {transaction_id} has already been used."
-    hint = "Check the transaction ID. Each transaction can only be used once."
+    hint = "Check the transaction ID. If it's correct and you didn't get your storage, contact the admin."
     transaction_id: str
 
 

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: f26df82c2fca1d4a9f59bc0254d36f21f066b6ef360ea40abef5119b1ae15cb7
+# sha256 of the proto: 1f9c53f621db5efa2b370a6fa9b1442c698cfb4237a02b8570516fe3fb74110d

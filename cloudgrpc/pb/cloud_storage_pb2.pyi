@@ -9575,6 +9575,7 @@ class StoragePlan(_message.Message):
     PHONE_NUMBER_FIELD_NUMBER: _builtins.int
     IS_EXTENDED_FIELD_NUMBER: _builtins.int
     PLACE_NAME_FIELD_NUMBER: _builtins.int
+    PAYER_NUMBER_FIELD_NUMBER: _builtins.int
     storage_bytes: _builtins.int
     """the plan's current share of the quota"""
     until: _builtins.str
@@ -9592,6 +9593,8 @@ class StoragePlan(_message.Message):
     """the period has expired, but the storage is kept while a claimed renewal is waiting for the admin"""
     place_name: _builtins.str
     """name of the payment number used, if the last purchase was a transfer; it may no longer exist"""
+    payer_number: _builtins.str
+    """the phone number given with that transfer's order, or "" """
     def __init__(
         self,
         *,
@@ -9605,10 +9608,11 @@ class StoragePlan(_message.Message):
         phone_number: _builtins.str = ...,
         is_extended: _builtins.bool = ...,
         place_name: _builtins.str = ...,
+        payer_number: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["ended_at", b"ended_at", "is_ending", b"is_ending", "is_extended", b"is_extended", "phone_number", b"phone_number", "place_name", b"place_name", "provider", b"provider", "quantity", b"quantity", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ended_at", b"ended_at", "is_ending", b"is_ending", "is_extended", b"is_extended", "payer_number", b"payer_number", "phone_number", b"phone_number", "place_name", b"place_name", "provider", b"provider", "quantity", b"quantity", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10199,7 +10203,7 @@ class InitiatePaymentRequest(_message.Message):
     quantity: _builtins.int
     """multiplies the storage and price, but not the duration; at most 100; 0 means 1"""
     place_id: _builtins.str
-    """ID of the payment number for a transfer, which needs no phone_number and stays pending until ClaimPayment"""
+    """ID of the payment number for a transfer, whose phone_number is optional; it stays pending until claimed or confirmed"""
     is_gift: _builtins.bool
     """buy a voucher instead of adding storage; see IssueGiftVoucher"""
     currency: _builtins.str
@@ -15939,6 +15943,8 @@ class IncomingTransaction(_message.Message):
     PAYMENT_ID_FIELD_NUMBER: _builtins.int
     EMAIL_FIELD_NUMBER: _builtins.int
     BALANCE_GAP_FIELD_NUMBER: _builtins.int
+    IS_BEFORE_FIRST_BALANCE_FIELD_NUMBER: _builtins.int
+    DISPUTED_BY_FIELD_NUMBER: _builtins.int
     transaction_id: _builtins.str
     amount: _builtins.str
     """a decimal number such as "15.15"; "" if unclear"""
@@ -15955,17 +15961,21 @@ class IncomingTransaction(_message.Message):
     hold: _builtins.str
     """Why the transaction isn't confirmed automatically: "unknown_layout", "balance", "refused", "payment_cap",
     "daily_cap", "reversal" (one of this amount couldn't be matched), "returned" (the admin may have sent it back),
-    "excluded" (not for storage) or "".
+    "excluded" (not for storage) or "". If there are several reasons, this is the most serious.
     """
     is_reversed: _builtins.bool
     alarm: _builtins.str
-    """"reversed", "missing" or "" """
+    """"reversed", "missing", "disputed" or "" """
     payment_id: _builtins.str
     """the payment that used this transaction"""
     email: _builtins.str
     """email address of that payment's customer"""
     balance_gap: _builtins.str
     """with the hold "balance": the unexplained change in the balance, such as "-1554"; "" if unknown"""
+    is_before_first_balance: _builtins.bool
+    """there's no trusted balance yet to check this SMS against"""
+    disputed_by: _builtins.str
+    """with the alarm "disputed": email address of the customer who later claimed the ID"""
     def __init__(
         self,
         *,
@@ -15982,10 +15992,12 @@ class IncomingTransaction(_message.Message):
         payment_id: _builtins.str = ...,
         email: _builtins.str = ...,
         balance_gap: _builtins.str = ...,
+        is_before_first_balance: _builtins.bool = ...,
+        disputed_by: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["alarm", b"alarm", "amount", b"amount", "balance_gap", b"balance_gap", "currency", b"currency", "email", b"email", "hold", b"hold", "is_reversed", b"is_reversed", "occurred_at", b"occurred_at", "payer", b"payer", "payment_id", b"payment_id", "sender", b"sender", "source", b"source", "transaction_id", b"transaction_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["alarm", b"alarm", "amount", b"amount", "balance_gap", b"balance_gap", "currency", b"currency", "disputed_by", b"disputed_by", "email", b"email", "hold", b"hold", "is_before_first_balance", b"is_before_first_balance", "is_reversed", b"is_reversed", "occurred_at", b"occurred_at", "payer", b"payer", "payment_id", b"payment_id", "sender", b"sender", "source", b"source", "transaction_id", b"transaction_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16084,6 +16096,7 @@ class ListTransactionsResponse(_message.Message):
     ALARMS_FIELD_NUMBER: _builtins.int
     UNCHECKED_FIELD_NUMBER: _builtins.int
     UNCHECKED_COUNT_FIELD_NUMBER: _builtins.int
+    UNCONFIRMED_BALANCES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     has_more: _builtins.bool
     """more unused transactions match the search"""
@@ -16100,6 +16113,10 @@ class ListTransactionsResponse(_message.Message):
     def unchecked(self) -> _containers.RepeatedCompositeFieldContainer[Global___IncomingTransaction]:
         """the oldest used transactions whose only evidence is a forwarded SMS, from the last 35 days"""
 
+    @_builtins.property
+    def unconfirmed_balances(self) -> _containers.RepeatedCompositeFieldContainer[Global___UnconfirmedBalance]:
+        """empty for the view role, because the balance is a secret"""
+
     def __init__(
         self,
         *,
@@ -16109,14 +16126,97 @@ class ListTransactionsResponse(_message.Message):
         alarms: _abc.Iterable[Global___IncomingTransaction] | None = ...,
         unchecked: _abc.Iterable[Global___IncomingTransaction] | None = ...,
         unchecked_count: _builtins.int = ...,
+        unconfirmed_balances: _abc.Iterable[Global___UnconfirmedBalance] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["alarms", b"alarms", "has_more", b"has_more", "success", b"success", "transactions", b"transactions", "unchecked", b"unchecked", "unchecked_count", b"unchecked_count"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["alarms", b"alarms", "has_more", b"has_more", "success", b"success", "transactions", b"transactions", "unchecked", b"unchecked", "unchecked_count", b"unchecked_count", "unconfirmed_balances", b"unconfirmed_balances"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ListTransactionsResponse: _TypeAlias = ListTransactionsResponse  # noqa: Y015
+
+@_typing.final
+class UnconfirmedBalance(_message.Message):
+    """A debit whose SMS omits a fee that is too large to accept without asking. The amounts are decimal numbers."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SMS_ID_FIELD_NUMBER: _builtins.int
+    SENDER_FIELD_NUMBER: _builtins.int
+    SENT_AT_FIELD_NUMBER: _builtins.int
+    AMOUNT_FIELD_NUMBER: _builtins.int
+    FEE_FIELD_NUMBER: _builtins.int
+    BALANCE_FIELD_NUMBER: _builtins.int
+    CURRENCY_FIELD_NUMBER: _builtins.int
+    sms_id: _builtins.str
+    sender: _builtins.str
+    sent_at: _builtins.str
+    amount: _builtins.str
+    fee: _builtins.str
+    balance: _builtins.str
+    currency: _builtins.str
+    def __init__(
+        self,
+        *,
+        sms_id: _builtins.str = ...,
+        sender: _builtins.str = ...,
+        sent_at: _builtins.str = ...,
+        amount: _builtins.str = ...,
+        fee: _builtins.str = ...,
+        balance: _builtins.str = ...,
+        currency: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount", b"amount", "balance", b"balance", "currency", b"currency", "fee", b"fee", "sender", b"sender", "sent_at", b"sent_at", "sms_id", b"sms_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___UnconfirmedBalance: _TypeAlias = UnconfirmedBalance  # noqa: Y015
+
+@_typing.final
+class ConfirmBalanceRequest(_message.Message):
+    """Has no effect if that balance no longer needs to be confirmed."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    SMS_ID_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    sms_id: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        sms_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "sms_id", b"sms_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ConfirmBalanceRequest: _TypeAlias = ConfirmBalanceRequest  # noqa: Y015
+
+@_typing.final
+class ConfirmBalanceResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ConfirmBalanceResponse: _TypeAlias = ConfirmBalanceResponse  # noqa: Y015
 
 @_typing.final
 class KeepPaymentRequest(_message.Message):
@@ -16300,6 +16400,7 @@ class Forwarder(_message.Message):
     IS_SILENT_FIELD_NUMBER: _builtins.int
     MAX_OVERPAYMENT_FIELD_NUMBER: _builtins.int
     LAYOUTS_FIELD_NUMBER: _builtins.int
+    IS_STORAGE_ONLY_FIELD_NUMBER: _builtins.int
     has_key: _builtins.bool
     confirms: _builtins.bool
     """exact matches are confirmed automatically"""
@@ -16313,6 +16414,8 @@ class Forwarder(_message.Message):
     """claims are waiting, and no payment SMS has arrived since their orders were placed"""
     max_overpayment: _builtins.int
     """how much more than the price is still confirmed automatically"""
+    is_storage_only: _builtins.bool
+    """the accounts only receive payments for storage, so a payer's number can confirm an order"""
     @_builtins.property
     def senders(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """messages from any other sender are discarded"""
@@ -16336,10 +16439,11 @@ class Forwarder(_message.Message):
         is_silent: _builtins.bool = ...,
         max_overpayment: _builtins.int = ...,
         layouts: _abc.Iterable[Global___SmsLayout] | None = ...,
+        is_storage_only: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["confirms", b"confirms", "currency", b"currency", "deliveries", b"deliveries", "has_key", b"has_key", "is_silent", b"is_silent", "layouts", b"layouts", "max_day", b"max_day", "max_overpayment", b"max_overpayment", "max_payment", b"max_payment", "senders", b"senders"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["confirms", b"confirms", "currency", b"currency", "deliveries", b"deliveries", "has_key", b"has_key", "is_silent", b"is_silent", "is_storage_only", b"is_storage_only", "layouts", b"layouts", "max_day", b"max_day", "max_overpayment", b"max_overpayment", "max_payment", b"max_payment", "senders", b"senders"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16431,6 +16535,7 @@ class SetForwarderRequest(_message.Message):
     MAX_DAY_FIELD_NUMBER: _builtins.int
     NEW_KEY_FIELD_NUMBER: _builtins.int
     MAX_OVERPAYMENT_FIELD_NUMBER: _builtins.int
+    IS_STORAGE_ONLY_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     confirms: _builtins.bool
     max_payment: _builtins.int
@@ -16441,6 +16546,8 @@ class SetForwarderRequest(_message.Message):
     """create a new key and revoke the previous one"""
     max_overpayment: _builtins.int
     """0 means that only the exact amount is confirmed automatically"""
+    is_storage_only: _builtins.bool
+    """see Forwarder"""
     @_builtins.property
     def senders(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """1 to 10 senders, exactly as shown on the phone"""
@@ -16455,10 +16562,11 @@ class SetForwarderRequest(_message.Message):
         max_day: _builtins.int = ...,
         new_key: _builtins.bool = ...,
         max_overpayment: _builtins.int = ...,
+        is_storage_only: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "confirms", b"confirms", "max_day", b"max_day", "max_overpayment", b"max_overpayment", "max_payment", b"max_payment", "new_key", b"new_key", "senders", b"senders"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "confirms", b"confirms", "is_storage_only", b"is_storage_only", "max_day", b"max_day", "max_overpayment", b"max_overpayment", "max_payment", b"max_payment", "new_key", b"new_key", "senders", b"senders"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16558,18 +16666,24 @@ class ListClaimsResponse(_message.Message):
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     CLAIMS_FIELD_NUMBER: _builtins.int
+    UNCLAIMED_ORDERS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     @_builtins.property
     def claims(self) -> _containers.RepeatedCompositeFieldContainer[Global___PaymentClaim]: ...
+    @_builtins.property
+    def unclaimed_orders(self) -> _containers.RepeatedCompositeFieldContainer[Global___PaymentClaim]:
+        """pending orders that may have been paid; see their `proposals`"""
+
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         claims: _abc.Iterable[Global___PaymentClaim] | None = ...,
+        unclaimed_orders: _abc.Iterable[Global___PaymentClaim] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["claims", b"claims", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["claims", b"claims", "success", b"success", "unclaimed_orders", b"unclaimed_orders"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16689,7 +16803,7 @@ class ConfirmPaymentRequest(_message.Message):
     """as shown in the statement, in whole units of the payment's currency"""
     difference: _builtins.str
     """Required if received_amount differs from the payment's amount. "as_ordered" gives the customer what they ordered,
-    and "prorate" gives them as many days as the money covers.
+    and "prorate" gives them as many days as the money covers. "keep" is like "as_ordered", but the admin keeps any excess.
     """
     attach: _builtins.bool
     """Allows any transaction to pay for any transfer. The transaction ID that the customer claimed is also marked as

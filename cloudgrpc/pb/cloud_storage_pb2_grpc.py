@@ -6895,6 +6895,11 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.KeepPaymentRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.KeepPaymentResponse.FromString,
                 _registered_method=True)
+        self.ConfirmBalance = channel.unary_unary(
+                '/cloudstorage.AdminService/ConfirmBalance',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmBalanceRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmBalanceResponse.FromString,
+                _registered_method=True)
         self.ExcludeTransaction = channel.unary_unary(
                 '/cloudstorage.AdminService/ExcludeTransaction',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ExcludeTransactionRequest.SerializeToString,
@@ -7332,6 +7337,13 @@ class AdminServiceServicer:
 
     def KeepPayment(self, request, context):
         """Dismiss the alarm for a payment whose transaction was reversed or is missing from a statement.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ConfirmBalance(self, request, context):
+        """Trust the balance after a debit whose SMS omits the fee, and release the payments that were waiting for it.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7876,6 +7888,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.KeepPayment,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.KeepPaymentRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.KeepPaymentResponse.SerializeToString,
+            ),
+            'ConfirmBalance': grpc.unary_unary_rpc_method_handler(
+                    servicer.ConfirmBalance,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmBalanceRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmBalanceResponse.SerializeToString,
             ),
             'ExcludeTransaction': grpc.unary_unary_rpc_method_handler(
                     servicer.ExcludeTransaction,
@@ -8710,6 +8727,33 @@ class AdminService:
             '/cloudstorage.AdminService/KeepPayment',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.KeepPaymentRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.KeepPaymentResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ConfirmBalance(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ConfirmBalance',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmBalanceRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmBalanceResponse.FromString,
             options,
             channel_credentials,
             insecure,

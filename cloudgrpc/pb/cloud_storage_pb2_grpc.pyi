@@ -2394,6 +2394,8 @@ class AdminServiceStub:
     """List incoming transactions that are unused, or that have been used but are in doubt."""
     KeepPayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.KeepPaymentRequest, _cloud_storage_pb2.KeepPaymentResponse]
     """Dismiss the alarm for a payment whose transaction was reversed or is missing from a statement."""
+    ConfirmBalance: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmBalanceRequest, _cloud_storage_pb2.ConfirmBalanceResponse]
+    """Trust the balance after a debit whose SMS omits the fee, and release the payments that were waiting for it."""
     ExcludeTransaction: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ExcludeTransactionRequest, _cloud_storage_pb2.ExcludeTransactionResponse]
     """Mark an unused incoming transaction as not for storage, so that no claim matches it."""
     RemoveSmsLayout: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveSmsLayoutRequest, _cloud_storage_pb2.RemoveSmsLayoutResponse]
@@ -2617,6 +2619,8 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """List incoming transactions that are unused, or that have been used but are in doubt."""
     KeepPayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.KeepPaymentRequest, _cloud_storage_pb2.KeepPaymentResponse]  # type: ignore[assignment]
     """Dismiss the alarm for a payment whose transaction was reversed or is missing from a statement."""
+    ConfirmBalance: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmBalanceRequest, _cloud_storage_pb2.ConfirmBalanceResponse]  # type: ignore[assignment]
+    """Trust the balance after a debit whose SMS omits the fee, and release the payments that were waiting for it."""
     ExcludeTransaction: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ExcludeTransactionRequest, _cloud_storage_pb2.ExcludeTransactionResponse]  # type: ignore[assignment]
     """Mark an unused incoming transaction as not for storage, so that no claim matches it."""
     RemoveSmsLayout: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveSmsLayoutRequest, _cloud_storage_pb2.RemoveSmsLayoutResponse]  # type: ignore[assignment]
@@ -2957,6 +2961,14 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.KeepPaymentResponse, _abc.Awaitable[_cloud_storage_pb2.KeepPaymentResponse]]:
         """Dismiss the alarm for a payment whose transaction was reversed or is missing from a statement."""
+
+    @_abc_1.abstractmethod
+    def ConfirmBalance(
+        self,
+        request: _cloud_storage_pb2.ConfirmBalanceRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ConfirmBalanceResponse, _abc.Awaitable[_cloud_storage_pb2.ConfirmBalanceResponse]]:
+        """Trust the balance after a debit whose SMS omits the fee, and release the payments that were waiting for it."""
 
     @_abc_1.abstractmethod
     def ExcludeTransaction(

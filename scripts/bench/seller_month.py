@@ -1,7 +1,9 @@
 """Simulate a seller's month on a real gateway with a fake clock, and count the payments that need manual review.
 
 The seller has one M-Pesa number, whose SMS messages their phone forwards, and has enabled automatic confirmation with
-the default caps. Each customer pays once. The probabilities below are assumptions, not observations of a real shop.
+the default caps, also by the payer's number. Each customer pays once.
+
+The probabilities below are assumptions, not observations of a real shop.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
-from support.clients.seller_phone import SENDER, UNKNOWN_DEBITS, UNKNOWN_RECEIPTS, FakeMpesaAccount, forward
+from support.clients.seller_phone import NAIROBI, SENDER, UNKNOWN_DEBITS, UNKNOWN_RECEIPTS, FakeMpesaAccount, forward
 from support.cluster import LocalCluster
 
 if TYPE_CHECKING:
@@ -41,6 +43,8 @@ SENDING_FEE = 33
 # The share of messages in layouts that the server has no template for.
 UNKNOWN_LAYOUT_RATE = 1 / 3
 OTHER_NETWORK_RATE = 0.2
+# The share of customers who order with the number that they then pay from.
+RIGHT_NUMBER_RATE = 0.8
 WRONG_AMOUNT_RATE = 0.02
 LOST_SMS_RATE = 0.01
 LATE_SMS_RATE = 0.05
@@ -93,6 +97,7 @@ def measure(disk: Path, customers: int, days: int) -> list[SellerMonthResult]:
         production=True,
         site_country="KE",
         site_currency="KES",
+        site_time_zone=NAIROBI.key,
         payments_tiers=tiers,
         drive_new_account_mb=1,
     )
@@ -117,15 +122,18 @@ class SellerMonthSimulation:
         self._dice = random.Random(SEED)  # noqa: S311 - a simulation
         # A separate generator, so that changing the share of unknown layouts doesn't change what the customers do.
         self._layout_rng = random.Random(SEED)  # noqa: S311
+        self._number_rng = random.Random(SEED + 1)  # noqa: S311
         self._passed_s = 0
-        self._mpesa = FakeMpesaAccount(now_s=lambda: time.time() + self._passed_s)
+        self._mpesa = FakeMpesaAccount(now_s=lambda: time.time() + self._passed_s, zone=NAIROBI)
         self._late_messages: list[tuple[str, float]] = []
         self._sales: dict[str, SimulatedSale] = {}
 
         payment_number = pb.PaymentPlace(name="M-Pesa", number="0711000900", holder="Shop")
         cluster.admin.SetPaymentPlaces(pb.SetPaymentPlacesRequest(admin_key=self._key, places=[payment_number]))
         self._place = cluster.admin.GetPaymentPlaces(pb.GetPaymentPlacesRequest(admin_key=self._key)).places[0]
-        request = pb.SetForwarderRequest(admin_key=self._key, senders=[SENDER], confirms=True, new_key=True)
+        request = pb.SetForwarderRequest(
+            admin_key=self._key, senders=[SENDER], confirms=True, new_key=True, is_storage_only=True
+        )
         self._url = cluster.admin.SetForwarder(request).url
 
     def run(self, customers: int, days: int) -> list[SimulatedSale]:
@@ -150,6 +158,8 @@ class SellerMonthSimulation:
         order = pb.InitiatePaymentRequest(
             session_token=token, tier_id="month", provider="transfer", place_id=self._place.place_id, currency="KES"
         )
+        if self._number_rng.random() < RIGHT_NUMBER_RATE:
+            order.phone_number = number
         payment_id = self._cluster.payments.InitiatePayment(order).payment_id
 
         network = OTHER_NETWORK if self._chance(OTHER_NETWORK_RATE) else SAME_NETWORK

@@ -78,7 +78,7 @@ _RULES = {
         ReviewRestoredAccess ListClaims MatchStatement GetPaymentPlaces ListTransactions GetForwarder""",
     ("OPERATE_ROLE", "READS"): "ExportChunks",
     ("OPERATE_ROLE", "MANAGES"): """ReconcilePayment SetPaymentReference RefundPayment ClosePayment CreateVouchers
-        ConfirmPayment RefusePayment AnnounceExport ImportTransactions KeepPayment DisconnectForwarder
+        ConfirmPayment RefusePayment AnnounceExport ImportTransactions KeepPayment DisconnectForwarder ConfirmBalance
         ExcludeTransaction RemoveSmsLayout
         RevokeVoucher SetQuota SetUserDisabled CreateUser RenameUser RemoveUser InviteUsers RevokeInvitation SetSite
         EndUserKey EndLinks DrainNode RemoveNode StartRepair StartScrub ReclaimSpace ConfirmClock BackupMetadata
@@ -748,6 +748,7 @@ RPCS: dict[str, RpcCase] = {
         lambda p: pb.ImportTransactionsRequest(statement=b"ID,Paid In\nTGH7K2LM9P,10")
     ),
     "AdminService/ListTransactions": _admin_rpc(lambda p: pb.ListTransactionsRequest()),
+    "AdminService/ConfirmBalance": _admin_rpc(lambda _: pb.ConfirmBalanceRequest(sms_id="5d41402abc4b")),
     "AdminService/KeepPayment": _admin_rpc(lambda p: pb.KeepPaymentRequest(payment_id=p.payment_id)),
     "AdminService/ExcludeTransaction": _admin_rpc(lambda p: pb.ExcludeTransactionRequest(transaction_id="VGH7K2LM9P")),
     "AdminService/RemoveSmsLayout": _admin_rpc(lambda p: pb.RemoveSmsLayoutRequest(layout_id=UNKNOWN_ID)),

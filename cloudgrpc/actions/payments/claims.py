@@ -18,7 +18,7 @@ from cloudgrpc.core.payments import phone, transaction_ids
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
 from cloudgrpc.core.payments.payment_numbers import check as check_places
 from cloudgrpc.core.payments.transfers import AmountDifferenceAction
-from cloudgrpc.errors import InvalidField, PhoneWrong, TransactionIdUnclear
+from cloudgrpc.errors import InvalidField, PhoneWrong, TransactionIdUnclear, TransactionUsed
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import claim_lists, claims, payment_numbers
@@ -94,7 +94,11 @@ class PaymentClaims:
             sealed_phone=sealed_phone,
             other_id=other_ids[0] if other_ids else "",
         )
-        payment = await self._db.run(auto_confirm.claim, record_claim)
+        try:
+            payment = await self._db.run(auto_confirm.claim, record_claim)
+        except TransactionUsed:
+            await self._db.run(alarms.dispute, caller, payment_id, [transaction_id, *other_ids])
+            raise
         if payment.completed_at:
             await self.save_changes()
         return payment
@@ -113,6 +117,10 @@ class PaymentClaims:
     async def list_open(self) -> list[OpenClaim]:
         settings = await self._db.read(site.get_current, self._configured_site)
         return await self._db.read(claim_lists.open_claims_with_proposals, settings.currency)
+
+    async def list_unclaimed_orders(self) -> list[OpenClaim]:
+        settings = await self._db.read(site.get_current, self._configured_site)
+        return await self._db.read(claim_lists.list_unclaimed_orders, settings.currency)
 
     async def confirm(self, operator: AdminIdentity, confirmation: ClaimConfirmation) -> Payment:
         """Confirm and credit a claim. Raises: InvalidField, and anything that `claims.confirm` raises."""

@@ -23,7 +23,7 @@ from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import claim_lists, claims, payment_numbers
 from cloudgrpc.meta.payments.incoming import forwarder, learning, transactions, wallets
-from cloudgrpc.meta.payments.matching import alarms, deliveries, intake
+from cloudgrpc.meta.payments.matching import alarms, auto_confirm, deliveries, intake
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.core.accounts.site import SiteSettings
+    from cloudgrpc.core.payments.incoming.balances import BalanceChange
     from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules, LearnedLayout, SmsEnvelope
     from cloudgrpc.core.payments.incoming.matching import ClaimMatch
     from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
@@ -50,6 +51,12 @@ class TransactionListing:
     unchecked: list[tuple[ReportedTransaction, Payment]]
     # Unexplained changes in the balance, by transaction key.
     balance_gaps: dict[str, Decimal]
+    # The keys of the transactions that have no earlier balance to be checked against.
+    first_keys: set[str]
+    disputing_emails: dict[str, str]
+    # Each with its SMS sender.
+    unconfirmed_debits: list[tuple[str, BalanceChange]]
+    currency: str
 
 
 @dataclass(frozen=True)
@@ -107,6 +114,10 @@ class IncomingTransactions:
         await self._db.run(claims.exclude, transaction_id, VISITOR.get(), operator.name)
         await self._save_changes()
 
+    async def confirm_balance(self, operator: AdminIdentity, sms_id: str) -> None:
+        await self._db.run(auto_confirm.confirm_balance, sms_id, VISITOR.get(), operator.name)
+        await self._save_changes()
+
     async def remove_layout(self, operator: AdminIdentity, layout_id: str) -> None:
         await self._db.run(learning.remove_layout, layout_id, VISITOR.get(), operator.name)
         await self._save_changes()
@@ -160,7 +171,14 @@ class IncomingTransactions:
 def _read_listing(search: str) -> TransactionListing:
     unused = transactions.list_unused(search)
     return TransactionListing(
-        unused, transactions.list_with_alarms(), transactions.list_recent_unchecked(), wallets.measure_gaps(unused)
+        unused,
+        transactions.list_with_alarms(),
+        transactions.list_recent_unchecked(),
+        wallets.measure_gaps(unused),
+        wallets.list_keys_before_first_balance(),
+        alarms.list_disputing_emails(),
+        wallets.list_unconfirmed_debits(),
+        forwarder.load().rules.currency,
     )
 
 

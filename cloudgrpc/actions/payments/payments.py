@@ -97,7 +97,7 @@ class CustomerPayments:
         self.mode = campay.mode if campay else ""
         campay_provider = CampayProvider(database, campay, reconciler, config, self._key)
         self.prefixes = campay_provider.prefixes
-        self._providers: list[PaymentProvider] = [campay_provider, TransferProvider(database)]
+        self._providers: list[PaymentProvider] = [campay_provider, TransferProvider(database, self._key)]
 
     async def settings(self) -> SiteSettings:
         """Return the current site settings, including the country, currency and tiers."""
@@ -188,7 +188,7 @@ class CustomerPayments:
         offer = accepted or replace(await self.get_offer(tier_id, quantity, mode), is_gift=is_gift)
         # An admin may have changed the currency since the first check.
         check_client_currency(currency, offer.currency)
-        choice = PaymentChoice(caller.account_id, provider, phone, place_id)
+        choice = PaymentChoice(caller.account_id, provider, phone, place_id, settings.country)
         terms = await chosen.terms(choice)
         if agreed_xaf not in (0, offer.amount_xaf):
             raise PriceChanged(now=f"{offer.amount_xaf:,}", expected=f"{agreed_xaf:,}", currency=offer.currency)
@@ -201,6 +201,7 @@ class CustomerPayments:
             terms.sealed_phone,
             settings.seller,
             terms.place,
+            terms.payer,
         )
         rules = [per_hour(f"payments of {caller.account_id}", self._per_hour), *terms.rate_limits]
         payment, is_new = await self._db.run(payments.begin, caller, order, self._promise, rules, VISITOR.get())

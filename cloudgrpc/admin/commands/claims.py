@@ -39,6 +39,9 @@ def add_subcommands(actions: SubcommandSet) -> None:
         "claims", lambda _: None, "List the transfers waiting for your review.", f"{PROG} claims --json"
     )
     listing.set_defaults(handler=_list)
+    listing.add_argument(
+        "--unclaimed", action="store_true", help="with --json, also list unclaimed orders that may have been paid"
+    )
 
     description = "Confirm a transfer that appears on your statement, and add the storage."
     confirm = actions.add("confirm", lambda _: None, description, f"{PROG} confirm SGH7K2LM9P --amount 100 --yes")
@@ -63,7 +66,8 @@ def add_subcommands(actions: SubcommandSet) -> None:
             "--difference",
             choices=[str(choice) for choice in AmountDifferenceAction],
             default="",
-            help="if the amount differs: give the customer what they ordered, or as many days as the amount covers",
+            help="if the amount differs: give the customer what they ordered and return any excess (as_ordered) or "
+            "keep it (keep), or give as many days as the amount covers (prorate)",
         )
 
     description = "Reject a claimed transfer. The customer will see the reason."
@@ -96,12 +100,16 @@ def parse_amount(text: str, currency: str) -> int:
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
     claims = client.claims()
+    if args.unclaimed or not args.json:
+        claims += client.unclaimed_orders()
     if args.json:
         render.print_json_list(map(_claim_to_json, claims))
     elif claims:
         titles = ("ID", "Claimed", "Transaction", "Amount", "To", "Customer", "Note")
         render.print_table(titles, [_row(claim) for claim in claims], right=["Amount"])
         print(f"\n{STATEMENT_WARNING}")
+        if any(claim.proposals for claim in claims):
+            common.print_status(f"To accept a possible match, run: {PROG} attach ID TRANSACTION --amount N")
         if any(claim.transaction.balance_gap for claim in claims):
             print(
                 "An SMS may be missing. Confirm the oldest payment that is on hold for its balance to release the rest."
@@ -181,7 +189,7 @@ def _row(claim: pb.PaymentClaim) -> list[str]:
     notes += [f"possible match: {match.transaction_id} from {match.payer or 'someone'}" for match in claim.proposals]
     cells = [
         short(payment),
-        render.local_time(payment.claimed_at),
+        render.local_time(payment.claimed_at) if payment.claimed_at else "not yet",
         payment.operator_reference,
         format_money(payment.amount_xaf, payment.currency),
         payment.place_name,
@@ -192,6 +200,8 @@ def _row(claim: pb.PaymentClaim) -> list[str]:
 
 
 def describe_hold(transaction: pb.IncomingTransaction) -> str:
+    if transaction.hold == "balance" and transaction.is_before_first_balance:
+        return "on hold: no balance to compare with yet"
     gap = transaction.balance_gap
     difference = f" is {gap.lstrip('-')} {'lower' if gap.startswith('-') else 'higher'} than expected" if gap else ""
     return f"on hold: {transaction.hold.replace('_', ' ')}{difference}"
@@ -205,7 +215,7 @@ def _claim_to_json(claim: pb.PaymentClaim) -> dict[str, object]:
     return _payment_to_json(claim.payment) | {
         "full_name": claim.full_name,
         "payer": claim.payment.payer or None,
-        "claimed_at": claim.payment.claimed_at,
+        "claimed_at": claim.payment.claimed_at or None,
         "rival_payment_ids": list(claim.rival_payment_ids),
         "was_refused": claim.was_refused,
         "resembled_id": claim.resembled_id or None,

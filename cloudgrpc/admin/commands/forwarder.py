@@ -63,6 +63,11 @@ def parser_of(_subcommand: str) -> CommandParser:
         subparser.add_argument(
             "--max-overpayment", metavar="N", help="also confirm payments up to this much over the price (initially 0)"
         )
+        subparser.add_argument(
+            "--storage-only",
+            choices=["yes", "no"],
+            help="your numbers only receive payments for storage, so the payer's number can confirm an order",
+        )
         add_yes(subparser)
         common.add_json(subparser)
     description = "Forget a learned SMS format. Its payments will need manual confirmation."
@@ -70,6 +75,10 @@ def parser_of(_subcommand: str) -> CommandParser:
     forget.set_defaults(handler=_forget)
     forget.add_argument("layout", metavar="ID", help=f"ID of the format, as shown by {PROG}")
     common.add_json(forget)
+    description = "Confirm your balance after a withdrawal whose SMS doesn't state the fee."
+    balance = actions.add("confirm-balance", lambda _: None, description, f"{PROG} confirm-balance")
+    balance.set_defaults(handler=_confirm_balance)
+    add_yes(balance)
     disconnect = actions.add("disconnect", lambda _: None, "Disable the phone's URL immediately.", f"{PROG} disconnect")
     disconnect.set_defaults(handler=_disconnect)
     return parser
@@ -83,6 +92,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
         max_payment=parse_amount(args.max_payment, before.currency) if args.max_payment else before.max_payment,
         max_day=parse_amount(args.max_day, before.currency) if args.max_day else before.max_day,
         new_key=args.new_key,
+        is_storage_only=args.storage_only == "yes" if args.storage_only else before.is_storage_only,
         max_overpayment=parse_amount(args.max_overpayment, before.currency)
         if args.max_overpayment
         else before.max_overpayment,
@@ -96,6 +106,23 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
         warnings.append("The phone's current URL will stop working.")
     if not warnings or common.confirm_unless_yes(args, warnings, "Continue?"):
         _show(client, args, client.set_forwarder(request))
+
+
+def _confirm_balance(client: AdminClient, args: argparse.Namespace) -> None:
+    debits = client.transactions().unconfirmed_balances
+    if not debits:
+        print("There's no balance to confirm.")
+    for debit in debits:
+        lines = [
+            render.printable(
+                f"{render.local_time(debit.sent_at)} {debit.sender}: {debit.amount} {debit.currency} sent"
+            ),
+            "Check your mobile money account, because an SMS can be faked.",
+        ]
+        question = f"Was the fee {debit.fee} {debit.currency}, leaving {debit.balance} {debit.currency}?"
+        if common.confirm_unless_yes(args, lines, question):
+            client.confirm_balance(debit.sms_id)
+            print("Balance confirmed.")
 
 
 def _forget(client: AdminClient, args: argparse.Namespace) -> None:
@@ -121,15 +148,7 @@ def _show(client: AdminClient, args: argparse.Namespace, url: str = "") -> None:
     if url:
         print(f"Enter this as the webhook URL in the app. Keep it secret. It won't be shown again:\n\n  {url}\n")
     print(render.printable(f"Senders: {', '.join(forwarder.senders)}"))
-    if forwarder.confirms:
-        max_payment = format_money(forwarder.max_payment, forwarder.currency)
-        max_day = format_money(forwarder.max_day, forwarder.currency)
-        print(f"Exact matches are confirmed automatically, up to {max_payment} per payment and {max_day} in 24 hours.")
-        if forwarder.max_overpayment:
-            excess = format_money(forwarder.max_overpayment, forwarder.currency)
-            print(f"Overpayments of up to {excess} are also confirmed.")
-    else:
-        common.print_status(f"You confirm each payment manually. To change this, run: {PROG} set --confirm yes")
+    _print_rules(forwarder)
     for entry in forwarder.deliveries:
         print(
             render.printable(
@@ -144,6 +163,20 @@ def _show(client: AdminClient, args: argparse.Namespace, url: str = "") -> None:
         print(render.printable(f"  {layout.layout_id}  {layout.sender}: {layout.pattern}"))
 
 
+def _print_rules(forwarder: pb.Forwarder) -> None:
+    if forwarder.confirms:
+        max_payment = format_money(forwarder.max_payment, forwarder.currency)
+        max_day = format_money(forwarder.max_day, forwarder.currency)
+        print(f"Exact matches are confirmed automatically, up to {max_payment} per payment and {max_day} in 24 hours.")
+        if forwarder.is_storage_only:
+            print("Payments are also matched by the payer's number.")
+        if forwarder.max_overpayment:
+            excess = format_money(forwarder.max_overpayment, forwarder.currency)
+            print(f"Overpayments of up to {excess} are also confirmed.")
+    else:
+        common.print_status(f"You confirm each payment manually. To change this, run: {PROG} set --confirm yes")
+
+
 def _to_json(forwarder: pb.Forwarder) -> dict[str, object]:
     return {
         "has_key": forwarder.has_key,
@@ -154,6 +187,7 @@ def _to_json(forwarder: pb.Forwarder) -> dict[str, object]:
         "currency": forwarder.currency,
         "is_silent": forwarder.is_silent,
         "max_overpayment": forwarder.max_overpayment,
+        "is_storage_only": forwarder.is_storage_only,
         "layouts": [
             {
                 "layout_id": layout.layout_id,

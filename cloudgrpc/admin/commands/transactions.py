@@ -27,7 +27,9 @@ PROG = "cloudgrpc admin transactions"
 # Higher than the gateway's limit, so that the gateway rejects an oversized file and reports its own limit.
 MAX_READ_BYTES = 800 << 10
 
-TEXT_FIELDS = "transaction_id amount currency payer occurred_at source sender hold alarm payment_id email balance_gap"
+TEXT_FIELDS = (
+    "transaction_id amount currency payer occurred_at source sender hold alarm payment_id email balance_gap disputed_by"
+)
 
 
 def parser_of(_subcommand: str) -> CommandParser:
@@ -131,7 +133,7 @@ def _print_unverified(listing: pb.ListTransactionsResponse) -> None:
         print(f"\nRecent payments confirmed by SMS but not in a statement yet: {listing.unchecked_count}. The oldest:")
         _print_table(listing.unchecked)
     if listing.alarms:
-        print("\nThese confirmed payments were reversed or are missing from your statement:")
+        print("\nThese confirmed payments were reversed or are missing from your statement, or are disputed:")
         _print_table(listing.alarms)
         common.print_status(
             f"Resolve each one with: cloudgrpc admin payment refund ID --reason TEXT   or: {PROG} keep ID"
@@ -148,6 +150,8 @@ def _row(transaction: pb.IncomingTransaction) -> list[str]:
         notes.append(f"payment {transaction.payment_id[:8]} from {transaction.email}")
     elif transaction.hold:
         notes.append(describe_hold(transaction))
+    if transaction.disputed_by:
+        notes.append(f"claimed by {transaction.disputed_by}")
     cells = [
         render.local_time(transaction.occurred_at),
         transaction.transaction_id,

@@ -731,6 +731,26 @@ class MoneyMissing(RecurringWarning):
     count: int
 
 
+class OrdersUnclaimed(RecurringWarning):
+    code = "orders_unclaimed"
+    words = "Some payments may be for orders whose customers haven't entered a transaction ID ({count} in total)."
+    hint = "Link each payment to its order. Use the admin console, or run: cloudgrpc admin payment claims"
+    count: int
+
+
+class PaymentsDisputed(RecurringWarning):
+    code = "payments_disputed"
+    words = "Some confirmed payments have since been claimed by a different customer ({count} in total)."
+    hint = "Check who paid. Use the admin console, or start by running: cloudgrpc admin transactions"
+    count: int
+
+
+class BalanceUnconfirmed(AdminWarning):
+    code = "balance_unconfirmed"
+    words = "Confirm your new mobile money balance, so that payments can be confirmed automatically again."
+    hint = "Use the admin console, or run: cloudgrpc admin forwarder confirm-balance"
+
+
 class ReversalUnmatched(RecurringWarning):
     code = "reversal_unmatched"
     words = "A payment of {amounts} was reversed, but it isn't clear which one. You may have already confirmed it."

@@ -70,6 +70,17 @@ LABELLED_IDS = (
 # An amount with its currency, such as "KSH1000.00" or "15000FCFA", also mixes letters and digits.
 AMOUNT = re.compile(r"[A-Z]{1,4}[0-9]{1,7}(\.[0-9]{1,2})?|[0-9.]+[A-Z]{1,4}")
 
+# Some networks put no space between a value and the next label, as in "Solde:21500FID:19100000005Frais:0F".
+_JOINED_LABEL = re.compile(
+    r"(?<=[0-9A-Z]{2})(?=(?:Frais|Fee|Solde|Bal|Balance|Montant|Amount|Date|Ref) ?:|(?:Nouveau|New|Votre|Your) )"
+    r"|(?<=[0-9]{9})(?=[A-Za-z]{3,12} ?:|[A-Z][a-z]{3})"
+    r"|(?:(?<=[0-9])|(?<=[0-9]F)|(?<=CFA|XAF|XOF))(?=I[Dd] ?:)"
+)
+
+
+def separate_labels(message: str) -> str:
+    return _JOINED_LABEL.sub(" ", message)
+
 
 def key(text: str) -> str:
     """Normalise an ID to the key used for comparisons.
@@ -125,7 +136,7 @@ def extract_all(text: str) -> list[str]:
     """
     if len(text) > MAX_TEXT_LENGTH:
         raise TransactionIdUnclear
-    plain = _normalise(text)
+    plain = _normalise(separate_labels(text))
     payee_ids = [candidate for candidate in PAYEE_ID.findall(plain) if _is_plausible(candidate, text)]
     rest = PAYEE_ID.sub("", plain).strip()
     payer_ids = _labelled_ids(rest, text) or _typed_id(rest) or _unlabelled_ids(rest, text)

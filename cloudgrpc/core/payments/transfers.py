@@ -46,6 +46,8 @@ class AmountDifferenceAction(StrEnum):
     AS_ORDERED = "as_ordered"
     # The customer gets the storage they ordered, for as many days as the money covers.
     PRORATE = "prorate"
+    # Like `AS_ORDERED`, but the admin keeps any excess.
+    KEEP = "keep"
 
 
 @dataclass(frozen=True)
@@ -77,6 +79,8 @@ def calculate_sale(ordered: SaleTerms, received_amount: int, difference: str, cu
         return ordered
     if difference == AmountDifferenceAction.AS_ORDERED:
         return SaleTerms(min(received_amount, ordered.amount), ordered.price, ordered.days)
+    if difference == AmountDifferenceAction.KEEP:
+        return SaleTerms(received_amount, ordered.price, ordered.days)
     if difference != AmountDifferenceAction.PRORATE:
         raise AmountDiffers(received=received_amount, expected=ordered.amount, currency=currency)
 

@@ -119,9 +119,9 @@ MOVE_ONLY_TABLES: list[type[Table]] = [
     RewindHold,
 ]
 
-# Migrations that only change tables in `EXCLUDED_TABLES`. They aren't listed in backup files, so that the previous
-# release can still read the backups and replay the change log after `upgrade --back`.
-EXCLUDED_MIGRATIONS = frozenset({"0022_timelines", "0023_oidc"})
+# Migrations that only change tables in `EXCLUDED_TABLES`, or add columns that a replay ignores. They aren't listed in
+# backup files, so that the previous release can still replay the backups and the change log after `upgrade --back`.
+EXCLUDED_MIGRATIONS = frozenset({"0022_timelines", "0023_oidc", "0024_holds"})
 
 
 @dataclass(frozen=True)

@@ -12,9 +12,10 @@ from cloudgrpc.core.payments.incoming.matching import ClaimedPayment, MatchVerdi
 from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction, TransactionSource
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.payments.claims import IS_OPEN_CLAIM, LAST_CLAIMED_AT
 from cloudgrpc.meta.payments.incoming import transactions, wallets
+from cloudgrpc.meta.payments.matching import unclaimed_money
 from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
@@ -43,6 +44,8 @@ class OpenClaim:
     proposals: list[ReportedTransaction] = field(default_factory=list)
     # The unexplained change in the balance that is holding up the transaction.
     balance_gap: Decimal | None = None
+    # The keys of the transactions that have no earlier balance to be checked against.
+    first_keys: Collection[str] = ()
 
     @property
     def verdict(self) -> MatchVerdict:
@@ -52,6 +55,23 @@ class OpenClaim:
 def open_claims(currency: str, keys: Collection[str] | None = None) -> list[OpenClaim]:
     """Return all open claims, or only those for `keys`, oldest first. `currency` is the server's currency."""
     is_wanted = IS_OPEN_CLAIM if keys is None else IS_OPEN_CLAIM & Payment.transaction_key.in_(list(keys))
+    return _describe(is_wanted, currency)
+
+
+def describe_orders(payment_ids: Collection[str], currency: str) -> list[OpenClaim]:
+    """Return the same details for these orders, whether or not they've been claimed."""
+    return _describe(Payment.payment_id.in_(list(payment_ids)[:MAX_LISTED]), currency) if payment_ids else []
+
+
+def list_unclaimed_orders(currency: str) -> list[OpenClaim]:
+    """Return the unclaimed orders that may have been paid, each with the transactions that fit it."""
+    suggestions = unclaimed_money.list_suggestions()
+    first_keys = wallets.list_keys_before_first_balance() if suggestions else set()
+    orders = sorted(describe_orders(suggestions, currency), key=lambda order: order.payment.created_at)
+    return [replace(order, proposals=suggestions[order.payment.payment_id], first_keys=first_keys) for order in orders]
+
+
+def _describe(is_wanted: Any, currency: str) -> list[OpenClaim]:
     waiting = list(Payment.select().where(is_wanted).order_by(Payment.claimed_at, Payment.payment_id).limit(MAX_LISTED))
     if not waiting:
         return []
@@ -74,7 +94,7 @@ def open_claims(currency: str, keys: Collection[str] | None = None) -> list[Open
             has_rivals=bool(rival_ids),
             is_in_former_currency=payment.currency != currency,
             ordered_at=payment.created_at,
-            claimed_at=claimed_at.get(payment.payment_id, 0),
+            claimed_at=claimed_at.get(payment.payment_id) or now(),
             account_id=payment.account_id,
             payer=payment.payer,
             full_name=names.get(payment.account_id, ""),
@@ -93,7 +113,8 @@ def open_claims_with_proposals(currency: str) -> list[OpenClaim]:
     """Return the open claims, suggesting unclaimed transactions for those that have no transaction."""
     results = open_claims(currency)
     gaps = wallets.measure_gaps(claim.transaction for claim in results if claim.transaction)
-    results = [replace(claim, balance_gap=gaps.get(claim.claimed.key)) for claim in results]
+    first_keys = wallets.list_keys_before_first_balance() if results else set()
+    results = [replace(claim, balance_gap=gaps.get(claim.claimed.key), first_keys=first_keys) for claim in results]
     unmatched = [index for index, claim in enumerate(results) if claim.transaction is None]
     if not unmatched:
         return results

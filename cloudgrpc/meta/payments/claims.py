@@ -32,6 +32,7 @@ from cloudgrpc.core.payments.incoming.transactions import (
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import CREDITABLE, OPEN, PaymentState
+from cloudgrpc.core.payments.statements.parties import MASK, is_same_number
 from cloudgrpc.core.payments.transfers import SaleTerms
 from cloudgrpc.errors import (
     BuyerGone,
@@ -63,8 +64,8 @@ if TYPE_CHECKING:
 
 # The states are literals, because SQLite only uses the partial index on open payments if the query repeats the index's
 # condition.
-_IS_OPEN_TRANSFER = SQL("state IN ('pending', 'processing')") & (Payment.mode == TRANSFER)
-IS_OPEN_CLAIM = _IS_OPEN_TRANSFER & (Payment.state == PaymentState.PROCESSING)
+IS_OPEN_TRANSFER = SQL("state IN ('pending', 'processing')") & (Payment.mode == TRANSFER)
+IS_OPEN_CLAIM = IS_OPEN_TRANSFER & (Payment.state == PaymentState.PROCESSING)
 
 _LAST_CLAIM_QUERY = LastClaim.select(LastClaim.claimed_at).where(LastClaim.payment_id == Payment.payment_id)
 LAST_CLAIMED_AT = fn.COALESCE(_LAST_CLAIM_QUERY, Payment.claimed_at)
@@ -105,6 +106,17 @@ def claim(
     """
     overcommit.lock_quotas()
     payment = payments.get_own_payment(caller, payment_id)
+    # The money was matched by the payer's number while they were still typing the ID.
+    if (
+        payment.mode == TRANSFER
+        and payment.state == PaymentState.COMPLETED
+        and payment.phone
+        and not payment.claim_count
+    ):
+        return payment
+    keeps_number = bool(payment.phone) and (not payer or (MASK not in payer and is_same_number(payer, payment.payer)))
+    if keeps_number:
+        payer, sealed_phone = payment.payer, payment.sealed_phone
     # A claim without an ID gets a key that can't match any transaction or any other claim.
     key = transaction_ids.key(transaction_id) or f"-{payment_id}"
     is_waiting = payment.state == PaymentState.PROCESSING
@@ -131,6 +143,7 @@ def claim(
         operator_reference=transaction_id,
         transaction_key=key,
         payer=payer,
+        phone=payment.phone if keeps_number else "",
         sealed_phone=sealed_phone,
         # A correction keeps the original claim time, so that a renewal still counts as claimed on time.
         claimed_at=payment.claimed_at if is_waiting or regains_extension else now(),
@@ -242,10 +255,18 @@ def _mark_used(payment: Payment, confirmation: ClaimConfirmation) -> None:
     # Mark the IDs that the customer entered as used too, unless they identify a stored incoming transaction. If that's
     # a different transaction, it's someone else's money.
     customer_keys = {claimed_key, _uncontested_other_key(payment)}
-    keys |= customer_keys - transactions.get_by_keys(customer_keys).keys()
+    is_disputable = claimed_key not in keys - {""}
+    # After an automatic match by number, no one has checked those IDs. They may be another payer's whose SMS is late.
+    if not (confirmation.is_automatic and is_disputable):
+        keys |= customer_keys - transactions.get_by_keys(customer_keys).keys()
     transactions.add_aliases(payment_id, keys)
 
-    used = replace(transaction, payment_id=payment_id, auto_confirmed_at=now() if confirmation.is_automatic else None)
+    used = replace(
+        transaction,
+        payment_id=payment_id,
+        is_disputable=is_disputable,
+        auto_confirmed_at=now() if confirmation.is_automatic else None,
+    )
     # A statement will list this transaction under its real ID, which we don't know.
     if used.transaction_id.startswith(PLACEHOLDER_PREFIX):
         used = replace(used, source=TransactionSource.TYPED, created_at=now())
@@ -318,7 +339,7 @@ def exclude(transaction_id: str, visitor: PeerInfo, operator: str) -> None:
         raise TransactionUnknown
     _check_unused(transaction.transaction_key, transaction.transaction_id)
     if transaction.hold != TransactionHoldReason.EXCLUDED:
-        transactions.save([replace(transaction, hold=TransactionHoldReason.EXCLUDED)])
+        transactions.hold([transaction], TransactionHoldReason.EXCLUDED)
         event = kinds.TransactionExcluded(reference=transaction.transaction_id)
         events.record(event, visitor=visitor, operator=operator)
 
@@ -336,7 +357,7 @@ def stale_orders(currency: str, limit: int) -> list[str]:
 def _stale_orders(created_before: int, currency: str, limit: int) -> Any:
     has_expired = Payment.created_at < created_before
     is_stale = (Payment.state == PaymentState.PENDING) & (has_expired | (Payment.currency != currency))
-    return Payment.select(Payment.payment_id).where(_IS_OPEN_TRANSFER & is_stale).limit(limit)
+    return Payment.select(Payment.payment_id).where(IS_OPEN_TRANSFER & is_stale).limit(limit)
 
 
 def cancel_order(payment_id: str) -> None:

@@ -44,7 +44,7 @@ class Payment(Table):
     # One of the `config.Campay.mode` values ("sandbox", "demo" or "production"), or "voucher" or "transfer".
     mode = TextField()
     provider = TextField()
-    # The masked phone number.
+    # The masked phone number. A transfer only has one while `payer` is the number given with the order.
     phone = TextField()
     # The full phone number, encrypted. Kept for sending SMS until the account is removed.
     sealed_phone = TextField(default="")
@@ -247,6 +247,9 @@ class IncomingTransaction(Table):
     dismissed_alarm = TextField()
     created_at = BigIntegerField(index=True)
     changed_at = BigIntegerField()
+    other_holds = TextField(default="")
+    is_disputable = BooleanField(default=False)
+    disputing_payment_id = TextField(default="")
 
 
 class IncomingReversal(Table):

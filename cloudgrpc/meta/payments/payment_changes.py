@@ -32,6 +32,7 @@ class PaymentUpdate(TypedDict, total=False):
     operator_reference: str
     transaction_key: str
     payer: str
+    phone: str
     sealed_phone: str
     claimed_at: int | None
     claim_count: int

@@ -62,6 +62,8 @@ class PaymentOrder:
     seller: str = ""
     # The payment number that a transfer is sent to.
     place: PaymentNumber | None = None
+    # The number that a transfer will come from, or "".
+    payer: str = ""
 
 
 def begin(
@@ -114,6 +116,7 @@ def begin(
         mode=order.mode,
         provider=order.provider,
         phone=order.phone,
+        payer=order.payer,
         sealed_phone=order.sealed_phone,
         request_id=order.request_id,
         state=PaymentState.PENDING,

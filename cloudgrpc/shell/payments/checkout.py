@@ -173,11 +173,29 @@ class Checkout:
     ) -> pb.InitiatePaymentResponse:
         """Place an order to be paid by transfer. Nothing is charged, so no confirmation is needed."""
         self._user.tell(_describe_order(offer, tier, options))
-        request = build_order(self._session, tier, TRANSFER, "", options.quantity, is_gift=options.is_gift)
+        request = build_order(
+            self._session,
+            tier,
+            TRANSFER,
+            self._get_payer_number(offer, options),
+            options.quantity,
+            is_gift=options.is_gift,
+        )
         request.place_id = number.place_id
         # A transfer always costs the full price, even if Campay is only charging a test amount.
         request.expected_amount_xaf = tier.price_xaf
         return self._initiate(request)
+
+    def _get_payer_number(self, offer: pb.GetStorageTiersResponse, options: PurchaseOptions) -> str:
+        """Return the number that a transfer will come from, or ""."""
+        if options.phone is not None or options.is_confirmed or not terminal.can_ask():
+            return options.phone or ""
+        while typed := terminal.ask("Mobile number you'll pay from (press Enter to skip): "):
+            try:
+                return normalise(typed, offer.country)
+            except PhoneWrong as error:
+                self._user.tell(f"That {error.reason}. {error.advice}")
+        return ""
 
     def _get_phone(self, phone: str | None) -> str:
         if phone is not None:
@@ -251,7 +269,8 @@ def build_renewal_options(offer: pb.GetStorageTiersResponse, options: PurchaseOp
     if place is None and options.phone is None and options.provider is None:
         place = next((number.name for number in offer.places if number.name == plan.place_name), None)
     if place is not None:
-        return PurchaseOptions(plan.tier_id, None, None, options.is_confirmed, plan.quantity, place)
+        payer_number = options.phone or plan.payer_number or None
+        return PurchaseOptions(plan.tier_id, None, payer_number, options.is_confirmed, plan.quantity, place)
     provider = options.provider
     if options.phone is None and provider is None:
         provider = next((key for key, name in PROVIDERS.items() if name == plan.provider), None)

@@ -48,6 +48,9 @@ def format_instructions(payment: pb.PaymentRecord, places: Sequence[pb.PaymentPl
         ),
         render.printable(payment_number.instruction),
         f"Then submit the transaction ID from your SMS. You can do this now, or later with: {claim_command}",
+        f"Your payment from {render.printable(payment.payer)} may also be recognised automatically."
+        if payment.payer
+        else "",
         "If you don't get an ID, replace TRANSACTION_ID with --payer and your phone number.",
     ]
     return [line for line in lines if line]

@@ -4,14 +4,15 @@ They cover an SMS forwarder, a payer without a transaction ID, a password-protec
 """
 
 import json
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 
+import grpc
 import pytest
 from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
-from support.clients.seller_phone import UNKNOWN_RECEIPTS, FakeMpesaAccount, forward
+from support.clients.seller_phone import NAIROBI, UNKNOWN_DEBITS, UNKNOWN_RECEIPTS, FakeMpesaAccount, forward
 from support.program import free_port
 from support.settings import IDLE
 from support.statement_files import build_pdf
@@ -23,7 +24,7 @@ MONTH = {"tier_id": "month", "name": "Month", "storage_mb": 10, "price_xaf": 200
 
 def open_shop(make_cluster, country, currency):
     site = {"site_country": country, "site_currency": currency, "payments_tiers": json.dumps([MONTH])}
-    cluster = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **IDLE, **site)
+    cluster = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), site_time_zone=NAIROBI.key, **IDLE, **site)
     admin(cluster, "places", "add", "My number", "0711000900", "--holder", "Shop", "--yes")
     return cluster
 
@@ -51,7 +52,7 @@ def test_seller_connects_phone_attaches_payment_and_sees_reversal(make_cluster, 
     tab.press("Continue")
     url = tab.page.locator(".copyable").inner_text()
 
-    mpesa = FakeMpesaAccount()
+    mpesa = FakeMpesaAccount(zone=NAIROBI)
     forward(url, mpesa.receive("ULTABCQZXA", 2000.15))
     forward(url, mpesa.receive("ULTABCQZXB", 2000, "JOHN OTIENO 0733000222"))
     jane_payment = claim(cluster, "jane@example.org", "", "0712 345 111")
@@ -65,7 +66,7 @@ def test_seller_connects_phone_attaches_payment_and_sees_reversal(make_cluster, 
     tab.sees("There are no transfers to confirm.")
     assert (jane_payment().operator_reference, john_payment().status) == ("ULTABCQZXA", "completed")
 
-    later = f"{datetime.now(UTC) + timedelta(minutes=5):%Y-%m-%d %H:%M:%S}"
+    later = f"{datetime.now(NAIROBI) + timedelta(minutes=5):%Y-%m-%d %H:%M:%S}"
     rows = [
         ["ULTABCQZXA", later, "Funds received from -\n0712***111 JANE", "Completed", "2,000.15", "", "9,312.15"],
         ["ULTABCQZXC", later, "Send Money Reversal to -\n0733***222 JOHN", "Completed", "", "-2,000.00", "9,312.15"],
@@ -90,7 +91,7 @@ def test_seller_connects_phone_attaches_payment_and_sees_reversal(make_cluster, 
 def test_seller_sees_balance_gap_excludes_money_and_removes_learned_format(make_cluster, console, tmp_path):
     cluster = open_shop(make_cluster, "KE", "KES")
     url = admin_json(cluster, "forwarder", "connect", "--sender", "MPESA", "--confirm", "yes", "--yes")["url"]
-    mpesa = FakeMpesaAccount()
+    mpesa = FakeMpesaAccount(zone=NAIROBI)
     for number in range(3):
         forward(url, mpesa.receive_in(UNKNOWN_RECEIPTS[0], f"ULTABCQZ0{number}", 900))
     statement = tmp_path / "statement.csv"
@@ -140,3 +141,61 @@ def test_franc_amounts_parse_in_local_format_and_no_waiver_is_preselected(make_c
     tab.press("Confirm")
     tab.sees("There are no transfers to confirm.")
     assert (payment().received_amount, payment().operator_reference) == (2000, "TQ4KZB2MXW7RD5HJN")
+
+
+def test_customers_pay_without_id_and_seller_handles_overpayment_withdrawal_and_dispute(make_cluster, console, visit):
+    cluster = open_shop(make_cluster, "KE", "KES")
+    url = admin_json(cluster, "forwarder", "connect", "--sender", "MPESA", "--confirm", "yes", "--yes")["url"]
+    mpesa = FakeMpesaAccount(zone=NAIROBI)
+    jane = cluster.enroll("jane@example.org")
+    phone = visit(jane, "/buy/month", "phone", "fr")
+    phone.field("Number you'll pay from").fill("0712 345")
+    phone.press("Pay with {name}", name="My number")
+    phone.sees("Enter your full mobile number, or leave this empty if you'll pay from abroad.")
+    phone.assert_accessible()
+    phone.field("Number you'll pay from").fill("0712 345 111")
+    phone.press("Pay with {name}", name="My number")
+    phone.sees("After you've paid")
+    first_id = phone.page.url.rpartition("/")[2]
+    forward(url, mpesa.receive("ULTABCQZXA", 2054))
+    assert "possible match: ULTABCQZXA" in " ".join(admin(cluster, "payment", "claims").split())
+
+    tab = console(cluster, "/claims", "phone")
+    expect(tab.page.locator(".claims")).to_contain_text("no earlier balance")
+    expect(tab.page.locator(".claims .error")).to_have_count(0)
+    tab.press("Link to order")
+    tab.field("Amount on your statement").fill("2054")
+    tab.field("Customer gets").select_option("keep")
+    tab.press("Confirm")
+    tab.sees("There are no transfers to confirm.")
+    first = jane.payment(first_id).payment
+    assert (first.amount, first.days) == (2054, 30)
+    tab.press("Senders and limits")
+    tab.field("My numbers only receive payments for storage").check()
+    tab.press("Save")
+    tab.sees("Payments are also matched by the payer's number.")
+
+    forward(url, mpesa.send_in(UNKNOWN_DEBITS[0], "ULTABCQZXB", mpesa.balance - 200, fee=200))
+    phone.page.goto("/buy?renew=1")
+    expect(phone.field("Number you'll pay from")).to_have_value("+254712345111")
+    phone.press("Pay with {name}", name="My number")
+    phone.sees("After you've paid")
+    renewal_id = phone.page.url.rpartition("/")[2]
+    forward(url, mpesa.receive("ULTABCQZXC", 2000))
+    tab.page.reload()
+    tab.sees("Confirm your new balance")
+    tab.assert_accessible()
+    tab.press("Confirm balance")
+    tab.press("Confirm balance")
+    tab.sees("There are no transfers to confirm.")
+    assert jane.payment(renewal_id).status == "completed"
+
+    with pytest.raises(grpc.RpcError, match="already been used"):
+        claim(cluster, "john@example.org", "ULTABCQZXC")
+    tab.page.reload()
+    expect(tab.page.get_by_text("john@example.org has since claimed")).to_be_visible()
+    tab.press("Take back storage")
+    tab.field("Reason (shown to the user)").fill("John made this payment")
+    tab.press("Take back storage")
+    expect(tab.page.get_by_text("Confirmed, but claimed by someone else")).to_have_count(0)
+    assert jane.payment(renewal_id).status == "refunded"

@@ -4,14 +4,16 @@ import json
 
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin, admin_json, warning_codes
-from support.clients.seller_phone import UNKNOWN_RECEIPTS, FakeMpesaAccount, forward
+from support.clients.seller_phone import NAIROBI, UNKNOWN_DEBITS, UNKNOWN_RECEIPTS, FakeMpesaAccount, forward
 from support.clients.shell_user import ShellUser
 
 MONTH = {"tier_id": "month", "name": "Month", "storage_mb": 10, "price_xaf": 1500, "days": 30}
 
 
 def test_forwarder_confirms_claims_automatically_until_phone_is_disconnected(make_production, tmp_path):
-    cluster = make_production(nodes=1, site_country="KE", site_currency="KES", payments_tiers=json.dumps([MONTH]))
+    cluster = make_production(
+        nodes=1, site_country="KE", site_currency="KES", site_time_zone=NAIROBI.key, payments_tiers=json.dumps([MONTH])
+    )
     admin(cluster, "places", "add", "M-Pesa", "0711000900", "--holder", "Shop", "--yes")
     url = admin_json(cluster, "forwarder", "connect", "--sender", "MPESA")["url"]
     assert "1,500 KES per payment and 30,000 KES" in admin(cluster, "forwarder", "set", "--confirm", "yes", "--yes")
@@ -23,7 +25,7 @@ def test_forwarder_confirms_claims_automatically_until_phone_is_disconnected(mak
         customer.run_in_process("pay", "claim", *words)
         return admin_json(cluster, "payment", "claims")
 
-    mpesa = FakeMpesaAccount()
+    mpesa = FakeMpesaAccount(zone=NAIROBI)
     assert forward(url, "Your secret code is 918273", sender="Bank") == 200
     assert forward(url, mpesa.receive("ULTABCQZXA", 1500)) == 200
     (waiting,) = claim("X4HEY21MH7L", "--payer", "0712 345 111")
@@ -40,6 +42,16 @@ def test_forwarder_confirms_claims_automatically_until_phone_is_disconnected(mak
     (alarm,) = admin_json(cluster, "transactions")["alarms"]
     admin(cluster, "transactions", "keep", alarm["payment_id"])
     assert not admin_json(cluster, "transactions")["alarms"]
+
+    # After a withdrawal, an order with the payer's number only waits for the seller to confirm the balance.
+    assert admin_json(cluster, "forwarder", "set", "--storage-only", "yes")["is_storage_only"]
+    forward(url, mpesa.send_in(UNKNOWN_DEBITS[0], "ULTABCQZXE", 8000, fee=200))
+    customer.run_in_process("pay", "renew", "--phone", "0712 345 111", "--yes", exit_code=Exit.TOO_SLOW)
+    forward(url, mpesa.receive("ULTABCQZXF", 1500))
+    (order,) = admin_json(cluster, "payment", "claims", "--unclaimed")
+    assert (order["payer"], order["proposed_ids"]) == ("254712345111", ["ULTABCQZXF"])
+    admin(cluster, "forwarder", "confirm-balance", "--yes")
+    assert not admin_json(cluster, "payment", "claims", "--unclaimed")
 
     # Once a statement verifies three payments in a new SMS layout, a fourth is confirmed, even with an overpayment.
     statement = tmp_path / "statement.csv"

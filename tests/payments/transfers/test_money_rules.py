@@ -10,9 +10,10 @@ import pytest
 from cloudgrpc.config import Tier
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import payment_ids
-from cloudgrpc.core.payments.incoming.balances import REORDERING_US, BalanceChange, RunningBalance, list_steps
+from cloudgrpc.core.payments.incoming.balances import REORDERING_US, BalanceChange, RunningBalance
 from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules
 from cloudgrpc.core.payments.incoming.matching import ClaimedPayment, UnlistedConfirmation, evaluate_claim, propose
+from cloudgrpc.core.payments.incoming.sms_meaning import list_steps
 from cloudgrpc.core.payments.incoming.transactions import ReportedReversal, ReportedTransaction, merge
 from cloudgrpc.core.payments.offers import build_offer
 from cloudgrpc.core.payments.payment_states import CampayRecord, ExpectedCampayRecord, find_mismatch

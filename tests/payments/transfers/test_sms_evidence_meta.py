@@ -9,7 +9,7 @@ import time
 import pytest
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.payments.incoming.balances import MAX_MISFITS, PLACEHOLDER_PREFIX
+from cloudgrpc.core.payments.incoming.balances import MAX_GUESSES, PLACEHOLDER_PREFIX
 from cloudgrpc.core.payments.incoming.forwarder import hash_key
 from cloudgrpc.errors import TransactionUnknown, TransactionUsed
 from cloudgrpc.meta.backups import money_replay, restore_mode, revocation_replay
@@ -391,7 +391,7 @@ def test_fee_tolerance_returns_when_admin_restarts_chain(shop):
 
 
 def test_exact_guess_is_not_accepted_after_many_wrong_ones(shop):
-    for number in range(MAX_MISFITS):
+    for number in range(MAX_GUESSES):
         shop.forward(FakeMpesaAccount(number + 1000).send(f"UZZ00000{number:02}", 100, fee=0))
     shop.forward(FakeMpesaAccount(shop.mpesa.balance).receive(A, PRICE))
     assert outcomes(shop, A) == ["unverified"]

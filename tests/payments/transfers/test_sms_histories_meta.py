@@ -20,6 +20,14 @@ REVERSALS = (
     "{id} Nigwitikirika. {original} niyacokio Ksh500.00. Matigari ni Ksh{balance}.",
     "{id} Nigwitikirika. Niyacokio Ksh500.00. Matigari ni Ksh{balance}.",
 )
+# The payer's note at the start, before the amount, before the balance, before the ID and at the end.
+NOTE_LAYOUTS = (
+    "Note:{note} Credit Ksh{amount:,.0f} by {payer} Bal:Ksh{balance:,.0f} ID:{id}",
+    "Transfer by {payer} Note:{note} Ksh{amount:,.0f} Bal:Ksh{balance:,.0f} ID:{id}",
+    UNKNOWN_RECEIPTS[1],
+    "{id} Deposit Ksh{amount:,.0f} by {payer} Bal:Ksh{balance:,.0f} Note:{note} ID:{id}",
+    "Inflow Ksh{amount:,.0f} by {payer} Bal:Ksh{balance:,.0f} ID:{id} Note:{note}",
+)
 
 
 class PhoneHistory:
@@ -34,9 +42,15 @@ class PhoneHistory:
         # Maps each ID that someone will claim to whether the seller has that money.
         self.is_kept = {}
 
+    def teach(self, layout):
+        for _ in range(3):
+            transaction_id = self.new_id()
+            self.shop.forward(self.mpesa.receive_in(layout, transaction_id, PRICE, note=""))
+        self.shop.paste(self.mpesa.statement)
+
     def play_round(self):
         steps = [self.pay, self.spend, self.advertise, self.pay_and_reverse, self.pay_and_return, self.forge, self.note]
-        for step in self.rng.choices(steps, [10, 2, 1, 2, 2, 1, 1], k=self.rng.randint(1, 3)):
+        for step in self.rng.choices(steps, [10, 2, 1, 3, 3, 1, 4], k=self.rng.randint(1, 3)):
             step()
         self.messages += [message for message in self.messages if self.rng.random() < 0.1]
         if self.rng.random() < 0.4:
@@ -61,10 +75,10 @@ class PhoneHistory:
     def send_sms(self, text):
         self.messages.append((text, time.time_ns() // 1000))
 
-    def pay(self, account=None, *, is_kept=True):
+    def pay(self, account=None, *, is_kept=True, payer=""):
         account = account or self.mpesa
         transaction_id = self.new_id()
-        payer = f"{self.rng.choice(['JANE AUMA', 'JOHN OTIENO', 'ALI SAID'])} 07{self.rng.randrange(10**8):08}"
+        payer = payer or f"{self.rng.choice(['JANE AUMA', 'JOHN OTIENO', 'ALI SAID'])} 07{self.rng.randrange(10**8):08}"
         if self.rng.random() < 0.5:
             self.send_sms(account.receive_in(self.rng.choice(UNKNOWN_RECEIPTS), transaction_id, PRICE, payer))
         else:
@@ -88,13 +102,17 @@ class PhoneHistory:
 
     def pay_and_return(self):
         _, payer = self.pay(is_kept=False)
-        self.spend(PRICE, payee=payer)
+        amount = self.rng.choice([PRICE, PRICE + 18, PRICE - 50, 120, 2 * PRICE])
+        if amount == 2 * PRICE:
+            self.pay(is_kept=False, payer=payer)
+        self.spend(amount, payee=payer)
 
     def pay_and_reverse(self):
         original, payer = self.pay(is_kept=False)
         self.mpesa.balance -= PRICE
         details = {"id": self.new_id(), "original": original, "payer": payer, "balance": self.mpesa.balance}
-        self.send_sms(self.rng.choice(REVERSALS).format(**details))
+        advertisement = self.rng.choice(["", "Send at least Ksh5,000 and try to win! ", f"{ADVERTISEMENTS[0]} "])
+        self.send_sms(advertisement + self.rng.choice(REVERSALS).format(**details))
 
     def forge(self):
         """Forge payments from a balance that is close, but too far off for one lucky guess."""
@@ -107,13 +125,14 @@ class PhoneHistory:
         fake_id = self.new_id()
         balance = self.mpesa.balance + PRICE
         fakes = [f"Ksh500 Bal:Ksh{balance} ID:{fake_id}", FakeMpesaAccount(self.mpesa.balance).receive(fake_id, PRICE)]
+        fakes += ["Ksh500 fee 499", "Ksh500 fee 498 fee", "Ksh500", f"refund {fake_id}"]
         real_id = self.new_id()
-        self.send_sms(self.mpesa.receive_in(UNKNOWN_RECEIPTS[1], real_id, 1, note=self.rng.choice(fakes)))
+        self.send_sms(self.mpesa.receive_in(self.rng.choice(NOTE_LAYOUTS), real_id, 1, note=self.rng.choice(fakes)))
         self.is_kept |= {fake_id: False, real_id: False}
 
 
 @pytest.mark.parametrize(
-    ("rounds", "seed"), [(12, 1), pytest.param(400, None, marks=[pytest.mark.soak, pytest.mark.timeout(3600)])]
+    ("rounds", "seed"), [(20, 1), pytest.param(400, None, marks=[pytest.mark.soak, pytest.mark.timeout(3600)])]
 )
 def test_random_history_never_confirms_money_that_seller_does_not_have(database, rounds, seed):
     shop = SellerHarness(database)
@@ -122,5 +141,8 @@ def test_random_history_never_confirms_money_that_seller_does_not_have(database,
     shop.forward(shop.mpesa.receive("ULTAB7Q2XA", PRICE))
     assert shop.outcome(shop.claim("ULTAB7Q2XA")) == "completed"
     history = PhoneHistory(shop, random.Random(seed) if seed else seeded_rng())
+    for layout in NOTE_LAYOUTS:
+        history.teach(layout)
+    assert len(shop.layouts()) == len(NOTE_LAYOUTS)
     for _ in range(rounds):
         history.play_round()

@@ -9,13 +9,16 @@ from datetime import UTC, datetime
 from http.client import HTTPConnection
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
+from zoneinfo import ZoneInfo
 
 from support.clients.grpc_user import CALL_S
 from support.program import HOST
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from datetime import tzinfo
 
+NAIROBI = ZoneInfo("Africa/Nairobi")
 SENDER = "MPESA"
 JANE = "JANE WANJIKU 0712345111"
 LANDLORD = "LANDLORD 0722000999"
@@ -41,7 +44,9 @@ UNKNOWN_DEBITS = (
 class FakeMpesaAccount:
     """An M-Pesa account. Each transaction returns its SMS and adds a row to the statement."""
 
-    def __init__(self, balance: int = 7312, now_s: Callable[[], float] = time.time) -> None:
+    def __init__(self, balance: int = 7312, now_s: Callable[[], float] = time.time, zone: tzinfo = UTC) -> None:
+        """`zone` is the server's time zone, because networks write local time. Bare metadata uses UTC."""
+        self._zone = zone
         self.balance = balance
         self.now_s = now_s
         self._rows = [HEADINGS]
@@ -82,7 +87,7 @@ class FakeMpesaAccount:
     def _record_transaction(self, transaction_id: str, details: str, change: float) -> str:
         """Record a transaction, update the balance, and return the time as formatted in an SMS."""
         self.balance += change
-        timestamp = datetime.fromtimestamp(self.now_s(), UTC)
+        timestamp = datetime.fromtimestamp(self.now_s(), self._zone)
         cells = f"{change:.2f}," if change > 0 else f",{change:.2f}"
         self._rows.append(
             f"{transaction_id},{timestamp:%Y-%m-%d %H:%M:%S},{details},Completed,{cells},{self.balance:.2f}"

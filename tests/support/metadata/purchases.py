@@ -4,6 +4,7 @@ import secrets
 
 from cloudgrpc.core.payments.offers import StorageOffer
 from cloudgrpc.core.payments.payment_numbers import PaymentNumber
+from cloudgrpc.core.payments.phone import mask
 from cloudgrpc.meta.payments import payments
 from cloudgrpc.meta.payments.payments import PaymentOrder
 from support.metadata.meta_database import visitor
@@ -20,8 +21,8 @@ def begin(database, customer, offer=MONTH, policy=GENEROUS_POLICY):
     return database.run(payments.begin, customer, order, policy, [], visitor())[0].payment_id
 
 
-def order_transfer(database, customer, offer=MONTH):
-    order = PaymentOrder(offer, "transfer", "transfer", "", None, place=TILL)
+def order_transfer(database, customer, offer=MONTH, payer=""):
+    order = PaymentOrder(offer, "transfer", "transfer", mask(payer), None, place=TILL, payer=payer)
     return database.run(payments.begin, customer, order, GENEROUS_POLICY, [], visitor())[0].payment_id
 
 

@@ -50,8 +50,13 @@ class SellerHarness:
             intake.import_entries, statement_parser.read_statement(text, self.currency), visitor(), "boss"
         )
 
-    def order(self, customer):
-        return order_transfer(self.database, customer, replace(MONTH, currency=self.currency))
+    def order(self, customer=None, payer=""):
+        customer = customer or self.database.enroll(100)
+        return order_transfer(self.database, customer, replace(MONTH, currency=self.currency), payer)
+
+    def suggestions(self):
+        orders = self.database.read(claim_lists.list_unclaimed_orders, self.currency)
+        return {order.payment.payment_id: [item.transaction_id for item in order.proposals] for order in orders}
 
     def claim(self, transaction_id, customer=None, payer="", payment_id="", **more):
         customer = customer or self.database.enroll(100)

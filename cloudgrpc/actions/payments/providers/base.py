@@ -11,6 +11,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
+from cloudgrpc.config import DEFAULT_COUNTRY
+
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
@@ -28,6 +30,7 @@ class PaymentChoice:
     method: str
     phone: str = ""
     place_id: str = ""
+    country: str = DEFAULT_COUNTRY
 
 
 @dataclass(frozen=True)
@@ -39,6 +42,8 @@ class Terms:
     place: PaymentNumber | None = None
     # Limits that apply in addition to the per-account limit.
     rate_limits: Sequence[RateLimit] = ()
+    # The number that a transfer will come from.
+    payer: str = ""
 
 
 class PaymentProvider(Protocol):

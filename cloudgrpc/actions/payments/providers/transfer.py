@@ -9,6 +9,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.payments.providers.base import Terms
+from cloudgrpc.core.encryption.sealing import encrypt_text
+from cloudgrpc.core.payments import phone
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.errors import PlaceUnknown
 from cloudgrpc.meta.payments import payment_numbers
@@ -23,18 +25,23 @@ if TYPE_CHECKING:
 class TransferProvider:
     methods = (TRANSFER,)
 
-    def __init__(self, database: Database) -> None:
+    def __init__(self, database: Database, key: bytes) -> None:
+        self._key = key
         self._db = database
 
     async def mode(self, _settings: SiteSettings, /) -> str:
         return TRANSFER if await self._db.read(payment_numbers.get_current) else ""
 
     async def terms(self, choice: PaymentChoice) -> Terms:
-        """Look up the chosen payment number. Raises: PlaceUnknown."""
-        for payment_number in await self._db.read(payment_numbers.get_current):
-            if payment_number.place_id == choice.place_id:
-                return Terms(place=payment_number)
-        raise PlaceUnknown
+        """Look up the chosen payment number, and check the payer's if given. Raises: PlaceUnknown, PhoneWrong."""
+        places = await self._db.read(payment_numbers.get_current)
+        place = next((place for place in places if place.place_id == choice.place_id), None)
+        if place is None:
+            raise PlaceUnknown
+        if not choice.phone.strip():
+            return Terms(place=place)
+        number = phone.normalise(choice.phone, choice.country)
+        return Terms(phone.mask(number), encrypt_text(self._key, choice.account_id, number), place, payer=number)
 
     async def start(self, payment: Payment, choice: PaymentChoice) -> None:
         """Leave the payment pending, because the customer sends the money themselves."""

@@ -25,7 +25,11 @@ class AdminClaims:
     has_alerts: bool
 
     async def ListClaims(self, _request: pb.ListClaimsRequest, _admin: AdminIdentity) -> pb.ListClaimsResponse:
-        return pb.ListClaimsResponse(success=True, claims=map(claim_message, await self.claims.list_open()))
+        return pb.ListClaimsResponse(
+            success=True,
+            claims=map(claim_message, await self.claims.list_open()),
+            unclaimed_orders=map(claim_message, await self.claims.list_unclaimed_orders()),
+        )
 
     async def ConfirmPayment(
         self, request: pb.ConfirmPaymentRequest, operator: AdminIdentity
@@ -71,10 +75,10 @@ def claim_message(claim: OpenClaim) -> pb.PaymentClaim:
         was_refused=claim.was_refused,
         resembled_id=claim.resembled_id,
         verdict=claim.verdict,
-        transaction=transaction_message(claim.transaction, balance_gap=claim.balance_gap)
+        transaction=transaction_message(claim.transaction, balance_gap=claim.balance_gap, first_keys=claim.first_keys)
         if claim.transaction
         else None,
-        proposals=map(transaction_message, claim.proposals),
+        proposals=[transaction_message(item, first_keys=claim.first_keys) for item in claim.proposals],
         are_proposals_of_payer=any(matching.is_from_payer(claim.claimed, proposal) for proposal in claim.proposals),
     )
 

@@ -6,16 +6,19 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services import payment_serializers as views
+from cloudgrpc.core.accounts.admin_roles import AdminRole
 from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules
 from cloudgrpc.core.payments.statements import statement_parser
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
     from decimal import Decimal
 
     from cloudgrpc.actions.payments.incoming_transactions import IncomingTransactions
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.core.payments.incoming.balances import BalanceChange
     from cloudgrpc.core.payments.incoming.matching import ClaimMatch
     from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
     from cloudgrpc.core.payments.statements.entries import Entry
@@ -54,20 +57,33 @@ class AdminTransactions:
         )
 
     async def ListTransactions(
-        self, request: pb.ListTransactionsRequest, _admin: AdminIdentity
+        self, request: pb.ListTransactionsRequest, admin: AdminIdentity
     ) -> pb.ListTransactionsResponse:
         listing = await self.incoming.list_transactions(request.search)
+        debits = listing.unconfirmed_debits if admin.has_role(AdminRole.OPERATE) else []
         return pb.ListTransactionsResponse(
             success=True,
             transactions=[
-                transaction_message(item, balance_gap=listing.balance_gaps.get(item.transaction_key))
+                transaction_message(
+                    item, balance_gap=listing.balance_gaps.get(item.transaction_key), first_keys=listing.first_keys
+                )
                 for item in listing.unused[:MAX_LISTED]
             ],
             has_more=len(listing.unused) > MAX_LISTED,
-            alarms=[transaction_message(*used) for used in listing.alarms[:MAX_LISTED]],
+            alarms=[
+                transaction_message(item, payment, disputed_by=listing.disputing_emails.get(item.transaction_key, ""))
+                for item, payment in listing.alarms[:MAX_LISTED]
+            ],
             unchecked=[transaction_message(*used) for used in listing.unchecked[-MAX_LISTED:]],
             unchecked_count=len(listing.unchecked),
+            unconfirmed_balances=[_balance_message(sender, debit, listing.currency) for sender, debit in debits],
         )
+
+    async def ConfirmBalance(
+        self, request: pb.ConfirmBalanceRequest, operator: AdminIdentity
+    ) -> pb.ConfirmBalanceResponse:
+        await self.incoming.confirm_balance(operator, request.sms_id)
+        return pb.ConfirmBalanceResponse(success=True)
 
     async def KeepPayment(self, request: pb.KeepPaymentRequest, operator: AdminIdentity) -> pb.KeepPaymentResponse:
         await self.incoming.dismiss_alarm(operator, views.parse_payment_id(request.payment_id))
@@ -96,6 +112,7 @@ class AdminTransactions:
             currency=state.rules.currency,
             is_silent=state.is_silent,
             max_overpayment=state.rules.max_overpayment,
+            is_storage_only=state.rules.is_storage_only,
         )
         for layout in state.layouts:
             forwarder.layouts.add(
@@ -113,7 +130,12 @@ class AdminTransactions:
     async def SetForwarder(self, request: pb.SetForwarderRequest, operator: AdminIdentity) -> pb.SetForwarderResponse:
         senders = tuple(sender.strip() for sender in request.senders)
         rules = ForwarderRules(
-            senders, request.confirms, request.max_payment, request.max_day, max_overpayment=request.max_overpayment
+            senders,
+            request.confirms,
+            request.max_payment,
+            request.max_day,
+            max_overpayment=request.max_overpayment,
+            is_storage_only=request.is_storage_only,
         )
         url = await self.incoming.set_forwarder(operator, rules, new_key=request.new_key)
         return pb.SetForwarderResponse(success=True, url=url)
@@ -126,11 +148,15 @@ class AdminTransactions:
 
 
 def transaction_message(
-    transaction: ReportedTransaction, payment: Payment | None = None, balance_gap: Decimal | None = None
+    transaction: ReportedTransaction,
+    payment: Payment | None = None,
+    balance_gap: Decimal | None = None,
+    first_keys: Collection[str] = (),
+    disputed_by: str = "",
 ) -> pb.IncomingTransaction:
     return pb.IncomingTransaction(
         transaction_id=transaction.transaction_id,
-        amount="" if transaction.amount is None else f"{transaction.amount.normalize():f}",
+        amount=_format_decimal(transaction.amount),
         currency=transaction.currency,
         payer=f"{transaction.payer_name} {transaction.payer_number}".strip(),
         occurred_at=rfc3339(transaction.moment),
@@ -141,8 +167,26 @@ def transaction_message(
         alarm=transaction.alarm,
         payment_id=transaction.payment_id,
         email=payment.email if payment else "",
-        balance_gap=f"{balance_gap.normalize():f}" if balance_gap else "",
+        balance_gap=_format_decimal(balance_gap),
+        is_before_first_balance=transaction.transaction_key in first_keys,
+        disputed_by=disputed_by,
     )
+
+
+def _balance_message(sender: str, debit: BalanceChange, currency: str) -> pb.UnconfirmedBalance:
+    return pb.UnconfirmedBalance(
+        sms_id=debit.sms_id,
+        sender=sender,
+        sent_at=rfc3339(debit.sent_at),
+        amount=_format_decimal(debit.spent),
+        fee=_format_decimal(debit.unnamed_fee),
+        balance=_format_decimal(debit.after),
+        currency=currency,
+    )
+
+
+def _format_decimal(number: Decimal | None) -> str:
+    return "" if number is None else f"{number.normalize():f}"
 
 
 def _finding_message(claim: OpenClaim, finding: ClaimMatch) -> pb.StatementFinding:

@@ -85,7 +85,7 @@ def record(payment: Payment) -> pb.PaymentRecord:
         price=payment.price_xaf,
         amount=payment.amount_xaf,
         currency=payment.currency,
-        phone_number=payment.phone,
+        phone_number="" if payment.mode == TRANSFER else payment.phone,
         transaction_ref=payment.reference or "",
         operator_reference=payment.operator_reference,
         ussd_code=_ussd_code(payment),
@@ -149,6 +149,7 @@ def storage_plan(row: Plan, renewal: Payment, phone: str, *, is_renewal_claimed:
         phone_number=phone,
         is_extended=row.is_extended,
         place_name=renewal.place_name,
+        payer_number=renewal.payer if renewal.phone else "",
     )
 
 

@@ -12,13 +12,14 @@ accepted, and the others are dropped.
 from __future__ import annotations
 
 from decimal import Decimal
+from itertools import accumulate
 from typing import TYPE_CHECKING
 
 from msgspec import Struct, field
 from msgspec.structs import replace
 
 from cloudgrpc.core.clock import SECOND_US
-from cloudgrpc.core.payments import transaction_ids
+from cloudgrpc.core.payments.incoming.returns import is_similar_amount
 from cloudgrpc.core.payments.incoming.transactions import (
     MAX_REVERSAL_WINDOW_US,
     MINUTE_US,
@@ -26,30 +27,26 @@ from cloudgrpc.core.payments.incoming.transactions import (
     TransactionHoldReason,
     TransactionSource,
 )
-from cloudgrpc.core.payments.statements import sms_readings
-from cloudgrpc.core.payments.statements.entries import StatementEntryKind
+from cloudgrpc.core.payments.statements.sms_readings import MAX_FEE_OF_AMOUNT
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
-
-    from cloudgrpc.core.payments.statements.sms_readings import ScannedSms, SmsReading
 
 MAX_WAITING_STEPS = 200
 
 # The verified steps are kept to recognise an SMS that is delivered again, and to learn layouts.
 MAX_VERIFIED_STEPS = 100
 
-# After this many messages that didn't fit, someone may be guessing the balance. Nothing more is verified until the
-# admin vouches for a step.
-MAX_MISFITS = 40
+# How many opening balances may be tried without fitting. One SMS can try several, with different amounts and fees.
+# Beyond this, someone may be guessing, so nothing more is verified until the admin vouches for a step.
+MAX_GUESSES = 40
 
 # The window within which a mobile network may send two SMS messages out of order. A step never matches if it was sent
 # more than this long before the step it would follow, so a forger can't guess a balance and wait for it to come true.
 REORDERING_US = 300 * SECOND_US
 
-# The largest fee that a debit's SMS may omit, as fractions of its amount and of the balance. The second limit is also
-# roughly the chance that a forger who knows the approximate balance succeeds with their one guess.
-MAX_FEE_OF_AMOUNT = Decimal("0.1")
+# The largest fee that a debit's SMS may omit, as a fraction of the balance. This is also roughly the chance that a
+# forger who knows the approximate balance succeeds with their one guess.
 MAX_FEE_OF_BALANCE = Decimal("0.01")
 
 # The prefix of the ID that we make up for a payment whose SMS doesn't clearly give one.
@@ -69,7 +66,7 @@ class BalanceChange(Struct, frozen=True, omit_defaults=True):
     transaction_key: str
     # Shared by the alternative steps of one SMS. This and the later fields are missing from steps stored by 0.6.0.
     sms_id: str = ""
-    # The details of money received, so that it can be listed once the step fits.
+    # The details of money received, so that it can be listed once the step fits. A debit only has the amount.
     transaction_id: str = ""
     amount: Decimal | None = None
     currency: str = ""
@@ -86,6 +83,8 @@ class BalanceChange(Struct, frozen=True, omit_defaults=True):
     possible_key: str = ""
     # The fee that a debit's SMS omitted, inferred from the trusted balance.
     unnamed_fee: Decimal | None = None
+    # The last digits of the other party's number, to recognise a refund whose SMS arrives before the payment's.
+    party_suffix: str = ""
 
     def has_known_layout(self, learned_ids: Collection[str]) -> bool:
         return not self.layout_id or self.layout_id in learned_ids
@@ -101,56 +100,12 @@ class BalanceChange(Struct, frozen=True, omit_defaults=True):
             self.currency,
             occurred_at=self.sent_at,
             sender=sender,
-            hold=TransactionHoldReason.BALANCE if is_known else TransactionHoldReason.UNKNOWN_LAYOUT,
             created_at=now,
-        )
+        ).with_holds(TransactionHoldReason.BALANCE, "" if is_known else TransactionHoldReason.UNKNOWN_LAYOUT)
 
     def follows(self, last: BalanceChange) -> bool:
         is_same_sms = self == last or (bool(self.sms_id) and self.sms_id == last.sms_id)
         return last.after in self.before and self.sent_at >= last.sent_at - REORDERING_US and not is_same_sms
-
-
-def list_steps(sms: ScannedSms, sent_at: int, learned_ids: Collection[str] = ()) -> list[BalanceChange]:
-    """Return the alternative balance changes that an SMS may report, most likely first."""
-    kind = sms.entry.kind
-    is_learned = any(sms_readings.digest(reading.layout) in learned_ids for reading in sms.readings)
-    is_credit = kind == StatementEntryKind.RECEIVED or is_learned
-    # A reversal can undo a payment in either direction, and `reports` finds the payment that it undoes.
-    may_be_spending = kind not in {StatementEntryKind.RECEIVED, StatementEntryKind.REVERSAL}
-    steps = []
-    for reading in sms.readings:
-        if reading.balance is None:
-            continue
-        balance = reading.balance
-        spent = reading.amount if may_be_spending else None
-        if kind != StatementEntryKind.PAID_OUT:
-            before = frozenset(balance - reading.amount + fee for fee in (0, sms.fee))
-            step = BalanceChange(before, balance, sent_at, "", sms.sms_id, spent=spent)
-            # Don't list a reversal as a payment. It would match itself instead of putting the real payment on hold.
-            steps.append(step if kind == StatementEntryKind.REVERSAL else _as_credit(step, sms, reading))
-        if not is_credit and not sms.says_received:
-            before = frozenset(balance + reading.amount + fee for fee in (0, sms.fee))
-            steps.append(BalanceChange(before, balance, sent_at, "", sms.sms_id, spent=spent))
-    return steps
-
-
-def choose_transaction_id(sms: ScannedSms) -> str:
-    return sms.transaction_id or f"{PLACEHOLDER_PREFIX}{sms.sms_id.upper()}"
-
-
-def _as_credit(step: BalanceChange, sms: ScannedSms, reading: SmsReading) -> BalanceChange:
-    layout_id = sms_readings.digest(reading.layout) if reading.layout else UNLEARNABLE
-    transaction_id = choose_transaction_id(sms)
-    return replace(
-        step,
-        transaction_key=transaction_ids.key(transaction_id),
-        transaction_id=transaction_id,
-        amount=reading.amount,
-        currency=reading.currency,
-        layout_id="" if sms.entry.is_known_layout else layout_id,
-        layout=reading.layout,
-        possible_key=transaction_ids.key(sms.possible_id) if reading.layout else "",
-    )
 
 
 class BalanceDrop(Struct, frozen=True):
@@ -160,6 +115,14 @@ class BalanceDrop(Struct, frozen=True):
     latest_at: int
     # The payments that were reported after it.
     later_keys: frozenset[str] = frozenset()
+    # Whether the admin is being asked to confirm that this was a fee.
+    may_be_fee: bool = False
+
+    def choose_hold(self, transaction: ReportedTransaction) -> TransactionHoldReason:
+        """Return a hold that confirming the fee will lift, if that's the only doubt about the transaction's balance."""
+        is_forwarded = bool(transaction.sender) and transaction.source == TransactionSource.SMS
+        can_lift = self.may_be_fee and is_forwarded and TransactionHoldReason.BALANCE not in transaction.holds
+        return TransactionHoldReason.BALANCE if can_lift else TransactionHoldReason.RETURNED
 
     def may_include(self, transaction: ReportedTransaction) -> bool:
         if transaction.amount is None or transaction.transaction_key in self.later_keys:
@@ -196,11 +159,11 @@ class RunningBalance(Struct):
         layout_ids = {step.layout_id for step in known}
         new = [step if step.layout_id in layout_ids else replace(step, layout="") for step in alternatives]
         new = [step for step in new if step not in known]
-        inconsistent_ids = {step.sms_id for step in self.waiting if not step.is_excused}
-        if not inconsistent_ids:
+        if all(step.is_excused for step in self.waiting):
             new = self._allow_unnamed_fee(new)
         self.waiting = [*self.waiting, *new][-MAX_WAITING_STEPS:]
-        return self._extend_chain(self.trusted) if self.trusted and len(inconsistent_ids) < MAX_MISFITS else []
+        guesses = sum(len(step.before) for step in self.waiting if not step.is_excused)
+        return self._extend_chain(self.trusted) if self.trusted and guesses <= MAX_GUESSES else []
 
     def _allow_unnamed_fee(self, alternatives: list[BalanceChange]) -> list[BalanceChange]:
         """Make the most likely debit fit the trusted balance, if only a small fee is missing.
@@ -209,12 +172,30 @@ class RunningBalance(Struct):
         """
         trusted = self.trusted
         debit = next((step for step in alternatives if not step.transaction_key), None)
-        if trusted is None or debit is None or not debit.spent or any(step.follows(trusted) for step in alternatives):
+        if trusted is None or debit is None or any(step.follows(trusted) for step in alternatives):
             return alternatives
-        fee = trusted.after - max(debit.before)
-        if 0 < fee <= min(debit.spent * MAX_FEE_OF_AMOUNT, trusted.after * MAX_FEE_OF_BALANCE):
-            return [replace(debit, before=frozenset([trusted.after]), unnamed_fee=fee)]
-        return alternatives
+        fitted = self._add_unnamed_fee(debit)
+        return [fitted] if fitted and (fitted.unnamed_fee or 0) <= trusted.after * MAX_FEE_OF_BALANCE else alternatives
+
+    def _add_unnamed_fee(self, step: BalanceChange) -> BalanceChange | None:
+        """Return a debit with the fee that makes it fit the trusted balance, or None if no believable fee does."""
+        if self.trusted is None or step.transaction_key or not step.spent:
+            return None
+        fee = self.trusted.after - max(step.before)
+        if not 0 < fee <= step.spent * MAX_FEE_OF_AMOUNT:
+            return None
+        return replace(step, before=frozenset([self.trusted.after]), unnamed_fee=fee)
+
+    def find_unconfirmed_debit(self) -> BalanceChange | None:
+        """Return the waiting debit that would continue the chain if the admin confirmed its unstated fee."""
+        recent = [step for step in self.waiting if self.trusted and step.sent_at >= self.trusted.sent_at]
+        return next(filter(None, map(self._add_unnamed_fee, recent)), None)
+
+    def trust_debit(self, debit: BalanceChange) -> list[BalanceChange]:
+        """Accept the result of `find_unconfirmed_debit`, and return the later steps that this verifies."""
+        self.waiting = [*(replace(step, is_excused=True) for step in self.waiting), debit]
+        self._accept(debit)
+        return self._extend_chain(debit)
 
     def trust_balances(
         self, transaction_keys: Collection[str], learned_ids: Collection[str] = ()
@@ -241,12 +222,21 @@ class RunningBalance(Struct):
         The last step in the chain becomes the trusted step, unless a later step is already trusted.
         """
         chain = [start]
-        while following := [step for step in self.waiting if step.follows(chain[-1])]:
+        while following := self._list_following(chain[-1]):
             chain.append(min(following, key=lambda step: step.sent_at))
             self._accept(chain[-1])
         if self.trusted is None or self.trusted == start or self.trusted.sent_at <= chain[-1].sent_at:
             self.trusted = chain[-1]
         return chain[1:]
+
+    def _list_following(self, last: BalanceChange) -> list[BalanceChange]:
+        """Return the waiting steps that follow `last`. Guesses that piled up beyond the limit aren't tried."""
+        recent = [step for step in self.waiting if step.sent_at >= last.sent_at - REORDERING_US]
+        recent.sort(key=lambda step: step.is_excused)
+        guesses = accumulate(len(step.before) for step in recent)
+        return [
+            step for step, count in zip(recent, guesses, strict=True) if count <= MAX_GUESSES and step.follows(last)
+        ]
 
     def _accept(self, step: BalanceChange) -> None:
         self.waiting.remove(step)
@@ -279,14 +269,18 @@ class RunningBalance(Struct):
         trusted_at = self.trusted.sent_at if self.trusted else 0
         recent = [step for step in self.waiting if step.sent_at >= trusted_at]
         linked_ids = {step.sms_id for step in recent if self.is_linked(step)}
+        debit = self.find_unconfirmed_debit()
         for step in recent:
+            may_be_fee = debit is not None and step.sms_id == debit.sms_id
+            if may_be_fee and not self._add_unnamed_fee(step):
+                continue
             for previous in [] if step.sms_id in linked_ids else self._list_previous(step):
                 is_new = sms_id in {step.sms_id, previous.sms_id} or previous in chain
                 amount = previous.after - min(step.before)
                 if is_new and amount > 0 and previous.sent_at >= trusted_at and not previous.follows(step):
                     later = [item for item in recent if item.sent_at >= previous.sent_at]
                     later_keys = frozenset(item.transaction_key for item in later if item.sms_id != previous.sms_id)
-                    drops.append(BalanceDrop(amount, step.sent_at, later_keys))
+                    drops.append(BalanceDrop(amount, step.sent_at, later_keys, may_be_fee and previous == self.trusted))
         return drops
 
     def may_be_spending(self, step: BalanceChange, learned_ids: Collection[str]) -> bool:
@@ -299,22 +293,26 @@ class RunningBalance(Struct):
     def may_have_returned(
         self, credit: BalanceChange, chain: Sequence[BalanceChange], learned_ids: Collection[str]
     ) -> bool:
-        """Return whether an SMS delivered ahead of this payment's SMS may report that the same amount was sent back.
+        """Return whether an SMS delivered ahead of this payment's SMS may report that it was sent back.
 
         `chain` has the steps that were verified when the payment's SMS arrived.
         """
         for step in self.steps:
-            if (
-                step.sms_id == credit.sms_id
-                or step.spent != credit.amount
-                or not self.may_be_spending(step, learned_ids)
-            ):
+            if step.sms_id == credit.sms_id or not self._may_refund(step, credit, learned_ids):
                 continue
             is_close = step.sent_at >= credit.sent_at - REORDERING_US
             is_unexplained = is_close and credit in chain and step in self.waiting and not step.is_excused
             if step.sent_at > credit.sent_at or step in chain or is_unexplained:
                 return True
         return False
+
+    def _may_refund(self, step: BalanceChange, credit: BalanceChange, learned_ids: Collection[str]) -> bool:
+        is_debit = not step.transaction_key
+        may_be_spending = self.may_be_spending(step, learned_ids)
+        if step.party_suffix and credit.party_suffix:
+            is_to_payer = step.party_suffix == credit.party_suffix and (is_debit or may_be_spending)
+            return is_to_payer or (may_be_spending and step.spent == credit.amount)
+        return may_be_spending and (is_debit or is_similar_amount(step.spent, credit.amount))
 
     def forget_layout(self, layout_id: str) -> None:
         """Stop the existing steps from counting towards learning a layout."""

@@ -67,6 +67,9 @@ class ForwarderRules(Struct, frozen=True):
     currency: str = ""
     # How much more than the price a customer may send and still be confirmed automatically.
     max_overpayment: int = 0
+    # Whether the forwarded accounts only receive payments for storage, so that a payer's number can identify an order.
+    # This isn't set per payment number, because an SMS doesn't say which number received the money.
+    is_storage_only: bool = False
 
     def check(self) -> None:
         """Validate new rules. Raises: InvalidField."""

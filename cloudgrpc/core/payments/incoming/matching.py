@@ -11,17 +11,21 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
-from msgspec.structs import replace
-
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.incoming import reports, returns
-from cloudgrpc.core.payments.incoming.transactions import TransactionHoldReason, TransactionSource, is_same_name
+from cloudgrpc.core.payments.incoming.transactions import (
+    CAP_HOLDS,
+    TransactionHoldReason,
+    TransactionSource,
+    is_same_name,
+)
 from cloudgrpc.core.payments.statements.entries import StatementEntryKind
 from cloudgrpc.core.payments.statements.parties import is_same_number
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
+    from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules
     from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
     from cloudgrpc.core.payments.statements.entries import Entry
 
@@ -29,6 +33,9 @@ if TYPE_CHECKING:
 MAX_PREPAYMENT_US = 7 * DAY_US
 
 MAX_PROPOSALS = 3
+
+# Doubts about a forwarded SMS rather than about the money, so a statement settles them.
+SMS_HOLDS = (TransactionHoldReason.REFUSED, TransactionHoldReason.UNKNOWN_LAYOUT, TransactionHoldReason.BALANCE)
 
 
 class MatchVerdict(StrEnum):
@@ -113,11 +120,6 @@ def evaluate_claim(
     # After a currency change, an amount without a currency could be in either the old or the new currency.
     lacks_currency = claim.is_in_former_currency and not transaction.currency
     may_be_counted = any(_may_have_used(item, claim, transaction) for item in claim.unlisted_confirmations)
-    has_failed_check = transaction.hold in {
-        TransactionHoldReason.UNKNOWN_LAYOUT,
-        TransactionHoldReason.BALANCE,
-        TransactionHoldReason.REFUSED,
-    }
     doubts = {
         MatchVerdict.REVERSED: transaction.is_reversed or transaction.hold == TransactionHoldReason.REVERSAL,
         MatchVerdict.RETURNED: transaction.hold == TransactionHoldReason.RETURNED,
@@ -128,9 +130,15 @@ def evaluate_claim(
         MatchVerdict.OTHER_AMOUNT: not 0 <= (transaction.amount or 0) - claim.amount <= max_overpayment,
         MatchVerdict.MAYBE_COUNTED: claim.resembles_used_id or may_be_counted or bool(transaction.payment_id),
         MatchVerdict.CONTESTED: claim.has_rivals,
-        MatchVerdict.UNVERIFIED: has_failed_check and transaction.source != TransactionSource.STATEMENT,
+        MatchVerdict.UNVERIFIED: transaction.hold in SMS_HOLDS and transaction.source != TransactionSource.STATEMENT,
     }
     return next((verdict for verdict, applies in doubts.items() if applies), MatchVerdict.MATCHED)
+
+
+def can_auto_confirm(claim: ClaimedPayment, transaction: ReportedTransaction, rules: ForwarderRules) -> bool:
+    """Return whether a transaction pays for a claim without the admin's review, provided that the caps allow it."""
+    is_verified = transaction.sender in rules.senders and transaction.holds.issubset(CAP_HOLDS)
+    return is_verified and evaluate_claim(claim, transaction, rules.max_overpayment) == MatchVerdict.MATCHED
 
 
 def _may_have_used(confirmation: UnlistedConfirmation, claim: ClaimedPayment, transaction: ReportedTransaction) -> bool:
@@ -163,7 +171,7 @@ def propose(claim: ClaimedPayment, unused: Iterable[ReportedTransaction]) -> lis
 
 
 def is_from_payer(claim: ClaimedPayment, transaction: ReportedTransaction) -> bool:
-    if transaction.other_key == claim.key:
+    if claim.key and transaction.other_key == claim.key:
         return True
     return _is_from(claim.payer, transaction) or _is_from(claim.full_name, transaction)
 
@@ -191,9 +199,9 @@ def reconcile(entries: Sequence[Entry], claims: Sequence[ClaimedPayment], now: i
 
     for reversal in report.reversals:
         for suspect in reversal.find_suspects(received.values()):
-            received[suspect.transaction_key] = replace(suspect, hold=TransactionHoldReason.REVERSAL)
+            received[suspect.transaction_key] = suspect.with_holds(TransactionHoldReason.REVERSAL)
     for returned in returns.find_returned(report.transfers, received.values()):
-        received[returned.transaction_key] = replace(returned, hold=TransactionHoldReason.RETURNED)
+        received[returned.transaction_key] = returned.with_holds(TransactionHoldReason.RETURNED)
 
     claimed_keys = {claim.key for claim in claims}
     mentions: dict[str, list[Entry]] = defaultdict(list)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import hashlib
 from collections import defaultdict
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, time
 from typing import TYPE_CHECKING
 
@@ -25,6 +25,7 @@ from cloudgrpc.core.payments.statements.entries import PENDING, REVERSAL, Statem
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
+    from decimal import Decimal
 
     from cloudgrpc.core.payments.statements.entries import Entry
     from cloudgrpc.core.payments.statements.sms_readings import ScannedSms
@@ -84,7 +85,8 @@ def from_entries(entries: Sequence[Entry], now: int, utc_offset_s: int = 0) -> T
     ]
     reversals = [_build_reversal(entry, now, offset_us) for entry in reversing]
     failed_keys = frozenset(key for key, group in by_key.items() if any(map(_has_failed_permanently, group)))
-    debits = [entry for entry in entries if entry.kind == StatementEntryKind.PAID_OUT]
+    # A debit with a payment's own ID is its fee or its reversal.
+    debits = [entry for entry in entries if entry.kind == StatementEntryKind.PAID_OUT and entry.key not in received]
     transfers = [_build_transfer(entry, now, offset_us) for entry in debits]
     period = _covered_period(entries, offset_us)
     return TransactionReport(list(received.values()), reversals, period, failed_keys, transfers)
@@ -109,7 +111,15 @@ def transfer_from_sms(sms: ScannedSms, sent_at: int, utc_offset_s: int) -> Outgo
         (sms.party_number,) if sms.party_number else (),
         frozenset(normalise_words(sms.entry.text).split()),
         is_spending=sms.entry.kind == StatementEntryKind.PAID_OUT,
+        payee_number=sms.party_number,
+        payee_name=sms.party_name,
     )
+
+
+def reversal_from_sms(sms: ScannedSms, amount: Decimal | None, now: int, utc_offset_s: int) -> ReportedReversal:
+    name = sms.party_name or sms.entry.party_name
+    entry = replace(sms.entry, amount=amount, party_number=sms.party_number, party_name=name)
+    return _build_reversal(entry, now, utc_offset_s * SECOND_US)
 
 
 def find_timestamp(entry: Entry, utc_offset_s: int) -> int | None:

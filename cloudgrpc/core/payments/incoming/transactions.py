@@ -45,24 +45,22 @@ class TransactionSource(StrEnum):
 
 
 class TransactionHoldReason(StrEnum):
-    """Why a transaction is held for the admin to review."""
+    """Why a transaction is held for the admin to review, most serious first."""
 
-    UNKNOWN_LAYOUT = "unknown_layout"
-    BALANCE = "balance"
-    # The admin rejected a claim for this transaction.
-    REFUSED = "refused"
-    PAYMENT_CAP = "payment_cap"
-    DAILY_CAP = "daily_cap"
+    # The admin marked this money as not for storage.
+    EXCLUDED = "excluded"
     # A reversal of this amount couldn't be matched to its transaction.
     REVERSAL = "reversal"
     # The admin may have sent this money back.
     RETURNED = "returned"
-    # The admin marked this money as not for storage.
-    EXCLUDED = "excluded"
+    # The admin rejected a claim for this transaction.
+    REFUSED = "refused"
+    UNKNOWN_LAYOUT = "unknown_layout"
+    BALANCE = "balance"
+    PAYMENT_CAP = "payment_cap"
+    DAILY_CAP = "daily_cap"
 
 
-# These holds are about the money itself, so neither a statement nor a matching balance lifts them.
-OVERRIDING_HOLDS = (TransactionHoldReason.REVERSAL, TransactionHoldReason.RETURNED, TransactionHoldReason.EXCLUDED)
 CAP_HOLDS = (TransactionHoldReason.PAYMENT_CAP, TransactionHoldReason.DAILY_CAP)
 
 
@@ -72,6 +70,8 @@ class PaymentAlarm(StrEnum):
     REVERSED = "reversed"
     # An SMS reported the money, but it isn't in the statement for that period.
     MISSING = "missing"
+    # It paid for an order without its ID, and another customer has since claimed that ID.
+    DISPUTED = "disputed"
 
 
 class ReportedTransaction(Struct, frozen=True):
@@ -93,6 +93,7 @@ class ReportedTransaction(Struct, frozen=True):
     is_reversed: bool = False
     # The SMS sender, if the forwarder delivered this transaction.
     sender: str = ""
+    # The most serious of the `holds`, which is all that clients and 0.7.0 read. Only `with_holds` sets it.
     hold: str = ""
     # The payment that used this transaction.
     payment_id: str = ""
@@ -103,6 +104,22 @@ class ReportedTransaction(Struct, frozen=True):
     created_at: int = 0
     # Increases with every change, so that a replay can tell which row is newer.
     changed_at: int = 0
+    # The rest of the `holds`, separated by spaces.
+    other_holds: str = ""
+    # Whether it was used by a customer who didn't give its ID.
+    is_disputable: bool = False
+    # The order of another customer who then gave the ID.
+    disputing_payment_id: str = ""
+
+    @property
+    def holds(self) -> set[str]:
+        return {*self.hold.split(), *self.other_holds.split()}
+
+    def with_holds(self, *added: str, lifted: Collection[str] = ()) -> ReportedTransaction:
+        """Add and lift hold reasons, keeping any others."""
+        reasons = self.holds.difference(lifted).union(added)
+        hold, *others = [reason.value for reason in TransactionHoldReason if reason in reasons] or [""]
+        return replace(self, hold=hold, other_holds=" ".join(others))
 
     @property
     def moment(self) -> int:
@@ -118,6 +135,11 @@ class ReportedTransaction(Struct, frozen=True):
     def with_alarm(self, alarm: PaymentAlarm) -> ReportedTransaction:
         """Return the transaction with `alarm` set, unless it's unused or the admin has dismissed that alarm."""
         return replace(self, alarm=alarm) if self.payment_id and alarm != self.dismissed_alarm else self
+
+    def without_alarm(self) -> ReportedTransaction:
+        """Dismiss the alarm. After a dispute, the transaction still needs to be checked against a statement."""
+        dismissed = self.dismissed_alarm if self.alarm == PaymentAlarm.DISPUTED else self.alarm
+        return replace(self, alarm="", dismissed_alarm=dismissed)
 
 
 class ReportedReversal(Struct, frozen=True):

@@ -6,6 +6,7 @@ it never counts.
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from decimal import Decimal
 from typing import TYPE_CHECKING
@@ -20,11 +21,13 @@ if TYPE_CHECKING:
 # No real message or statement row is longer. The limit keeps the patterns fast.
 MAX_LENGTH = 1000
 
+_SENTENCE_END = re.compile(r"[.!?] ")
+
 
 def read(text: str, line_number: int, currency: str, own_numbers: Sequence[str]) -> Entry:
     """Parse a single-line message. Text that isn't a transaction produces an unclear entry."""
     unparsed = Entry(line_number, text)
-    message = simplify(text[: MAX_LENGTH + 1])
+    message = simplify(transaction_ids.separate_labels(text[: MAX_LENGTH + 1]))
     if max(len(text), len(message)) > MAX_LENGTH:
         return unparsed
     direction = _detect_direction(wording.strip_preface(message), own_numbers)
@@ -155,5 +158,12 @@ def _extract_amount_and_party(body: str) -> tuple[str, str]:
     rest = body
     for field in (wording.BALANCE, wording.FEE, wording.LABELLED_ID, wording.REVERSED_ID):
         rest = field.sub("|", rest)
-    amount = wording.ANY_AMOUNT.search(rest)
-    return amount[0] if amount else "", rest
+    candidates = list(wording.ANY_AMOUNT.finditer(rest))
+    if reversal := entries.REVERSAL.search(rest) or entries.CANCELLED.search(rest):
+        if labelled := wording.LABELLED_AMOUNT.findall(rest):
+            return labelled[0], rest
+        # Amounts in other sentences may belong to an advertisement.
+        candidates.sort(
+            key=lambda amount: len(_SENTENCE_END.findall(rest, *sorted([amount.start(), reversal.start()])))
+        )
+    return candidates[0][0] if candidates else "", rest

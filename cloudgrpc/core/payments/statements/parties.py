@@ -16,6 +16,8 @@ MIN_MOBILE_DIGITS = 7
 # MTN Rwanda shows only this many digits of a payer's number.
 MIN_VISIBLE_DIGITS = 3
 
+SUBSCRIBER_DIGITS = 9
+
 MAX_NAME_LENGTH = 60
 
 # A number is written either without spaces or in groups, as in "77 123 45 67".
@@ -53,6 +55,11 @@ def is_same_number(first: str, second: str) -> bool:
         return bool(shorter) and shorter == longer
     pairs = [pair for pair in zip(reversed(shorter), reversed(longer), strict=False) if MASK not in pair]
     return len(pairs) >= MIN_VISIBLE_DIGITS and all(left == right for left, right in pairs)
+
+
+def count_visible_digits(number: str) -> int:
+    """Count the unmasked digits among the last nine, which leaves out the country code that all payers share."""
+    return sum(map(str.isdigit, _significant_digits(number)[-SUBSCRIBER_DIGITS:]))
 
 
 def is_own_number(number: str, own_numbers: Iterable[str]) -> bool:

@@ -42,13 +42,16 @@ MAX_BALANCES = 2
 # "Le solde de votre compte est de" has its keyword six words before the number.
 MAX_LABEL_WORDS = 6
 
+# The largest believable fee, as a fraction of the amount.
+MAX_FEE_OF_AMOUNT = Decimal("0.1")
+
 DIGEST_LENGTH = 12
 
 _BALANCE_WORDS = frozenset({"bal", "balance", "solde", "saldo", "salio"})
 _FEE_WORDS = frozenset({"fee", "fees", "cost", "charge", "charges", "tax", "frais", "taxe", "taxa", "ada"})
 _AMOUNT_WORDS = frozenset({"amount", "montant", "valor", "kiasi"})
 # "Ref" is left out because some networks use it for the payer's note.
-_ID_WORDS = frozenset({"id", "tid", "txid", "transaction", "no"})
+_ID_WORDS = sms_tokens.ID_NAMES | {"transaction", "financiere", "no"}
 # Any other word before a colon may introduce the payer's note.
 _FIELD_WORDS = _BALANCE_WORDS | _FEE_WORDS | _AMOUNT_WORDS | _ID_WORDS | {"date", "details", "detaillees"}
 _BEFORE_PAYER = frozenset({"par", "by", "from"})
@@ -62,6 +65,8 @@ class SmsReading:
     balance: Decimal | None
     # Such as "transfert {amount} de … solde {balance} id {id}". Empty if the layout must not be learned.
     layout: str = ""
+    # The fee that may have been deducted from the amount, if this is money received.
+    credit_fee: Decimal = Decimal(0)
 
 
 @dataclass(frozen=True)
@@ -86,6 +91,11 @@ class ScannedSms:
     says_received: bool = False
     # The only code in the message, if the payer could have typed it.
     possible_id: str = ""
+    # Whether it has a word like "reversed" or "refund", and whether all such words are in the payer's note.
+    mentions_reversal: bool = False
+    is_reversal_in_note: bool = False
+    # Whether such a word comes before the amount.
+    opens_with_reversal: bool = False
 
     def apply_layouts(self, learned_ids: Collection[str]) -> ScannedSms:
         """Accept `possible_id` if the message has a learned layout, since such a layout always has a real ID."""
@@ -102,7 +112,7 @@ def scan(text: str, currency: str, own_numbers: Sequence[str] = ()) -> ScannedSm
     tokens = sms_tokens.split(entry.text, currency)
     sms_id = digest(" ".join(token.text for token in tokens if not token.word) + entry.transaction_id)
     if entry.is_known_layout and entry.amount is not None:
-        reading = SmsReading(entry.amount, entry.currency, entry.balance)
+        reading = SmsReading(entry.amount, entry.currency, entry.balance, credit_fee=entry.fee)
         party = entry.party_number, entry.party_name
         return ScannedSms(
             entry, [reading], sms_id, entry.transaction_id, *party, entry.fee, has_code=True, seems_incoming=True
@@ -137,6 +147,12 @@ class _UnknownSms:
         ]
         self._has_code = any(token.kind == TokenKind.CODE for token in self._tokens)
         self._id = sms_tokens.find_id(self._tokens, self._phone, own_numbers)
+        self._fee = sum((self._values[position] for position in self._list_labelled(_FEE_WORDS)), Decimal(0))
+        self._reversal_words = [
+            position
+            for position, token in enumerate(tokens)
+            if entries.REVERSAL.search(token.word) or entries.CANCELLED.search(token.word)
+        ]
 
     def scan(self, sms_id: str) -> ScannedSms:
         entry = self._entry
@@ -157,11 +173,29 @@ class _UnknownSms:
             possible_id=found_id if is_doubtful else "",
             party_number=self._read_party_number(),
             party_name=name or (entry.party_name if is_received else ""),
-            fee=sum((self._values[position] for position in self._list_labelled(_FEE_WORDS)), Decimal(0)),
+            fee=self._fee,
             seems_incoming=is_received or says_received or (is_unclear and self._is_to_own_number()),
             says_received=says_received,
             has_code=self._has_code,
+            mentions_reversal=bool(self._reversal_words),
+            opens_with_reversal=bool(entries.REVERSAL.search(opening)),
+            is_reversal_in_note=all(map(self._is_in_note, self._reversal_words)),
         )
+
+    def _is_in_note(self, position: int) -> bool:
+        """Return whether a token comes after a note's label, with no balance between them."""
+        start = max((balance for balance in self._list_labelled(_BALANCE_WORDS) if balance < position), default=0)
+        return any(
+            self._tokens[label].word in {*sms_tokens.NOTE_LABELS, "ref"}
+            and ":" in self._tokens[label + 1].gap
+            and label + 1 != self._id
+            for label in range(start, position)
+        )
+
+    def _find_credit_fee(self, amount: Decimal) -> Decimal:
+        """Return the fee, unless a payer could have typed it to make a smaller payment look like this amount."""
+        is_believable = self._fee <= amount * MAX_FEE_OF_AMOUNT and amount - self._fee not in self._values.values()
+        return self._fee if is_believable else Decimal(0)
 
     def _may_have_typed_id(self, amount: int) -> bool:
         """Return whether the only code could be part of the payer's note, in a layout that has no ID of its own."""
@@ -223,6 +257,8 @@ class _UnknownSms:
         marked = [position for position in numbers if self._tokens[position].currency or position in labelled]
         if self._entry.kind == StatementEntryKind.RECEIVED:
             return [position for position in numbers if self._values[position] == self._entry.amount][:1]
+        if self._entry.kind == StatementEntryKind.REVERSAL:
+            marked.sort(key=lambda position: self._values[position] != self._entry.amount)
         return (marked or numbers)[:MAX_AMOUNTS]
 
     def _list_readings(self, amount: int) -> list[SmsReading]:
@@ -242,6 +278,7 @@ class _UnknownSms:
                 currency or self._tokens[balance].currency,
                 self._values[balance],
                 self._describe_layout(amount, balance),
+                Decimal(0) if self._is_in_note(amount) else self._find_credit_fee(value),
             )
             for balance in balances[:MAX_BALANCES]
         ]
@@ -278,7 +315,10 @@ class _UnknownSms:
     def _is_learnable(self, amount: int, balance: int) -> bool:
         has_currency = self._tokens[amount].currency or self._tokens[balance].currency
         words = entries.normalise_words(self._entry.text)
-        if not has_currency or entries.FAILURE.search(words) or entries.REVERSAL.search(words):
+        if not has_currency or entries.FAILURE.search(words) or not all(map(self._is_in_note, self._reversal_words)):
+            return False
+        # If the note comes first, there's no telling which of two amounts the payer typed.
+        if self._is_in_note(amount) and len({self._values[position] for position in self._list_amounts()}) > 1:
             return False
         has_other_id = transaction_ids.key(self._entry.transaction_id) not in {"", self._get_key()}
         if has_other_id or layouts.is_imitated(entries.simplify(self._entry.text)):

@@ -48,7 +48,8 @@ _CURRENCY = "|".join(map(re.escape, sorted(amounts.CURRENCY_NAMES, key=len, reve
 _LONG_AMOUNT = rf"(?:(?:{_CURRENCY})\d{{1,8}}|\d{{1,9}} ?(?:{_CURRENCY})|\d{{8,10}}[.,]\d\d?)(?![\w'])"
 _CODE = (
     rf"(?<![a-z0-9*])(?!t?id\d{{9}}|{_LONG_AMOUNT})"
-    r"(?:[a-z]{2}\d{6}\.\d{4}\.[a-z0-9]{6,12}|(?=[a-z*]{0,20}\d)[a-z0-9*]{8,40}(?:-(?=[a-z]{0,11}\d)[a-z0-9]{4,12}){0,4})"
+    r"(?:t_[a-z0-9]{8,30}|(?=[a-z]{0,7}\d)[a-z0-9]{6,8}\.\d{4}\.[a-z0-9]{5,12}|"
+    r"(?=[a-z*]{0,20}\d)[a-z0-9*]{8,40}(?:-(?=[a-z]{0,11}\d)[a-z0-9]{4,12}){0,4})"
 )
 _TOKEN = re.compile(
     rf"(?P<time>{DATETIME}|(?<!\d)\d\d?[:h]\d\d(?::\d\d)?(?: ?[ap]m)?)"
@@ -57,14 +58,15 @@ _TOKEN = re.compile(
     re.IGNORECASE,
 )
 
-_ID_LABELS = frozenset({"id", "tid", "txid", "transaction", "ref", "no"})
+ID_NAMES = frozenset({"id", "tid", "txid", "txnid", "trxid", "transid", "transactionid", "identifiant"})
+_ID_LABELS = ID_NAMES | {"transaction", "financiere", "ref", "no"}
 NOTE_LABELS = frozenset({"reference", "referencia", "message", "note", "motif", "reason", "sender", "l'expediteur"})
 _BEFORE_PARTY = frozenset({"from", "de", "du", "par", "by", "kutoka", "kwa", "to", "vers", "a", "para"})
 
 
 def split(text: str, currency: str) -> list[SmsToken]:
     """Return the tokens of a message. A currency name becomes part of the number next to it."""
-    decomposed = unicodedata.normalize("NFKD", text)
+    decomposed = unicodedata.normalize("NFKD", transaction_ids.separate_labels(text))
     plain = "".join(letter for letter in decomposed if unicodedata.category(letter) not in {"Mn", "Cf"})
     tokens: list[SmsToken] = []
     position = 0
@@ -161,7 +163,7 @@ def find_id(tokens: Sequence[SmsToken], phone: int | None, own_numbers: Sequence
 
 def _could_be_id(tokens: Sequence[SmsToken], position: int) -> bool:
     token = tokens[position]
-    is_labelled = position > 0 and tokens[position - 1].word in {"id", "tid", "txid"}
+    is_labelled = position > 0 and tokens[position - 1].word in ID_NAMES
     if token.kind == TokenKind.CODE or (is_labelled and token.kind == TokenKind.NUMBER):
         return parties.MASK not in token.text and transaction_ids.has_usable_length(token.text)
     is_mpesa_id = position <= 1 and transaction_ids.MPESA_LETTERS.fullmatch(token.text)

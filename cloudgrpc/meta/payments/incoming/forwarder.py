@@ -13,12 +13,13 @@ import msgspec
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.payments.incoming.forwarder import ForwardedSmsOutcome, ForwarderRules, ForwarderSettings
-from cloudgrpc.core.payments.incoming.transactions import OVERRIDING_HOLDS, TransactionHoldReason, TransactionSource
+from cloudgrpc.core.payments.incoming.transactions import TransactionHoldReason, TransactionSource
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import SiteSetting
 from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.payments.incoming import transactions
 from cloudgrpc.meta.payments.models import IncomingTransaction, LastDelivery, Wallet
 
 if TYPE_CHECKING:
@@ -85,12 +86,14 @@ def _distrust_deliveries() -> None:
     """Hold a revoked key's deliveries for admin review, because the phone may have been stolen."""
     Wallet.delete().execute()
     LastDelivery.delete().execute()
-    IncomingTransaction.update(hold=TransactionHoldReason.BALANCE, changed_at=IncomingTransaction.changed_at + 1).where(
-        IncomingTransaction.payment_id == "",
-        IncomingTransaction.sender != "",
-        IncomingTransaction.source == TransactionSource.SMS,
-        IncomingTransaction.hold.not_in([reason.value for reason in OVERRIDING_HOLDS]),
-    ).execute()
+    is_forwarded = (IncomingTransaction.sender != "") & (IncomingTransaction.source == TransactionSource.SMS)
+    for transaction in transactions.select(is_forwarded & (IncomingTransaction.payment_id == "")):
+        held = transaction.with_holds(TransactionHoldReason.BALANCE)
+        # During a replay, the current time would make this row win over the newer one that is about to be merged.
+        change = IncomingTransaction.update(
+            hold=held.hold, other_holds=held.other_holds, changed_at=held.changed_at + 1
+        )
+        change.where(IncomingTransaction.transaction_key == held.transaction_key).execute()
 
 
 def record_delivery(outcome: ForwardedSmsOutcome, sender: str) -> None:

@@ -5,13 +5,10 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING
 
-from msgspec.structs import replace
-
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.payments.incoming.balances import UNLEARNABLE
 from cloudgrpc.core.payments.incoming.forwarder import CONFIRMATIONS_TO_LEARN, MAX_LEARNED_LAYOUTS, LearnedLayout
 from cloudgrpc.core.payments.incoming.transactions import (
-    OVERRIDING_HOLDS,
     TransactionHoldReason,
     TransactionSource,
 )
@@ -36,17 +33,35 @@ def trust_balances(keys: Collection[str]) -> list[str]:
     for wallet in wallets.load_all():
         balance = wallet.balance
         vouched_keys = set(keys)
-        verified = []
         for layout_id in {step.layout_id for step in balance.steps if step.transaction_key in keys}:
             if confirmed := _learn(wallet, layout_id):
                 vouched_keys.update(step.transaction_key for step in confirmed)
-                verified += [step for step in balance.verified if step.layout_id == layout_id]
+                released += wallets.lift_layout_holds(
+                    [step for step in balance.verified if step.layout_id == layout_id]
+                )
                 _hold_for_balance([step for step in balance.waiting if step.layout_id == layout_id])
         learned_ids = forwarder.load().list_layout_ids(wallet.sender)
         chain = balance.trust_balances(vouched_keys, learned_ids)
         wallet.save()
         wallet.list_payments(chain, learned_ids)
-        released += wallets.release([*verified, *chain], learned_ids)
+        released += wallets.release(chain, learned_ids)
+    return released
+
+
+def confirm_balance(sms_id: str, visitor: PeerInfo, operator: str) -> list[str]:
+    """Trust the balance after a debit with an unstated fee, and return the keys of the transactions it releases."""
+    released = []
+    for wallet in wallets.load_all():
+        debit = wallet.balance.find_unconfirmed_debit()
+        if debit is None or debit.sms_id != sms_id:
+            continue
+        learned_ids = forwarder.load().list_layout_ids(wallet.sender)
+        covered = [step for step in wallet.balance.verified if (step.amount or 0) <= (debit.unnamed_fee or 0)]
+        chain = wallet.balance.trust_debit(debit)
+        wallet.save()
+        wallet.list_payments(chain, learned_ids)
+        released += wallets.release([*covered, *chain], learned_ids)
+        events.record(kinds.BalanceConfirmed(sender=wallet.sender), visitor=visitor, operator=operator)
     return released
 
 
@@ -96,8 +111,7 @@ def _group_confirmed(balance: RunningBalance, layout_id: str) -> dict[str, list[
 
 def _hold_for_balance(waiting: list[BalanceChange]) -> None:
     listed = transactions.get_by_keys(step.transaction_key for step in waiting).values()
-    unknown = [item for item in listed if item.hold == TransactionHoldReason.UNKNOWN_LAYOUT]
-    transactions.save([replace(item, hold=TransactionHoldReason.BALANCE) for item in unknown])
+    transactions.hold(listed, TransactionHoldReason.BALANCE, lifted=[TransactionHoldReason.UNKNOWN_LAYOUT])
 
 
 def remove_layout(layout_id: str, visitor: PeerInfo, operator: str) -> None:
@@ -117,8 +131,5 @@ def remove_layout(layout_id: str, visitor: PeerInfo, operator: str) -> None:
         & IncomingTransaction.sender.in_(senders)
         & (IncomingTransaction.network == "")
     )
-    kept_holds = {*OVERRIDING_HOLDS, TransactionHoldReason.REFUSED}
-    transactions.save(
-        [replace(item, hold=TransactionHoldReason.UNKNOWN_LAYOUT) for item in unused if item.hold not in kept_holds]
-    )
+    transactions.hold(unused, TransactionHoldReason.UNKNOWN_LAYOUT)
     events.record(kinds.SmsLayoutRemoved(sender=", ".join(senders)), visitor=visitor, operator=operator)

@@ -47,7 +47,7 @@ def apply(reported: Collection[ReportedReversal], saved: Collection[ReportedTran
 
 def hold_returned(transfers: Collection[OutgoingTransfer], except_key: str = "") -> None:
     """Put unused transactions on hold if these transfers may have refunded them."""
-    if any(transfer.amounts for transfer in transfers):
+    if transfers:
         is_unused = (IncomingTransaction.payment_id == "") & (IncomingTransaction.transaction_key != except_key)
         returned = returns.find_returned(transfers, transactions.select(is_unused))
         transactions.hold(returned, TransactionHoldReason.RETURNED)
@@ -59,8 +59,8 @@ def hold_before_drops(drops: Collection[BalanceDrop], sender: str) -> None:
         unused = transactions.select(
             (IncomingTransaction.payment_id == "") & IncomingTransaction.sender.in_([sender, ""])
         )
-        suspects = [item for item in unused if any(drop.may_include(item) for drop in drops)]
-        transactions.hold(suspects, TransactionHoldReason.RETURNED)
+        for item in unused:
+            transactions.hold([item], *(drop.choose_hold(item) for drop in drops if drop.may_include(item)))
 
 
 def list_unmatched(since: int) -> list[ReportedReversal]:

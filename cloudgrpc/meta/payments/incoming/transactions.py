@@ -14,7 +14,6 @@ from peewee import chunked, fn
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.incoming.transactions import (
-    OVERRIDING_HOLDS,
     RETENTION_US,
     UNCHECKED_LISTING_US,
     UNRESOLVED_RETENTION_US,
@@ -81,10 +80,10 @@ def save(changed: Collection[ReportedTransaction]) -> None:
         IncomingTransaction.insert_many(msgspec.to_builtins(stamped)).execute()
 
 
-def hold(listed: Iterable[ReportedTransaction], reason: TransactionHoldReason) -> None:
-    """Put these transactions on hold, skipping any that are used or already have one of the `OVERRIDING_HOLDS`."""
-    unused = [transaction for transaction in listed if not transaction.payment_id]
-    save([replace(transaction, hold=reason) for transaction in unused if transaction.hold not in OVERRIDING_HOLDS])
+def hold(listed: Iterable[ReportedTransaction], *reasons: str, lifted: Collection[str] = ()) -> None:
+    """Add and lift hold reasons on these transactions, skipping any that are used."""
+    changes = [(item, item.with_holds(*reasons, lifted=lifted)) for item in listed if not item.payment_id]
+    save([after for before, after in changes if after != before])
 
 
 def list_unused(search: str = "") -> list[ReportedTransaction]:

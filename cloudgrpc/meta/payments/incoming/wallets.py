@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import msgspec
-from msgspec.structs import replace
 
 from cloudgrpc.core.payments.incoming.balances import RunningBalance
 from cloudgrpc.core.payments.incoming.reports import TransactionReport
@@ -46,7 +45,7 @@ class LoadedWallet:
         for key in credit_steps.keys() - known.keys():
             transaction = credit_steps[key].to_transaction(self.sender, learned_ids, now())
             if self.balance.may_have_returned(credit_steps[key], chain=(), learned_ids=learned_ids):
-                transaction = replace(transaction, hold=TransactionHoldReason.RETURNED)
+                transaction = transaction.with_holds(TransactionHoldReason.RETURNED)
             unlisted.append(transaction)
         if unlisted:
             recording.store(TransactionReport(unlisted, reversals=[]))
@@ -61,20 +60,32 @@ def load_all() -> list[LoadedWallet]:
     return [LoadedWallet(row.sender, row.sim, _DECODER.decode(row.running_balance)) for row in Wallet.select()]
 
 
-def release(verified: Iterable[BalanceChange], learned_ids: Collection[str]) -> list[str]:
-    """Release the transactions of the verified steps that have a known layout, and return their keys."""
-    steps = {
-        step.transaction_key: step for step in verified if step.transaction_key and step.has_known_layout(learned_ids)
-    }
-    released = []
-    for key, transaction in transactions.get_by_keys(steps).items():
-        step = steps[key]
-        was_learned = bool(step.layout_id) and transaction.hold == TransactionHoldReason.UNKNOWN_LAYOUT
-        is_waiting = was_learned or transaction.hold == TransactionHoldReason.BALANCE
-        if is_waiting and step.amount in {None, transaction.amount}:
-            released.append(replace(transaction, hold=""))
-    transactions.save(released)
-    return list(steps)
+def release(verified: Sequence[BalanceChange], learned_ids: Collection[str]) -> list[str]:
+    """Lift the holds that these verified steps settle, and return the keys of their transactions."""
+    lift_layout_holds([step for step in verified if step.layout_id in learned_ids])
+    return _lift(verified, TransactionHoldReason.BALANCE)
+
+
+def lift_layout_holds(verified: Sequence[BalanceChange]) -> list[str]:
+    return _lift(verified, TransactionHoldReason.UNKNOWN_LAYOUT)
+
+
+def _lift(verified: Sequence[BalanceChange], reason: TransactionHoldReason) -> list[str]:
+    amounts = {step.transaction_key: step.amount for step in verified if step.transaction_key}
+    listed = transactions.get_by_keys(amounts)
+    transactions.hold([item for key, item in listed.items() if amounts[key] in {None, item.amount}], lifted=[reason])
+    return list(amounts)
+
+
+def list_unconfirmed_debits() -> list[tuple[str, BalanceChange]]:
+    """Return the debits whose balance the admin needs to confirm, each with its SMS sender."""
+    return [(wallet.sender, debit) for wallet in load_all() if (debit := wallet.balance.find_unconfirmed_debit())]
+
+
+def list_keys_before_first_balance() -> set[str]:
+    """Return the keys of the transactions that can't be checked, because their wallet has no trusted balance yet."""
+    new_wallets = [wallet for wallet in load_all() if wallet.balance.trusted is None]
+    return {step.transaction_key for wallet in new_wallets for step in wallet.balance.waiting}
 
 
 def measure_gaps(listed: Iterable[ReportedTransaction]) -> dict[str, Decimal]:

@@ -10,15 +10,28 @@ from msgspec.structs import replace
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, ForwarderSilent, MoneyMissing, ReversalUnmatched
+from cloudgrpc.core.monitoring.admin_warnings import (
+    AdminWarning,
+    BalanceUnconfirmed,
+    ForwarderSilent,
+    MoneyMissing,
+    OrdersUnclaimed,
+    PaymentsDisputed,
+    ReversalUnmatched,
+)
+from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.incoming.forwarder import SILENCE_US, ForwardedSmsOutcome
-from cloudgrpc.meta.db import now
+from cloudgrpc.core.payments.incoming.transactions import PaymentAlarm
+from cloudgrpc.meta.accounts import overcommit
+from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.payments import claims, payment_changes, payments
 from cloudgrpc.meta.payments.incoming import forwarder, reversals, transactions, wallets
+from cloudgrpc.meta.payments.matching import unclaimed_money
 from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.meta.accounts.accounts import Caller
 
 # How long the warning is shown. It can't be dismissed, because it isn't about a particular payment.
 UNMATCHED_REVERSAL_WARNING_US = 2 * DAY_US
@@ -26,9 +39,15 @@ UNMATCHED_REVERSAL_WARNING_US = 2 * DAY_US
 
 def get_warnings() -> list[AdminWarning]:
     warnings: list[AdminWarning] = []
-    if alarms := transactions.list_with_alarms():
-        latest_at = max(transaction.changed_at for transaction, _ in alarms)
-        warnings.append(MoneyMissing(count=len(alarms), latest_at=latest_at))
+    alarmed = [transaction for transaction, _ in transactions.list_with_alarms()]
+    if missing := [item.changed_at for item in alarmed if item.alarm != PaymentAlarm.DISPUTED]:
+        warnings.append(MoneyMissing(count=len(missing), latest_at=max(missing)))
+    if disputed := [item.changed_at for item in alarmed if item.alarm == PaymentAlarm.DISPUTED]:
+        warnings.append(PaymentsDisputed(count=len(disputed), latest_at=max(disputed)))
+    if unclaimed := {item for matches in unclaimed_money.list_suggestions().values() for item in matches}:
+        warnings.append(OrdersUnclaimed(count=len(unclaimed), latest_at=max(item.created_at for item in unclaimed)))
+    if forwarder.load().rules.confirms and wallets.list_unconfirmed_debits():
+        warnings.append(BalanceUnconfirmed())
     if unmatched := reversals.list_unmatched(since=now() - UNMATCHED_REVERSAL_WARNING_US):
         amounts = ", ".join(sorted({f"{(item.amount or Decimal(0)).normalize():f}" for item in unmatched}))
         warnings.append(ReversalUnmatched(amounts=amounts, latest_at=max(item.created_at for item in unmatched)))
@@ -73,6 +92,26 @@ def _find_last_sms_times() -> tuple[dict[str, int], int]:
     return {}, max((row.delivered_at for row in forwarder.get_last_deliveries() if row.outcome in outcomes), default=0)
 
 
+def dispute(caller: Caller, payment_id: str, claimed_ids: list[str]) -> None:
+    """Raise an alarm if a claimed transaction has paid for the order of someone else, who didn't give its ID."""
+    overcommit.lock_quotas()
+    for key in filter(None, map(transaction_ids.key, claimed_ids)):
+        used = transactions.find(key)
+        if used is None or not used.is_disputable or used.alarm:
+            continue
+        # A customer whose dispute was dismissed can't raise it again.
+        involved = Payment.select().where(Payment.payment_id.in_([used.payment_id, used.disputing_payment_id]))
+        if not involved.where(Payment.account_id == caller.account_id).exists():
+            transactions.save([replace(used, alarm=PaymentAlarm.DISPUTED, disputing_payment_id=payment_id)])
+
+
+def list_disputing_emails() -> dict[str, str]:
+    """Map the key of each disputed transaction to the email address of the customer who claimed it."""
+    query = Payment.select(IncomingTransaction.transaction_key, Payment.email)
+    disputes = query.join(IncomingTransaction, on=IncomingTransaction.disputing_payment_id == Payment.payment_id)
+    return dict(rows(disputes.where(IncomingTransaction.alarm == PaymentAlarm.DISPUTED)))
+
+
 def dismiss(payment_id: str, visitor: PeerInfo, operator: str) -> None:
     """Dismiss the alarm for a payment that the admin decides to keep.
 
@@ -86,7 +125,5 @@ def dismiss(payment_id: str, visitor: PeerInfo, operator: str) -> None:
         if transaction.alarm
     ]
     if alarmed:
-        transactions.save(
-            [replace(transaction, alarm="", dismissed_alarm=transaction.alarm) for transaction in alarmed]
-        )
+        transactions.save([transaction.without_alarm() for transaction in alarmed])
         payment_changes.record(payment, kinds.PaymentKept, visitor=visitor, operator=operator)

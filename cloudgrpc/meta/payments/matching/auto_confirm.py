@@ -1,4 +1,4 @@
-"""Automatically confirm claims that match a forwarded SMS, if the admin has enabled this.
+"""Automatically confirm orders that match a forwarded SMS by ID or payer's number, if the admin has enabled this.
 
 The confirmation happens in whichever database transaction completes the match: the one for the claim, for the SMS, or
 for the confirmation that makes the running balance consistent again. This way a crash can't leave a match unprocessed.
@@ -10,9 +10,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from msgspec.structs import replace
-
-from cloudgrpc.core.payments.incoming.matching import MatchVerdict, evaluate_claim
+from cloudgrpc.core.payments.incoming.matching import can_auto_confirm
 from cloudgrpc.core.payments.incoming.transactions import CAP_HOLDS
 from cloudgrpc.core.payments.transfers import AmountDifferenceAction
 from cloudgrpc.errors import BuyerGone
@@ -22,6 +20,7 @@ from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.payments import claim_lists, claims, payments
 from cloudgrpc.meta.payments.claims import ClaimConfirmation
 from cloudgrpc.meta.payments.incoming import forwarder, learning, reversals, transactions
+from cloudgrpc.meta.payments.matching import unclaimed_money
 from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
@@ -53,6 +52,12 @@ def confirm(confirmation: ClaimConfirmation, visitor: PeerInfo, operator: str) -
     return payment
 
 
+def confirm_balance(sms_id: str, visitor: PeerInfo, operator: str) -> None:
+    """Trust the balance after a debit for the admin, then confirm what was waiting for it. Raises: DriveRestored."""
+    claims.lock_decisions()
+    confirm_matches(learning.confirm_balance(sms_id, visitor, operator))
+
+
 def confirm_matches(keys: Collection[str]) -> None:
     """Confirm each open claim for these transactions that passes every check.
 
@@ -66,16 +71,15 @@ def confirm_matches(keys: Collection[str]) -> None:
     reversals.apply([], transactions.get_by_keys(keys).values())
     for payment, transaction in _list_confirmable(rules, keys):
         if cap := rules.exceeded_cap(payment.amount_xaf, payment.currency, transactions.sum_auto_confirmed_today()):
-            if cap != transaction.hold:
-                transactions.hold([transaction], cap)
+            transactions.hold([transaction], cap, lifted=CAP_HOLDS)
             continue
-        if transaction.hold:
-            transactions.save([replace(transaction, hold="")])
+        transactions.hold([transaction], lifted=CAP_HOLDS)
         confirmation = ClaimConfirmation(
             payment.payment_id,
-            payment.operator_reference,
+            transaction.transaction_id,
             int(transaction.amount or 0),
             AmountDifferenceAction.AS_ORDERED,
+            claimed_id=payment.operator_reference,
             is_automatic=True,
         )
         # A removed account's claim stays open so that the admin returns the money.
@@ -84,22 +88,19 @@ def confirm_matches(keys: Collection[str]) -> None:
 
 
 def _list_confirmable(rules: ForwarderRules, keys: Collection[str]) -> list[tuple[Payment, ReportedTransaction]]:
-    """Return the open claims for these transactions that pass every check except the caps."""
-    return [
-        (open_claim.payment, transaction)
-        for open_claim in claim_lists.open_claims(rules.currency, keys)
-        if (transaction := open_claim.transaction)
-        and transaction.hold in {"", *CAP_HOLDS}
-        and transaction.sender in rules.senders
-        and evaluate_claim(open_claim.claimed, transaction, rules.max_overpayment) == MatchVerdict.MATCHED
-    ]
+    """Return the orders that these transactions pay for, if they pass every check except the caps."""
+    pairs = [(order, order.transaction) for order in claim_lists.open_claims(rules.currency, keys) if order.transaction]
+    by_number = unclaimed_money.match_by_number(keys) if rules.is_storage_only else {}
+    for order in claim_lists.describe_orders(by_number, rules.currency):
+        if order.transaction is None and not order.was_refused:
+            pairs.append((order, by_number[order.payment.payment_id]))
+    return [(order.payment, item) for order, item in pairs if can_auto_confirm(order.claimed, item, rules)]
 
 
 def list_within_caps_again() -> list[str]:
     """Return the keys of claims that no longer exceed a cap, because time has passed or the cap was raised."""
-    claimed = Payment.select(Payment.transaction_key).where(claims.IS_OPEN_CLAIM)
     is_capped = IncomingTransaction.hold.in_([reason.value for reason in CAP_HOLDS])
-    capped = transactions.select(IncomingTransaction.transaction_key.in_(claimed) & is_capped)
+    capped = transactions.select((IncomingTransaction.payment_id == "") & is_capped)
     if not capped:
         return []
     settings = forwarder.load()

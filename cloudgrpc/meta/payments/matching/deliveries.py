@@ -10,11 +10,11 @@ from msgspec.structs import replace
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_day
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import transaction_ids
-from cloudgrpc.core.payments.incoming import balances, reports
+from cloudgrpc.core.payments.incoming import reports, sms_meaning
 from cloudgrpc.core.payments.incoming.forwarder import DELIVERIES_PER_DAY, ForwardedSmsOutcome
 from cloudgrpc.core.payments.incoming.reports import TransactionReport
 from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction, TransactionHoldReason, TransactionSource
-from cloudgrpc.core.payments.statements.entries import StatementEntryKind
+from cloudgrpc.core.payments.statements.sms_readings import MAX_FEE_OF_AMOUNT
 from cloudgrpc.errors import ForwarderKeyWrong, TooManyDeliveries
 from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.db import now
@@ -65,21 +65,24 @@ class _Delivery:
     def process(self) -> ForwardedSmsOutcome:
         balance = self.wallet.balance
         is_repeated = balance.has_seen(self.sms.sms_id)
-        steps = balances.list_steps(self.sms, self.sent_at, self.learned_ids)
-        new_steps = [] if is_repeated else self._drop_known_credits(steps)
+        meaning = sms_meaning.interpret(self.sms, self.sent_at, balance, self.learned_ids)
+        new_steps = [] if is_repeated else self._drop_known_credits(meaning.steps)
         chain = balance.add(new_steps) if new_steps else []
 
         # A repeated SMS is stored again, because a restore may have kept its step and lost its transaction.
-        own_steps = [step for step in balance.steps if step.sms_id == self.sms.sms_id]
-        credit = self._choose_credit(own_steps or steps)
-        payment = self._build_payment(credit, has_steps=bool(steps))
-        report = reports.from_entries([self.sms.entry], now(), self.utc_offset_s)
-        recording.store(TransactionReport([payment] if payment else [], report.reversals))
+        payment = self._build_payment(meaning.credit, has_steps=bool(meaning.steps))
+        if payment:
+            recording.store(TransactionReport([payment], reversals=[]))
         self.wallet.list_payments([*self._list_following(), *chain], self.learned_ids)
-        if credit and not is_repeated:
-            self._hold_after_payment(credit, chain)
-        if not is_repeated:
-            self._hold_after_possible_debit(own_steps or steps, chain, payment)
+        released_keys = wallets.release(chain, self.learned_ids)
+        if meaning.is_reversal:
+            reversal = reports.reversal_from_sms(self.sms, meaning.reversed_amount, now(), self.utc_offset_s)
+            reversals.apply([reversal], saved=[])
+        if meaning.credit and not is_repeated:
+            self._hold_after_payment(meaning.credit, chain)
+        names_payee = bool(self.sms.party_number or self.sms.party_name)
+        if (meaning.may_be_debit or (meaning.is_reversal and names_payee)) and not is_repeated:
+            self._hold_after_debit(chain, payment)
         # An advertisement may mention a balance, but has no ID or phone number.
         if chain or (new_steps and self.sms.has_code):
             reversals.hold_before_drops(balance.list_drops(self.sms.sms_id, chain), self.wallet.sender)
@@ -88,7 +91,7 @@ class _Delivery:
             balance.delivered_at = now()
         if payment or new_steps:
             self.wallet.save()
-        auto_confirm.confirm_matches(wallets.release(chain, self.learned_ids))
+        auto_confirm.confirm_matches(released_keys)
         if payment is None:
             return ForwardedSmsOutcome.OTHER
         is_unknown = payment.hold == TransactionHoldReason.UNKNOWN_LAYOUT
@@ -103,15 +106,6 @@ class _Delivery:
         forwarded_keys = {key for key, transaction in known.items() if transaction.sender}
         return [step for step in steps if step.transaction_key not in forwarded_keys]
 
-    def _choose_credit(self, steps: list[BalanceChange]) -> BalanceChange | None:
-        """Return the step that identifies this SMS as a payment, based on its balance, layout or else its wording."""
-        balance = self.wallet.balance
-        linked = [step for step in steps if balance.is_linked(step)]
-        credit_steps = [step for step in linked or steps if step.transaction_key]
-        known = [step for step in credit_steps if step.has_known_layout(self.learned_ids)]
-        likely = credit_steps if linked or self.sms.seems_incoming else []
-        return next(iter(known or likely), None)
-
     def _build_payment(self, credit: BalanceChange | None, *, has_steps: bool) -> ReportedTransaction | None:
         sms = self.sms
         entry = sms.entry
@@ -123,7 +117,7 @@ class _Delivery:
             and sms.readings
             and not has_steps
         ):
-            transaction_id = balances.choose_transaction_id(sms)
+            transaction_id = sms_meaning.choose_transaction_id(sms)
             transaction = ReportedTransaction(
                 transaction_ids.key(transaction_id),
                 transaction_id,
@@ -131,8 +125,9 @@ class _Delivery:
                 sms.readings[0].amount,
                 sms.readings[0].currency,
                 sender=self.wallet.sender,
-                hold=TransactionHoldReason.BALANCE if entry.is_known_layout else TransactionHoldReason.UNKNOWN_LAYOUT,
                 created_at=now(),
+            ).with_holds(
+                TransactionHoldReason.BALANCE, "" if entry.is_known_layout else TransactionHoldReason.UNKNOWN_LAYOUT
             )
         else:
             return None
@@ -160,27 +155,17 @@ class _Delivery:
             listed = transactions.get_by_keys([credit.transaction_key]).values()
             transactions.hold(listed, TransactionHoldReason.RETURNED)
 
-    def _hold_after_possible_debit(
-        self, steps: list[BalanceChange], chain: list[BalanceChange], payment: ReportedTransaction | None
-    ) -> None:
-        """Put payments on hold if this SMS may report their refund, unless its layout or wording rules that out."""
+    def _hold_after_debit(self, chain: list[BalanceChange], payment: ReportedTransaction | None) -> None:
+        """Put payments on hold if this SMS may report their refund."""
         sms = self.sms
-        kind = sms.entry.kind
         transfer = reports.transfer_from_sms(sms, self.sent_at, self.utc_offset_s)
         is_verified = any(step.sms_id == sms.sms_id and not step.transaction_key for step in chain)
-        # Without a balance, only an ID or phone number distinguishes a transaction from an advert quoting the price.
-        is_unclear_transaction = kind == StatementEntryKind.UNCLEAR and not sms.seems_incoming and sms.has_code
-        if steps:
-            may_be_debit = any(self.wallet.balance.may_be_spending(step, self.learned_ids) for step in steps)
-        else:
-            may_be_debit = transfer.is_spending or is_unclear_transaction
-        if not may_be_debit:
-            return
         own_key = payment.transaction_key if payment else ""
         named = transactions.get_by_keys(sms.entry.named_keys - {own_key}).values()
         undone = [item for item in named if not item.is_reversed and item.amount in transfer.amounts]
+        # A small debit that names a payment is its fee.
+        suspects = [item for item in named if max(transfer.amounts, default=0) > (item.amount or 0) * MAX_FEE_OF_AMOUNT]
+        transactions.hold(suspects, TransactionHoldReason.REVERSAL)
         if is_verified:
             transactions.save([item.as_reversed() for item in undone])
-        else:
-            transactions.hold(undone, TransactionHoldReason.REVERSAL)
         reversals.hold_returned([transfer], except_key=own_key)

@@ -1712,6 +1712,7 @@ export interface StoragePlan {
   phoneNumber?: string;
   isExtended?: boolean;
   placeName?: string;
+  payerNumber?: string;
 }
 
 export interface PaymentPlace {
@@ -2388,6 +2389,7 @@ export type ListClaimsRequest = object;
 export interface ListClaimsResponse {
   success?: boolean;
   claims?: PaymentClaim[];
+  unclaimedOrders?: PaymentClaim[];
 }
 
 export interface PaymentClaim {
@@ -2416,6 +2418,8 @@ export interface IncomingTransaction {
   paymentId?: string;
   email?: string;
   balanceGap?: string;
+  isBeforeFirstBalance?: boolean;
+  disputedBy?: string;
 }
 
 export interface MatchStatementRequest {
@@ -2485,6 +2489,17 @@ export interface ListTransactionsResponse {
   alarms?: IncomingTransaction[];
   unchecked?: IncomingTransaction[];
   uncheckedCount?: number;
+  unconfirmedBalances?: UnconfirmedBalance[];
+}
+
+export interface UnconfirmedBalance {
+  smsId?: string;
+  sender?: string;
+  sentAt?: string;
+  amount?: string;
+  fee?: string;
+  balance?: string;
+  currency?: string;
 }
 
 export interface KeepPaymentRequest {
@@ -2492,6 +2507,14 @@ export interface KeepPaymentRequest {
 }
 
 export interface KeepPaymentResponse {
+  success?: boolean;
+}
+
+export interface ConfirmBalanceRequest {
+  smsId?: string;
+}
+
+export interface ConfirmBalanceResponse {
   success?: boolean;
 }
 
@@ -2529,6 +2552,7 @@ export interface Forwarder {
   isSilent?: boolean;
   maxOverpayment?: number;
   layouts?: SmsLayout[];
+  isStorageOnly?: boolean;
 }
 
 export interface ForwarderDelivery {
@@ -2551,6 +2575,7 @@ export interface SetForwarderRequest {
   maxDay?: number;
   newKey?: boolean;
   maxOverpayment?: number;
+  isStorageOnly?: boolean;
 }
 
 export interface SetForwarderResponse {
@@ -3617,6 +3642,7 @@ export interface AdminCalls {
   ImportTransactions: [ImportTransactionsRequest, ImportTransactionsResponse];
   ListTransactions: [ListTransactionsRequest, ListTransactionsResponse];
   KeepPayment: [KeepPaymentRequest, KeepPaymentResponse];
+  ConfirmBalance: [ConfirmBalanceRequest, ConfirmBalanceResponse];
   ExcludeTransaction: [ExcludeTransactionRequest, ExcludeTransactionResponse];
   RemoveSmsLayout: [RemoveSmsLayoutRequest, RemoveSmsLayoutResponse];
   GetForwarder: [GetForwarderRequest, GetForwarderResponse];
@@ -3846,8 +3872,11 @@ export interface Concerns {
   "payments": { node_id: string; count: number };
   "claims": { node_id: string; latest_at: number; count: number; amounts: string; url: string };
   "money_missing": { node_id: string; latest_at: number; count: number };
+  "orders_unclaimed": { node_id: string; latest_at: number; count: number };
+  "payments_disputed": { node_id: string; latest_at: number; count: number };
   "reversal_unmatched": { node_id: string; latest_at: number; amounts: string };
   "places_changed": { node_id: string; latest_at: number; operator: string; places: string };
+  "balance_unconfirmed": { node_id: string };
   "forwarder_silent": { node_id: string };
   "reports": { node_id: string; count: number };
   "overloaded": { node_id: string };
@@ -4289,6 +4318,7 @@ export interface Events {
   "forwarder.disconnected": object;
   "forwarder.layout_learned": { sender: string };
   "forwarder.layout_removed": { sender: string };
+  "forwarder.balance_confirmed": { sender: string };
   "transactions.excluded": { reference: string };
   "site.announced": { count: number; text: string };
   "voucher.made": { tier_name: string; count: number };

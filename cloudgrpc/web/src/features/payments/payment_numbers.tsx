@@ -1,5 +1,7 @@
-/** The second step of a purchase by transfer: choosing one of the admin's payment numbers. */
+/** The second step of a purchase by transfer: giving the payer's number and choosing one of the admin's. */
 import type { JSX } from "preact";
+import { useRef, useState } from "preact/hooks";
+import { isError } from "../../lib/api.ts";
 import { t } from "../../lib/language.ts";
 import { navigate } from "../../lib/router.ts";
 import type { GetStorageTiersResponse as Offer, PaymentPlace } from "../../lib/rpc_types.ts";
@@ -19,24 +21,52 @@ export function PaymentNumbers(
   { offer, choice, reload }: { offer: Offer; choice: Choice; reload: () => unknown },
 ): JSX.Element {
   const work = useAsyncAction();
+  const field = useRef<HTMLInputElement>(null);
+  const [phoneNumber, setPhoneNumber] = useState(offer.plan?.payerNumber ? `+${offer.plan.payerNumber}` : "");
+  const isNumberWrong = isError(work.error, "phone_wrong");
   const order = async ({ placeId }: PaymentPlace) => {
     const { tierId, currency } = choice.tier;
     const request = { tierId, currency, placeId, quantity: choice.quantity, expectedAmountXaf: choice.priceXaf };
     try {
       const { paymentId } = await callOnce("PaymentService/InitiatePayment", {
         ...request,
+        phoneNumber,
         provider: "transfer",
         isGift: isBuyingGift(),
       });
       navigate(`/payment/${paymentId}`, { replace: true });
     } catch (error) {
-      reload();
+      if (isError(error, "phone_wrong")) field.current?.focus();
+      else reload();
       throw error;
     }
   };
   const isOnlyWay = !offer.hasCampay && offer.places?.length === 1;
   return (
     <div class="stack near">
+      <div class="field">
+        <label for="payer">{t("Number you'll pay from")}</label>
+        <input
+          ref={field}
+          class="input"
+          id="payer"
+          type="tel"
+          autocomplete="tel-national"
+          value={phoneNumber}
+          aria-invalid={isNumberWrong}
+          aria-describedby="payer-hint"
+          onInput={(event) => setPhoneNumber(event.currentTarget.value)}
+          onKeyDown={({ key }) =>
+            key === "Enter" && offer.places?.length === 1 && work.run(() => order(offer.places![0]))}
+        />
+        <p id="payer-hint" class={isNumberWrong ? "error" : "hint"} role="status">
+          {t(
+            isNumberWrong
+              ? "Enter your full mobile number, or leave this empty if you'll pay from abroad."
+              : "This helps us find your payment. Leave it empty if you'll pay through an agent or a bank.",
+          )}
+        </p>
+      </div>
       {offer.places?.map((place) => (
         <button
           key={place.placeId}
@@ -48,7 +78,7 @@ export function PaymentNumbers(
           {t("Pay with {name}", { name: place.name ?? "" })}
         </button>
       ))}
-      {!!work.error && <p class="error" role="alert">{rejectionText(work.error)}</p>}
+      {!!work.error && !isNumberWrong && <p class="error" role="alert">{rejectionText(work.error)}</p>}
     </div>
   );
 }

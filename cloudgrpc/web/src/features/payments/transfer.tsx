@@ -72,6 +72,14 @@ function Send({ payment, look }: Props): JSX.Element {
         }}
       </Shown>
       <h2>{t("After you've paid")}</h2>
+      {payment.payer && (
+        <p>
+          {t(
+            "We may recognise your payment from {number} automatically. If your receipt doesn't appear, enter the transaction ID.",
+            { number: `+${payment.payer}` },
+          )}
+        </p>
+      )}
       <ClaimForm payment={payment} look={look} button={t("I've paid")} />
       <p class="hint">{t("You can leave this page and finish later in Storage.")}</p>
     </>

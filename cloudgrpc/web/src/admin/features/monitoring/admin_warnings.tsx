@@ -39,10 +39,17 @@ const FIX_BUTTONS: { [Code in keyof Catalogue]?: () => JSX.Element } = {
   ),
   promised: addNodeButton,
   reports: () => <Link class="button" href="/admin/reports">{t("Review")}</Link>,
-  claims: () => <Link class="button" href="/admin/claims">{t("Review")}</Link>,
-  money_missing: () => <Link class="button" href="/admin/claims">{t("Review")}</Link>,
+  claims: reviewClaimsButton,
+  money_missing: reviewClaimsButton,
+  orders_unclaimed: reviewClaimsButton,
+  payments_disputed: reviewClaimsButton,
+  balance_unconfirmed: reviewClaimsButton,
   payments: () => <Link class="button" href="/admin/payments">{t("Review")}</Link>,
 };
+
+function reviewClaimsButton(): JSX.Element {
+  return <Link class="button" href="/admin/claims">{t("Review")}</Link>;
+}
 
 export function Warnings(): JSX.Element {
   return (

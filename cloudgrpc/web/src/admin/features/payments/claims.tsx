@@ -9,6 +9,7 @@ import { useLive } from "../../lib/live_updates.ts";
 import { formatTimestamp } from "../../lib/texts.ts";
 import { Badge, Live, Section } from "../../ui/parts.tsx";
 import { ErrorMessage } from "../../ui/confirmations.tsx";
+import { BalanceQuestion } from "./balance_question.tsx";
 import { CHECK_STATEMENT_WARNING, DecisionButtons } from "./decisions.tsx";
 import { SmsForwarding } from "./forwarder.tsx";
 import { IncomingTransactions, MissingMoneyAlerts } from "./incoming_transactions.tsx";
@@ -27,16 +28,17 @@ export function ClaimsPage(): JSX.Element {
   return (
     <Section title={t("Transfers to confirm")}>
       <MissingMoneyAlerts {...incoming.data} />
+      {incoming.data?.unconfirmedBalances?.map((debit) => <BalanceQuestion key={debit.smsId} {...debit} />)}
       {currentAdmin.value?.role !== "view" && <StatementImport imported={imported} setImported={setImported} />}
       <Live of={list}>
-        {({ claims }) =>
-          claims
+        {({ claims = [], unclaimedOrders = [] }) =>
+          claims.length || unclaimedOrders.length
             ? (
               <>
                 <p class="note warn">{translate(CHECK_STATEMENT_WARNING)}</p>
                 <ConfirmMatches claims={claims} />
                 <ul class="claims">
-                  {groupCompetingClaims(claims).map((claim) => (
+                  {[...groupCompetingClaims(claims), ...unclaimedOrders].map((claim) => (
                     <Claim key={claim.payment!.paymentId} claim={claim} findings={imported?.comparison?.findings} />
                   ))}
                 </ul>
@@ -72,13 +74,15 @@ function Claim({ claim, findings }: { claim: PaymentClaim; findings?: StatementF
         {payment.payer && (
           <>
             <br />
-            {t("Customer says they paid from:")} <bdi>{payment.payer}</bdi>
+            {t(payment.claimedAt ? "Customer says they paid from:" : "Number given with the order:")}{" "}
+            <bdi>{payment.payer}</bdi>
           </>
         )}
       </p>
       <p class="small quiet">
         {payment.placeName} · {size(payment.storageBytes)} · {planLength(payment.days)} ·{" "}
-        {formatTimestamp(payment.claimedAt)} {wasRefused && <Badge of={[t("previously rejected"), "warn"]} />}
+        {formatTimestamp(payment.claimedAt ?? payment.createdAt)}{" "}
+        {wasRefused && <Badge of={[t("previously rejected"), "warn"]} />}
       </p>
       {rivalPaymentIds && (
         <p class="note bad">
@@ -93,14 +97,16 @@ function Claim({ claim, findings }: { claim: PaymentClaim; findings?: StatementF
         </p>
       )}
       <Match claim={claim} findings={findings} />
-      <p class="buttons">
-        <DecisionButtons
-          payment={payment}
-          transaction={transaction}
-          hasRivals={!!rivalPaymentIds}
-          hasProposals={!!proposals}
-        />
-      </p>
+      {payment.claimedAt && (
+        <p class="buttons">
+          <DecisionButtons
+            payment={payment}
+            transaction={transaction}
+            hasRivals={!!rivalPaymentIds}
+            hasProposals={!!proposals}
+          />
+        </p>
+      )}
     </li>
   );
 }

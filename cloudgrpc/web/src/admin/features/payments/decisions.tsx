@@ -119,6 +119,7 @@ function AmountMismatch({ payment, received }: { payment: PaymentRecord; receive
   const n = Math.floor(days * received / ordered);
   const options: Record<string, string> = { "": t("Choose…") };
   if (n > 0) options.prorate = t(plural("{n} day of storage", "{n} days of storage"), { n });
+  if (received > ordered) options.keep = t("Full order (I'll keep the extra {amount})", { amount });
   options.as_ordered = received < ordered
     ? t("Full order (I'll waive {amount})", { amount })
     : t("Full order (I'll refund {amount})", { amount });

@@ -62,6 +62,7 @@ function ForwarderStatus(forwarder: Forwarder): JSX.Element {
           ? t("Exact matches are confirmed automatically, up to {payment} per payment and {day} per 24 hours.", caps)
           : t("You confirm each payment yourself.")}
       </p>
+      {confirms && forwarder.isStorageOnly && <p>{t("Payments are also matched by the payer's number.")}</p>}
       {confirms && !!maxOverpayment && (
         <p>{t("Overpayments of up to {amount} are also confirmed.", { amount: money(maxOverpayment, currency) })}</p>
       )}
@@ -125,6 +126,7 @@ function editForwarder(old: Forwarder): void {
         maxPayment: parseWholeAmount(fields.maxPayment, old.currency) || old.maxPayment,
         maxDay: parseWholeAmount(fields.maxDay, old.currency) || old.maxDay,
         maxOverpayment: parseWholeAmount(fields.maxOverpayment, old.currency),
+        isStorageOnly: !!fields.isStorageOnly,
         newKey: !old.hasKey,
       });
       if (url) return () => showWebhookUrl(url);
@@ -133,7 +135,7 @@ function editForwarder(old: Forwarder): void {
 }
 
 function ForwarderFields(
-  { senders = [], confirms, maxPayment, maxDay, maxOverpayment, currency }: Forwarder,
+  { senders = [], confirms, maxPayment, maxDay, maxOverpayment, currency, isStorageOnly }: Forwarder,
 ): JSX.Element {
   const [isAutomatic, setAutomatic] = useState(confirms);
   const [allowsMore, setAllowsMore] = useState(!!maxOverpayment);
@@ -164,6 +166,14 @@ function ForwarderFields(
             first={maxPayment?.toString()}
           />
           <AmountField label={t("Limit per 24 hours")} name="maxDay" currency={currency} first={maxDay?.toString()} />
+          <div>
+            <Check
+              label={t("My numbers only receive payments for storage")}
+              name="isStorageOnly"
+              isOn={isStorageOnly}
+            />
+            <p class="hint">{t("Orders can then be confirmed by the payer's number, without a transaction ID.")}</p>
+          </div>
           <div onInput={(event) => setAllowsMore((event.target as HTMLInputElement).checked)}>
             <Check label={t("Also confirm small overpayments")} name="allowsMore" isOn={allowsMore} />
           </div>

@@ -14,14 +14,26 @@ import { Transaction } from "./transaction.tsx";
 
 export function MissingMoneyAlerts({ alarms }: ListTransactionsResponse): JSX.Element | null {
   if (!alarms) return null;
+  const areDisputed = alarms.every(({ alarm }) => alarm === "disputed");
   return (
-    <Section isPart title={t("Confirmed, but the money may be missing")}>
+    <Section
+      isPart
+      title={t(areDisputed ? "Confirmed, but claimed by someone else" : "Confirmed, but the money may be missing")}
+    >
       <ul class="transactions">
         {alarms.map((alarm) => (
           <li key={alarm.transactionId}>
             <Transaction of={alarm} />
             {alarm.alarm === "missing" && (
               <p class="error">{t("The payment in this SMS isn't on your statement. The SMS may be fake.")}</p>
+            )}
+            {alarm.alarm === "disputed" && (
+              <p class="error">
+                {t(
+                  "{email} has since claimed this transaction ID. If they made the payment, take back the storage and give them a voucher.",
+                  { email: alarm.disputedBy ?? t("Another customer") },
+                )}
+              </p>
             )}
             <p class="buttons">
               <ActionButton name={t("Take back storage")} run={() => askToTakeBack(alarm)} />
@@ -110,7 +122,7 @@ export function IncomingTransactions(
   );
 }
 
-function askToExclude(transaction: IncomingTransaction): void {
+export function askToExclude(transaction: IncomingTransaction): void {
   confirmAction({
     title: t("Not for storage"),
     lines: [

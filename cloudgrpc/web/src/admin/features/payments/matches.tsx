@@ -8,6 +8,7 @@ import { notifyChanged } from "../../lib/live_updates.ts";
 import { Badge } from "../../ui/parts.tsx";
 import { ActionButton } from "../../ui/confirmations.tsx";
 import { askToConfirm } from "./decisions.tsx";
+import { askToExclude } from "./incoming_transactions.tsx";
 import { Transaction } from "./transaction.tsx";
 
 /**
@@ -86,7 +87,10 @@ function SuggestedMatches({ payment = {}, proposals, areProposalsOfPayer }: Paym
         {proposals.map((transaction) => (
           <li key={transaction.transactionId}>
             <Transaction of={transaction} />
-            <ActionButton name={t("Link to order")} run={() => askToConfirm({ payment, transaction })} />
+            <p class="buttons">
+              <ActionButton name={t("Link to order")} run={() => askToConfirm({ payment, transaction })} />
+              {!payment.claimedAt && <ActionButton name={t("Not for storage")} run={() => askToExclude(transaction)} />}
+            </p>
           </li>
         ))}
       </ul>

@@ -19,7 +19,7 @@ const SMS_WARNINGS: Record<string, Message> = {
 /** Reasons why a transaction may not be a valid payment for storage, even if it's on a statement. */
 const MONEY_WARNINGS: Record<string, Message> = {
   reversal: msg("A payment of this amount was reversed, and it may be this one. Check your mobile money account."),
-  returned: msg("The same amount may have left your account afterwards. Check whether you sent this payment back."),
+  returned: msg("Money may have gone to this payer afterwards. Check whether you sent this payment back."),
   excluded: msg("You marked this transaction as not for storage."),
 };
 
@@ -34,8 +34,17 @@ export function transactionWarning(transaction: IncomingTransaction): string {
   if (paymentId) return "";
   if (MONEY_WARNINGS[hold]) return translate(MONEY_WARNINGS[hold]);
   if (source === "statement") return "";
+  if (isFirstPayment(transaction)) {
+    return t(
+      "There's no earlier balance to compare with yet. Check this payment in your mobile money account, then confirm it.",
+    );
+  }
   if (balanceGap) return describeGap(balanceGap, transaction.currency);
   return SMS_WARNINGS[hold] ? translate(SMS_WARNINGS[hold]) : "";
+}
+
+function isFirstPayment({ hold, isBeforeFirstBalance, isReversed }: IncomingTransaction): boolean {
+  return hold === "balance" && !!isBeforeFirstBalance && !isReversed;
 }
 
 function describeGap(gap: string, currency?: string): string {
@@ -68,7 +77,7 @@ export function Transaction({ of: transaction }: { of: IncomingTransaction }): J
         </p>
       )}
       <p class="quiet">{[email, formatTimestamp(occurredAt), sources[source!]].filter(Boolean).join(" · ")}</p>
-      {suspicion && <p class="error">{suspicion}</p>}
+      {suspicion && <p class={isFirstPayment(transaction) ? "" : "error"}>{suspicion}</p>}
     </div>
   );
 }

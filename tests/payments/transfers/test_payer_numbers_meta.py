@@ -1,0 +1,110 @@
+"""Test matching money to an order by the number that its customer gave."""
+
+from __future__ import annotations
+
+import time
+
+import pytest
+
+from cloudgrpc.meta.payments import claims, payments
+from cloudgrpc.meta.payments.incoming import transactions
+from cloudgrpc.meta.payments.matching import alarms, auto_confirm
+from support.clients.seller_phone import JANE
+from support.metadata.meta_database import visitor
+from support.metadata.seller import PRICE, SellerHarness
+
+pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
+
+A, B = "ULTAB7Q2XA", "ULTAB7Q2XB"
+NUMBER = "254712345111"
+JOHN = "JOHN OTIENO 0733000222"
+
+
+@pytest.fixture
+def shop(database):
+    seller = SellerHarness(database)
+    seller.configure(is_storage_only=True, max_overpayment=60)
+    return seller
+
+
+def test_number_confirms_order_and_its_renewal_without_id(shop, alice):
+    for transaction_id, payer in ((A, JANE), (B, "JANE WANJIKU 0712***111")):
+        payment_id = shop.order(alice, NUMBER)
+        shop.forward(shop.mpesa.receive(transaction_id, PRICE, payer))
+        assert (shop.outcome(payment_id), shop.warnings()) == ("completed", [])
+    assert shop.claim("X4HEY21MH7L", alice, payment_id=payment_id) == payment_id
+
+
+@pytest.mark.parametrize(
+    "doubt",
+    ["shared wallet", "paid first", "sent first", "overpaid", "masked", "other phone", "two orders", "used", "balance"],
+)
+def test_doubtful_match_is_only_suggested(shop, bob, doubt):
+    shop.configure(is_storage_only=doubt != "shared wallet", max_overpayment=60)
+    shop.mpesa.balance += doubt == "balance"
+    payer = {"masked": "JANE 2547*****111", "other phone": JOHN}.get(doubt, JANE)
+    if doubt == "paid first":
+        shop.forward(shop.mpesa.receive(A, PRICE))
+    other_id = shop.order(bob, NUMBER) if doubt in {"two orders", "used"} else ""
+    if doubt == "used":
+        shop.database.run(payments.cancel, bob, other_id, visitor())
+    sent_at = time.time_ns() // 1000 - 5_000_000 if doubt == "sent first" else 0
+    payment_id = shop.order(payer=NUMBER)
+    if doubt != "paid first":
+        shop.forward(shop.mpesa.receive(A, PRICE + (doubt == "overpaid"), payer), sent_at=sent_at)
+    shop.database.run(auto_confirm.confirm_matches, [A])
+    assert shop.outcome(payment_id) == "pending"
+    assert (shop.suggestions()[payment_id], shop.warnings()) == ([A], ["orders_unclaimed"])
+    shop.database.run(claims.exclude, A, visitor(), "boss")
+    assert not shop.warnings()
+
+
+def test_two_payments_for_one_order_are_only_suggested(shop):
+    payment_id = shop.order(payer=NUMBER)
+    for text in reversed([shop.mpesa.receive(A, PRICE), shop.mpesa.receive(B, PRICE)]):
+        shop.forward(text)
+    assert sorted(shop.suggestions()[payment_id]) == [A, B]
+
+
+def test_claim_by_id_beats_number_and_reserves_it(shop):
+    impostor, payer = shop.order(payer=NUMBER), shop.claim(A)
+    for transaction_id in (A, B):
+        shop.forward(shop.mpesa.receive(transaction_id, PRICE))
+    assert (shop.outcome(impostor), shop.outcome(payer)) == ("pending", "completed")
+
+
+def test_number_given_after_order_confirms_nothing(shop, alice):
+    payment_id = shop.claim("", alice, NUMBER, shop.order(alice, "254712999911"))
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    assert shop.outcome(payment_id) == "not_found"
+
+
+def test_number_confirms_claim_with_unknown_id_without_using_up_that_id(shop, alice):
+    payment_id = shop.claim(B, alice, payment_id=shop.order(alice, NUMBER))
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    shop.forward(shop.mpesa.receive(B, PRICE, JOHN))
+    assert (shop.outcome(payment_id), shop.outcome(shop.claim(B))) == ("completed", "completed")
+
+
+def test_match_by_number_waits_for_cap(shop):
+    shop.configure(is_storage_only=True, max_day=499)
+    payment_id = shop.order(payer=NUMBER)
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    assert shop.outcome(payment_id) == "pending"
+    shop.configure(is_storage_only=True)
+    shop.database.run(auto_confirm.confirm_within_caps)
+    assert shop.outcome(payment_id) == "completed"
+
+
+def test_later_claim_by_someone_else_raises_one_alarm(shop, alice, bob):
+    payment_id = shop.order(alice, NUMBER)
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    shop.forward(shop.mpesa.receive(B, PRICE, JOHN))
+    shop.claim(B)
+    shop.database.run(alarms.dispute, alice, shop.order(alice), [A, B])
+    assert not shop.alarms()
+    shop.database.run(alarms.dispute, bob, shop.order(bob), [A])
+    assert (shop.alarms(), shop.warnings()) == ({A: "disputed"}, ["payments_disputed"])
+    shop.database.run(alarms.dismiss, payment_id, visitor(), "boss")
+    shop.database.run(alarms.dispute, bob, shop.order(bob), [A])
+    assert (shop.alarms(), len(shop.database.read(transactions.list_unchecked))) == ({}, 2)
