@@ -9,17 +9,20 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from grpc import StatusCode
+
 from drive_model.drive import LIFETIME_TIER
 from drive_model.history import step
 from drive_model.invariants import require
 from drive_model.steps import backups
-from drive_model.steps.payments import claim_transfer, record_purchase
+from drive_model.steps.payments import TILL, claim_transfer, record_purchase
 from support.clients.seller_phone import forward
 
 if TYPE_CHECKING:
     from drive_model.history import ModelHistory
 
 SENDER = "MobileMoney"
+PAYER = "237670000111"
 PRICE = LIFETIME_TIER["price_xaf"]
 
 
@@ -54,6 +57,26 @@ def pay_with_sms_out_of_order(history: ModelHistory) -> None:
         else:
             payment_id = claim_transfer(history, customer, LIFETIME_TIER, own.transaction_id)
     _check_credited(history, customer, payment_id, own)
+
+
+@step(0, focused=3)
+def pay_without_claiming(history: ModelHistory) -> None:
+    customer = history.pick(history.model.active_users())
+    history.say(f"{customer} orders with their number, pays, and never enters the ID")
+    _confirm_balance(history)
+    history.drive.call_as_admin("SetPaymentPlaces", places=[TILL])
+    (place,) = history.drive.call_as_admin("GetPaymentPlaces").places
+    history.drive.wait_for_payment_limit()
+    number = f"23768{history.dice.randrange(10**7):07}"
+    request = {"tier_id": LIFETIME_TIER["tier_id"], "provider": "transfer", "place_id": place.place_id}
+    order = history.attempt(
+        lambda: history.call(customer, "InitiatePayment", phone_number=number, **request), StatusCode.RESOURCE_EXHAUSTED
+    )
+    # An order that was already open doesn't have the number.
+    if order and not order.is_repeat:
+        sms = _receive_payment(history, number)
+        _deliver(history, sms)
+        _check_credited(history, customer, order.payment_id, sms)
 
 
 @step(0, focused=2)
@@ -164,7 +187,7 @@ def _get_phone(history: ModelHistory) -> ModelSellerPhone:
 
 def _connect_forwarder(history: ModelHistory) -> str:
     return history.drive.call_as_admin(
-        "SetForwarder", senders=[SENDER], confirms=True, max_day=1_000_000, new_key=True
+        "SetForwarder", senders=[SENDER], confirms=True, max_day=1_000_000, new_key=True, is_storage_only=True
     ).url
 
 
@@ -183,15 +206,15 @@ def _new_transaction_id(history: ModelHistory) -> str:
     return f"9{history.dice.getrandbits(40):013}"
 
 
-def _receive_payment(history: ModelHistory) -> ModelSms:
+def _receive_payment(history: ModelHistory, payer: str = PAYER) -> ModelSms:
     phone = _get_phone(history)
     phone.balance += PRICE
-    return _make_payment_sms(history, phone.balance)
+    return _make_payment_sms(history, phone.balance, payer)
 
 
-def _make_payment_sms(history: ModelHistory, balance: int) -> ModelSms:
+def _make_payment_sms(history: ModelHistory, balance: int, payer: str = PAYER) -> ModelSms:
     transaction_id = _new_transaction_id(history)
-    received = f"You have received {PRICE} XAF from PAYER (237670000111)."
+    received = f"You have received {PRICE} XAF from PAYER ({payer})."
     text = f"{received} Your new MoMoPay balance: {balance} XAF. Transaction ID: {transaction_id}."
     return ModelSms(transaction_id, text, history.drive.now_s)
 
