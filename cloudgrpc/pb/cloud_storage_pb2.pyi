@@ -16201,6 +16201,8 @@ Global___ConfirmBalanceRequest: _TypeAlias = ConfirmBalanceRequest  # noqa: Y015
 
 @_typing.final
 class ConfirmBalanceResponse(_message.Message):
+    """Any released payments that match an order have been confirmed, if automatic confirmation is on."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int

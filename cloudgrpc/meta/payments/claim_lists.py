@@ -13,9 +13,9 @@ from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction, T
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.payments import unclaimed_money
 from cloudgrpc.meta.payments.claims import IS_OPEN_CLAIM, LAST_CLAIMED_AT
 from cloudgrpc.meta.payments.incoming import transactions, wallets
-from cloudgrpc.meta.payments.matching import unclaimed_money
 from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:

@@ -24,9 +24,8 @@ from cloudgrpc.core.payments.incoming.forwarder import SILENCE_US, ForwardedSmsO
 from cloudgrpc.core.payments.incoming.transactions import PaymentAlarm
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.payments import claims, payment_changes, payments
+from cloudgrpc.meta.payments import claims, payment_changes, payments, unclaimed_money
 from cloudgrpc.meta.payments.incoming import forwarder, reversals, transactions, wallets
-from cloudgrpc.meta.payments.matching import unclaimed_money
 from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:

@@ -17,10 +17,9 @@ from cloudgrpc.errors import BuyerGone
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.payments import claim_lists, claims, payments
+from cloudgrpc.meta.payments import claim_lists, claims, payments, unclaimed_money
 from cloudgrpc.meta.payments.claims import ClaimConfirmation
 from cloudgrpc.meta.payments.incoming import forwarder, learning, reversals, transactions
-from cloudgrpc.meta.payments.matching import unclaimed_money
 from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
