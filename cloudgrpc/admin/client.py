@@ -145,9 +145,13 @@ class AdminClient:
         request = pb.AnnounceExportRequest(admin_key=self._key, proof=proof, user_ids=user_ids)
         self._gateway.call(self._admin.AnnounceExport, request, COUNT_TIMEOUT_S)
 
-    def export_chunks(self, proof: str, chunk_ids: Sequence[str]) -> Iterator[tuple[bytes, str]]:
+    def export_chunks(
+        self, proof: str, chunk_ids: Sequence[str], *, search_nodes: bool = False
+    ) -> Iterator[tuple[bytes, str]]:
         """Yield (stored bytes, error code) for each chunk. The error code is "" if the chunk could be read."""
-        request = pb.ExportChunksRequest(admin_key=self._key, proof=proof, chunk_ids=chunk_ids)
+        request = pb.ExportChunksRequest(
+            admin_key=self._key, proof=proof, chunk_ids=chunk_ids, search_nodes=search_nodes
+        )
         parts = []
         for reply in self._gateway.stream(self._admin.ExportChunks, request):
             parts.append(reply.data)
@@ -155,12 +159,14 @@ class AdminClient:
                 yield b"".join(parts), reply.error_code
                 parts.clear()
 
-    def backup(self, *, is_temporary: bool = False) -> Iterator[bytes]:
-        request = pb.BackupMetadataRequest(admin_key=self._key, is_temporary=is_temporary)
+    def backup(self, *, is_temporary: bool = False, restore_point: str = "", proof: str = "") -> Iterator[bytes]:
+        request = pb.BackupMetadataRequest(
+            admin_key=self._key, is_temporary=is_temporary, restore_point=restore_point, proof=proof
+        )
         return (reply.data for reply in self._gateway.stream(self._admin.BackupMetadata, request))
 
-    def node_backups(self, *, make_first: bool = False) -> pb.ListNodeBackupsResponse:
-        request = pb.ListNodeBackupsRequest(admin_key=self._key, make_first=make_first)
+    def node_backups(self, *, make_first: bool = False, compare_files: bool = False) -> pb.ListNodeBackupsResponse:
+        request = pb.ListNodeBackupsRequest(admin_key=self._key, make_first=make_first, compare_files=compare_files)
         return self._gateway.call(self._admin.ListNodeBackups, request, RESTORE_TIMEOUT_S)
 
     def move(self, action: str, backup: str, *, force: bool) -> pb.MoveDriveResponse:
@@ -237,8 +243,12 @@ class AdminClient:
         request = pb.ReconcileClusterRequest(admin_key=self._key, open=should_open, force=force)
         return self._gateway.call(self._admin.ReconcileCluster, request, COUNT_TIMEOUT_S)
 
-    def restore_newer_state(self) -> pb.RestoreMetadataResponse:
-        request = pb.RestoreNewerStateRequest(admin_key=self._key)
+    def recover_files(self, timeline: str) -> list[pb.RecoveredDrive]:
+        request = pb.RecoverFilesRequest(admin_key=self._key, timeline=timeline)
+        return list(self._gateway.call(self._admin.RecoverFiles, request, RESTORE_TIMEOUT_S).drives)
+
+    def restore_newer_state(self, lost_ids: Iterable[str] = ()) -> pb.RestoreMetadataResponse:
+        request = pb.RestoreNewerStateRequest(admin_key=self._key, lost_node_ids=lost_ids)
         return self._gateway.call(self._admin.RestoreNewerState, request, RESTORE_TIMEOUT_S).restored
 
     # Accounts

@@ -54,6 +54,7 @@ _USAGES = (
     ("database", "restore FILE", "restore a backup to an empty gateway, which\nstays read-only until it's reconciled"),
     ("server_move", "move [--cancel|--from BACKUP]", "move this installation to another server"),
     ("database", "reconcile [--open] [--force]", "show progress after a restore, or allow\nwrites again"),
+    ("file_recovery", "recover-files [NAME]", "bring back an abandoned timeline's files"),
     (
         "restored_access",
         "restored-access [--suspend|--resume]",

@@ -546,7 +546,7 @@ class ClusterRestored(ClusterEvent):
     rows: dict[str, int]
 class DatabaseRolledBack(ClusterEvent):
     code = "cluster.rolled_back"
-    words = "the server is read-only because the nodes have newer changes than its database"
+    words = "the server is read-only because the nodes have changes that are missing from its database"
     state_at: int
     newer_at: int
 class TimelineAbandoned(ClusterEvent):

@@ -46,8 +46,9 @@ class DriveReplaced(NotNow):
     code = "drive_replaced"
     words = "Another server has taken over from this one, so this server will stay read-only."
     hint = (
-        "Shut down this server. Don't run the following command unless you want to discard the other server and all "
-        "changes made on it: cloudgrpc move --cancel --force"
+        "If the other server is in use, shut this one down. If that recovery was only a test, shut the other server "
+        "down and run: cloudgrpc move --cancel --force. Then bring back any files that were saved on it with: "
+        "cloudgrpc admin recover-files"
     )
     shown_in = Shown.CONSOLE
 
@@ -72,6 +73,14 @@ class NoNewerState(NotNow):
     words = "There's no newer data waiting to be restored from any online node."
     hint = "To list restore points, run: cloudgrpc admin backups"
     shown_in = Shown.CONSOLE
+
+
+class NodesAwaited(NotNow):
+    code = "nodes_awaited"
+    words = "These nodes aren't responding and may have later changes: {nodes}. Nothing was changed."
+    hint = "Bring them online. If a node is permanently lost, run: cloudgrpc admin reconcile --use-nodes --lost NODE"
+    shown_in = Shown.CONSOLE
+    nodes: str
 
 
 class NotReconciled(NotNow):

@@ -7,12 +7,14 @@ the change log, and uses the log alone if there's no full backup left.
 from __future__ import annotations
 
 from contextlib import ExitStack
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.backups import spool
 from cloudgrpc.actions.backups.key_repair import BackupKeyRepair
 from cloudgrpc.actions.backups.name_repair import rename_duplicates
+from cloudgrpc.actions.backups.timeline_comparison import TimelineComparison, load_snapshot
+from cloudgrpc.core.backups.timelines import ANY_WRITER
 from cloudgrpc.errors import BackupUnreadable, ExportFailed
 from cloudgrpc.export.source import ChangeLogGap
 from cloudgrpc.meta.export.snapshot import open_backup
@@ -24,6 +26,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.backups.backup_reader import BackupReader, RestorePoint, RestorePointListing
     from cloudgrpc.actions.backups.sealed_files import SealedFile
+    from cloudgrpc.actions.backups.timeline_comparison import TimelineDifference
     from cloudgrpc.core.encryption.sealing import Keyring
     from cloudgrpc.meta.export.snapshot import ExportSnapshot
 
@@ -39,12 +42,17 @@ class DiskMetadata:
     # True if a disk has backup pieces that are damaged or can't be decrypted with any key.
     has_suspects: bool = False
     repaired_keys: int = 0
+    other_timelines: list[TimelineDifference] = field(default_factory=list)
 
 
 class MetadataLoader:
     """Loads metadata from backups, using the temporary `file`. The snapshot stays open until `stack` closes."""
 
-    def __init__(self, reader: BackupReader, keyring: Keyring, file: BinaryIO, stack: ExitStack) -> None:
+    def __init__(
+        self, reader: BackupReader, keyring: Keyring, file: BinaryIO, stack: ExitStack, restore_point: str = ""
+    ) -> None:
+        self._restore_point = restore_point
+        self._keyring = keyring
         self._reader = reader
         self._key_repair = BackupKeyRepair(reader, keyring)
         self._file = file
@@ -54,9 +62,9 @@ class MetadataLoader:
 
     async def load(self) -> DiskMetadata:
         """Load the most complete metadata available. Raises: ExportFailed, LocalFile, OSError."""
-        first_search = await self._reader.find()
+        first_search = await self._find()
         # If a gateway merges change log segments during the search, the log appears to have a gap, so search again.
-        search = await self._reader.find() if any(point.gap for point in first_search.backups) else first_search
+        search = await self._find() if any(point.gap for point in first_search.backups) else first_search
         search, backup, snapshot = await self._load_newest_intact(search)
 
         start = backup or self._inconsistent
@@ -77,7 +85,31 @@ class MetadataLoader:
             metadata.gaps.append(ChangeLogGap(since_at=metadata.snapshot.made_at, until_at=None))
         metadata.has_suspects = bool(first_search.suspects)
         metadata.repaired_keys = self._key_repair.repaired_count
+        metadata.other_timelines = await self._compare_timelines(search)
         return metadata
+
+    async def _find(self) -> RestorePointListing:
+        """Search the disks. If a restore point was chosen, only list what leads up to it. Raises: NoBackupFound."""
+        found = await self._reader.find()
+        if not self._restore_point:
+            return found
+        timeline = found.get_timeline(self._restore_point)
+        earlier = [backup for backup in found.backups if timeline.point.includes(backup.point)]
+        earlier.sort(key=lambda backup: backup.position, reverse=True)
+        backups = [replace(backup, is_abandoned=False) for backup in (timeline.end, *earlier) if backup]
+        return replace(found, backups=backups, timelines=[timeline], unreadable=[])
+
+    async def _compare_timelines(self, search: RestorePointListing) -> list[TimelineDifference]:
+        """Compare the loaded backup with the timelines that it doesn't include."""
+        own = next((timeline for timeline in search.timelines if timeline.end), None)
+        others = [timeline for timeline in search.timelines[1:] if timeline is not own]
+        if not (own and others):
+            return []
+        history = own.point.history or {ANY_WRITER: own.point.position}
+        comparison = TimelineComparison(self._reader, self._keyring, search, history)
+        with ExitStack() as stack:
+            ours = await load_snapshot(self._file, stack)
+            return [await comparison.compare(ours, timeline) for timeline in others]
 
     async def _load_newest_intact(
         self, search: RestorePointListing
@@ -95,7 +127,7 @@ class MetadataLoader:
             try:
                 snapshot = await self._load(self._reader.read(backup))
             except BackupUnreadable:
-                search = await self._reader.find()
+                search = await self._find()
                 continue
             if snapshot.is_consistent():
                 return search, backup, snapshot
@@ -106,6 +138,8 @@ class MetadataLoader:
         """Return the segments up to the end of the log, oldest first, even if there are gaps between them."""
         if search.backups:
             return [*search.backups[0].segments, *search.backups[0].after_gap]
+        if self._restore_point:
+            return search.timelines[0].files
         return sorted((await self._reader.segments.find()).files, key=lambda segment: segment.end)
 
     async def _salvage(self, start: RestorePoint | None, later: list[SealedFile]) -> DiskMetadata | None:

@@ -14,13 +14,13 @@ from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.export.stored_chunks import ChunkRequest
 from cloudgrpc.client.transfers.attributes import restore
 from cloudgrpc.client.transfers.local_files import has_content
 from cloudgrpc.client.transfers.partial_file import WRITE_BYTES, part_name, part_of
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, KeyDamaged, LocalFile, MasterKeyMissing
 from cloudgrpc.export.file_comparison import change_token, has_same_content, is_exported_as_link
-from cloudgrpc.export.source import ChunkRequest
 from cloudgrpc.export.target import INCOMPLETE, PARTIAL
 from cloudgrpc.meta.export.index import IndexedFile
 from cloudgrpc.system import flushing

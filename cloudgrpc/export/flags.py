@@ -44,6 +44,12 @@ and deleted files to FOLDER/earlier/.
         type=Path,
         help=tr("recovery kit to use with --from (default: prompt for the recovery code)"),
     )
+    export.add_argument(
+        "--restore-point",
+        metavar="NAME",
+        default="",
+        help=tr("export this restore point or timeline instead of the current files"),
+    )
     add_ask_nothing(export)
     export.add_argument("--dry-run", action="store_true", help=tr("show what would be written without writing it"))
     export.add_argument("--json", action="store_true", help=tr("print the result as JSON"))

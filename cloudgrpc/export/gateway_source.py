@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from contextlib import ExitStack, chdir, contextmanager, nullcontext
+from datetime import datetime
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.backups.timeline_comparison import TimelineDifference
 from cloudgrpc.actions.export import schedule
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.key import load_admin_key
@@ -12,19 +14,23 @@ from cloudgrpc.chunks.base import ChunkData
 from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.core.backups.backup_format import BackupDigestCheck
+from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import ChunkCorrupt
 from cloudgrpc.export import keys
+from cloudgrpc.export.source import ChangeLogGap
 from cloudgrpc.meta.export.snapshot import open_backup
 from cloudgrpc.network.rpc import BATCH_FILES
 from cloudgrpc.setup import service_user
+from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator, Sequence
     from pathlib import Path
     from typing import BinaryIO
 
+    from cloudgrpc.actions.export.stored_chunks import ChunkRequest
     from cloudgrpc.config import Config
-    from cloudgrpc.export.source import ChangeLogGap, ChunkRequest, ChunkResult
+    from cloudgrpc.export.source import ChunkResult
     from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount
 
 
@@ -34,10 +40,12 @@ class GatewaySource:
     `is_installed` means that root is exporting the installation managed by `setup`.
     """
 
-    def __init__(self, load: Callable[[], Config], *, is_installed: bool) -> None:
+    def __init__(self, load: Callable[[], Config], *, is_installed: bool, restore_point: str = "") -> None:
         self.warnings: list[str] = []
         self.gaps: list[ChangeLogGap] = []
         self.nodes_missing: list[str] = []
+        self.other_timelines: list[TimelineDifference] = []
+        self._restore_point = restore_point
         self._as_gateway = _as_service_user if is_installed else nullcontext
         with self._as_gateway():
             config = load()
@@ -53,13 +61,27 @@ class GatewaySource:
         # This call doesn't notify anyone. It's here to fail early if the secrets belong to another server.
         self._client.announce_export(self._proof, user_ids=[])
 
+        # Compare first, so that a file that is recovered in between is either exported or reported.
+        timelines = self._client.node_backups(compare_files=True).timelines
+
         # Files deleted during the export stay readable for the grace period, unless their nodes are full.
         seal = BackupDigestCheck()
-        for piece in self._client.backup(is_temporary=True):
+        for piece in self._client.backup(is_temporary=True, restore_point=self._restore_point, proof=self._proof):
             seal.update(piece)
             file.write(piece)
         seal.check()
-        return stack.enter_context(open_backup(file))
+        snapshot = stack.enter_context(open_backup(file))
+        for timeline in timelines:
+            made_at = int(datetime.fromisoformat(timeline.made_at).timestamp() * SECOND_US)
+            if not self._restore_point:
+                by_owner = dict(timeline.files_by_owner)
+                self.other_timelines.append(
+                    TimelineDifference(timeline.name, made_at, by_owner, timeline.files_only_here, timeline.is_partial)
+                )
+            elif timeline.name == self._restore_point and timeline.is_partial:
+                self.gaps.append(ChangeLogGap(since_at=None, until_at=made_at))
+                snapshot.adopt_orphans(tr("Recovered files"))
+        return snapshot
 
     def announce(self, owners: Sequence[SnapshotAccount]) -> None:
         for start in range(0, len(owners), BATCH_FILES):
@@ -69,7 +91,8 @@ class GatewaySource:
     def read(self, requests: Sequence[ChunkRequest]) -> Generator[ChunkResult, None, None]:
         for start in range(0, len(requests), BATCH_FILES):
             batch = requests[start : start + BATCH_FILES]
-            replies = self._client.export_chunks(self._proof, [request.extent.chunk_id for request in batch])
+            chunk_ids = [request.extent.chunk_id for request in batch]
+            replies = self._client.export_chunks(self._proof, chunk_ids, search_nodes=bool(self._restore_point))
             for request, (data, error_code) in zip(batch, replies, strict=True):
                 try:
                     yield error_code or request.decrypt(ChunkData(request.extent.chunk_id, data, checksum=""))

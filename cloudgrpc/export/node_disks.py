@@ -25,8 +25,10 @@ if TYPE_CHECKING:
     from contextlib import ExitStack
     from typing import BinaryIO
 
+    from cloudgrpc.actions.backups.timeline_comparison import TimelineDifference
+    from cloudgrpc.actions.export.stored_chunks import ChunkRequest
     from cloudgrpc.chunks.base import ChunkStore
-    from cloudgrpc.export.source import ChangeLogGap, ChunkRequest, ChunkResult
+    from cloudgrpc.export.source import ChangeLogGap, ChunkResult
     from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount
     from cloudgrpc.setup.recovery_kit_secrets import RecoveryKitSecrets
 
@@ -92,11 +94,15 @@ class NodeDisks:
     Raises: ExportFailed if they all belong to another installation.
     """
 
-    def __init__(self, folders: Sequence[Path], secrets: RecoveryKitSecrets, scratch_folder: Path) -> None:
+    def __init__(
+        self, folders: Sequence[Path], secrets: RecoveryKitSecrets, scratch_folder: Path, restore_point: str = ""
+    ) -> None:
         self.master_keys = secrets.master_keys
         self.warnings: list[str] = []
         self.gaps: list[ChangeLogGap] = []
         self.nodes_missing: list[str] = []
+        self.other_timelines: list[TimelineDifference] = []
+        self._restore_point = restore_point
         self._scratch_folder = scratch_folder
         own_folders = choose_own_folders(folders, secrets, note=self.warnings.append)
         if not own_folders:
@@ -107,7 +113,8 @@ class NodeDisks:
     def load_snapshot(self, file: BinaryIO, stack: ExitStack) -> ExportSnapshot:
         reader = BackupReader(self._get_stores, lambda: self._backup_keys, self._scratch_folder)
         keyring = Keyring(self.master_keys.keys, self.master_keys.current)
-        metadata = asyncio.run(MetadataLoader(reader, keyring, file, stack).load())
+        metadata = asyncio.run(MetadataLoader(reader, keyring, file, stack, self._restore_point).load())
+        self.other_timelines = metadata.other_timelines
         self.gaps = metadata.gaps
         if metadata.gaps or metadata.has_suspects:
             self.warnings.append(_outdated_warning())

@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, KeyDamaged, LocalFile, MasterKeyMissing
-from cloudgrpc.terminal.language import current_locale, format_name_list, size_words, tr, translate
+from cloudgrpc.terminal.language import current_locale, format_name_list, size_words, tr, translate, trn
 from cloudgrpc.text.reasons import system_reason
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from cloudgrpc.actions.backups.timeline_comparison import TimelineDifference
     from cloudgrpc.export.file_writer import ExportFailure
     from cloudgrpc.export.planning import ExportPlan
     from cloudgrpc.export.source import ChangeLogGap, ExportSource
@@ -100,6 +101,29 @@ def describe_gap(gap: ChangeLogGap) -> str:
     )
 
 
+def describe_other_timelines(timelines: list[TimelineDifference], email: str | None) -> dict[str, str]:
+    """Return a warning for each timeline that may have missing files, by name. `email` selects one account."""
+    warnings = {}
+    for timeline in timelines:
+        count = sum(files for owner, files in timeline.files_by_owner.items() if email in {None, owner})
+        time = current_locale().minute(timeline.made_at)
+        if count:
+            warnings[timeline.name] = trn(
+                "Warning: timeline {name}, last changed on {time}, has {n} file that this export lacks.",
+                "Warning: timeline {name}, last changed on {time}, has {n} files that this export lacks.",
+                count,
+                name=timeline.name,
+                time=time,
+            )
+        elif timeline.is_partial:
+            warnings[timeline.name] = tr(
+                "Warning: timeline {name}, last changed on {time}, can't be fully read and may have other files.",
+                name=timeline.name,
+                time=time,
+            )
+    return warnings
+
+
 def format_outcome(outcome: ExportResult, folder: Path, moment: int, nodes_missing: list[str]) -> Iterator[str]:
     written = _format_count_and_size(outcome.written_files, outcome.written_bytes)
     yield tr("Files written and verified: {written}", written=written)
@@ -116,6 +140,18 @@ def format_outcome(outcome: ExportResult, folder: Path, moment: int, nodes_missi
         )
     elif outcome.is_complete:
         yield tr("The export in {folder} is complete.", folder=folder)
+    elif outcome.has_own_files and outcome.restore_point:
+        yield tr(
+            "The export in {folder} contains every file from restore point {name}.",
+            folder=folder,
+            name=outcome.restore_point,
+        )
+    for name in outcome.other_timelines:
+        yield tr(
+            "Files that are only on timeline {name} weren't exported. Export them to a different folder with "
+            "--restore-point {name}, or bring them back on the server with: cloudgrpc admin recover-files",
+            name=name,
+        )
     if outcome.is_outdated:
         yield tr(
             "The export may be missing some changes. Run it again with all the disks and the latest recovery code or "

@@ -55,13 +55,14 @@ def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
         raise LocalFile(path=error.filename or folder, reason=system_reason(error)) from error
     except GatewayUnreachable as error:
         raise ExportFailed(reason=report.describe_unreachable_gateway(error.address)) from error
-    return Exit.FAILED if outcome and not outcome.is_complete else Exit.OK
+    return Exit.FAILED if outcome and (outcome.other_timelines or not outcome.has_own_files) else Exit.OK
 
 
 def _export_from_gateway(load: Callable[[], Config], folder: Path, args: argparse.Namespace) -> ExportResult | None:
-    with closing(GatewaySource(load, is_installed=service_user.is_for_installed_server(args))) as drive:
+    is_installed = service_user.is_for_installed_server(args)
+    with closing(GatewaySource(load, is_installed=is_installed, restore_point=args.restore_point)) as drive:
         outcome = _export(drive, folder, args)
-        if outcome and outcome.is_complete and not args.user:
+        if outcome and outcome.has_own_files and not (args.user or args.restore_point):
             drive.record_success(folder)
         return outcome
 
@@ -73,7 +74,7 @@ def _export_from_disks(load: Callable[[], Config], folder: Path, args: argparse.
         secrets = keys.from_machine(load())
     else:
         secrets = keys.from_recovery_kit(args.kit, node_folders)
-    return _export(node_disks.NodeDisks(node_folders, secrets, _scratch_folder()), folder, args)
+    return _export(node_disks.NodeDisks(node_folders, secrets, _scratch_folder(), args.restore_point), folder, args)
 
 
 def _export(source: ExportSource, folder: Path, args: argparse.Namespace) -> ExportResult | None:
@@ -84,10 +85,12 @@ def _export(source: ExportSource, folder: Path, args: argparse.Namespace) -> Exp
         _print_lines(args, [tr("Reading the file list…")])
         snapshot = _load_snapshot(source, stack)
         timestamp = snapshot.made_at
-        owners = _select_owners(snapshot.owners(), args.user)
+        address = None if args.user is None else expand_user_name(args.user.strip()).lower()
+        timeline_warnings = report.describe_other_timelines(source.other_timelines, address)
+        owners = _select_owners(snapshot.owners(), args.user, address, may_be_elsewhere=bool(timeline_warnings))
         content_keys = ContentKeys(source.master_keys, owners)
         plan = ExportPlanner(snapshot, target, index, content_keys).plan(owners)
-        warnings = list(source.warnings)
+        warnings = [*source.warnings, *timeline_warnings.values()]
         if timestamp < index.moment() and (plan.obsolete or plan.files_to_write):
             warnings.append(report.newer_export_warning(folder, index.moment()))
         _print_lines(args, [*warnings, *report.format_plan(plan, folder, timestamp), *mounts.describe_disk(folder)])
@@ -104,6 +107,8 @@ def _export(source: ExportSource, folder: Path, args: argparse.Namespace) -> Exp
                 except (OSError, LocalFile) as error:
                     raise ExportFailed(reason=report.describe_disk_error(error, folder)) from error
             outcome.is_outdated = bool(source.gaps)
+            outcome.restore_point = args.restore_point
+            outcome.other_timelines = list(timeline_warnings)
             _print_lines(args, report.format_outcome(outcome, folder, timestamp, source.nodes_missing))
     if args.json:
         render.print_json(report.to_json(plan, outcome, timestamp, warnings, source))
@@ -132,12 +137,13 @@ def _scratch_folder() -> Path:
     return Path(tempfile.gettempdir() if use_default else DISK_TEMP_DIR)
 
 
-def _select_owners(owners: list[SnapshotAccount], user: str | None) -> list[SnapshotAccount]:
+def _select_owners(
+    owners: list[SnapshotAccount], user: str | None, address: str | None, *, may_be_elsewhere: bool
+) -> list[SnapshotAccount]:
     if user is None:
         return owners
-    address = expand_user_name(user.strip()).lower()
     selected = [owner for owner in owners if owner.email == address]
-    if not selected:
+    if not (selected or may_be_elsewhere):
         raise UsageWrong(reason=tr("the account {user} doesn't exist on this server", user=user))
     return selected
 

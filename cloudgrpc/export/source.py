@@ -5,34 +5,21 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
-from cloudgrpc.chunks import sealed_store
 from cloudgrpc.core.encryption.sealing import SEALED_PREFIX, Keyring
-from cloudgrpc.network.rpc import PIECE_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Sequence
     from contextlib import ExitStack
     from typing import BinaryIO
 
-    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.actions.backups.timeline_comparison import TimelineDifference
+    from cloudgrpc.actions.export.stored_chunks import ChunkRequest
     from cloudgrpc.core.encryption.rotation import MasterKeys
     from cloudgrpc.core.encryption.sealing import ContentCipher
-    from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount, StoredEntry, StoredExtent
+    from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount, StoredEntry
 
     # A chunk's plaintext, or the code of the error that made it unreadable.
     ChunkResult = Sequence[memoryview] | str
-
-
-@dataclass(frozen=True)
-class ChunkRequest:
-    extent: StoredExtent
-    seal: ContentCipher | None
-
-    def decrypt(self, chunk: ChunkData) -> Sequence[memoryview]:
-        """Return the plaintext of a stored chunk. Raises: ChunkCorrupt."""
-        if self.seal is None or not self.extent.is_sealed:
-            return [memoryview(chunk.data)]
-        return sealed_store.decrypt_chunk(self.seal, self.extent.position, chunk, self.extent.length, PIECE_BYTES)
 
 
 @dataclass(frozen=True)
@@ -54,6 +41,9 @@ class ExportSource(Protocol):
 
     # Nodes whose disks weren't read and may have newer metadata.
     nodes_missing: list[str]
+
+    # How the other timelines differ from the metadata. Empty if the admin has chosen a restore point.
+    other_timelines: list[TimelineDifference]
 
     def load_snapshot(self, file: BinaryIO, stack: ExitStack) -> ExportSnapshot:
         """Return the metadata, which stays open until `stack` closes. `file` is an empty temporary file."""

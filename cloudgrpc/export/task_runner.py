@@ -51,9 +51,20 @@ class ExportResult:
     # True if the server had further changes whose metadata couldn't be read.
     is_outdated: bool = False
 
+    # The restore point that the admin chose, or "" for the current files.
+    restore_point: str = ""
+
+    # The names of the timelines that have, or may have, files that the export lacks.
+    other_timelines: list[str] = field(default_factory=list)
+
+    @property
+    def has_own_files(self) -> bool:
+        """Whether every file of the exported timeline or restore point was written."""
+        return not (self.failures or self.is_outdated)
+
     @property
     def is_complete(self) -> bool:
-        return not (self.failures or self.is_outdated)
+        return self.has_own_files and not (self.other_timelines or self.restore_point)
 
 
 def apply(

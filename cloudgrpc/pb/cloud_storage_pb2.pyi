@@ -14439,18 +14439,26 @@ class BackupMetadataRequest(_message.Message):
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     IS_TEMPORARY_FIELD_NUMBER: _builtins.int
+    RESTORE_POINT_FIELD_NUMBER: _builtins.int
+    PROOF_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     is_temporary: _builtins.bool
     """the backup won't be restored, so full nodes don't have to keep chunks of its files that are later deleted"""
+    restore_point: _builtins.str
+    """return this restore point or timeline from the nodes instead, for an export"""
+    proof: _builtins.str
+    """required with restore_point; see AnnounceExportRequest"""
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
         is_temporary: _builtins.bool = ...,
+        restore_point: _builtins.str = ...,
+        proof: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "is_temporary", b"is_temporary"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "is_temporary", b"is_temporary", "proof", b"proof", "restore_point", b"restore_point"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14534,9 +14542,12 @@ class ExportChunksRequest(_message.Message):
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     PROOF_FIELD_NUMBER: _builtins.int
     CHUNK_IDS_FIELD_NUMBER: _builtins.int
+    SEARCH_NODES_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     proof: _builtins.str
     """see AnnounceExportRequest"""
+    search_nodes: _builtins.bool
+    """ask every node, because the chunks belong to a restore point"""
     @_builtins.property
     def chunk_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """at most 64"""
@@ -14547,10 +14558,11 @@ class ExportChunksRequest(_message.Message):
         admin_key: _builtins.str = ...,
         proof: _builtins.str = ...,
         chunk_ids: _abc.Iterable[_builtins.str] | None = ...,
+        search_nodes: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "chunk_ids", b"chunk_ids", "proof", b"proof"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "chunk_ids", b"chunk_ids", "proof", b"proof", "search_nodes", b"search_nodes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14692,18 +14704,22 @@ class ListNodeBackupsRequest(_message.Message):
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     MAKE_FIRST_FIELD_NUMBER: _builtins.int
+    COMPARE_FILES_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     make_first: _builtins.bool
     """create a new backup before listing"""
+    compare_files: _builtins.bool
+    """fill in `timelines`, which reads a full backup for each"""
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
         make_first: _builtins.bool = ...,
+        compare_files: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "make_first", b"make_first"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "compare_files", b"compare_files", "make_first", b"make_first"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14721,6 +14737,7 @@ class NodeBackupInfo(_message.Message):
     GAP_UNTIL_FIELD_NUMBER: _builtins.int
     IS_ABANDONED_FIELD_NUMBER: _builtins.int
     EXPIRES_AT_FIELD_NUMBER: _builtins.int
+    IS_UNDECIDED_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     made_at: _builtins.str
     size_bytes: _builtins.int
@@ -14732,6 +14749,8 @@ class NodeBackupInfo(_message.Message):
     """contains changes that aren't in the newest timeline"""
     expires_at: _builtins.str
     """when an abandoned backup will be deleted; empty while the server is read-only"""
+    is_undecided: _builtins.bool
+    """isn't in this database, and the admin has yet to choose between them"""
     @_builtins.property
     def node_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
@@ -14745,14 +14764,163 @@ class NodeBackupInfo(_message.Message):
         gap_until: _builtins.str = ...,
         is_abandoned: _builtins.bool = ...,
         expires_at: _builtins.str = ...,
+        is_undecided: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "gap_until", b"gap_until", "is_abandoned", b"is_abandoned", "is_whole", b"is_whole", "made_at", b"made_at", "name", b"name", "node_ids", b"node_ids", "size_bytes", b"size_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "gap_until", b"gap_until", "is_abandoned", b"is_abandoned", "is_undecided", b"is_undecided", "is_whole", b"is_whole", "made_at", b"made_at", "name", b"name", "node_ids", b"node_ids", "size_bytes", b"size_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___NodeBackupInfo: _TypeAlias = NodeBackupInfo  # noqa: Y015
+
+@_typing.final
+class TimelineInfo(_message.Message):
+    """A branch of the change log that this database doesn't follow."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    @_typing.final
+    class FilesByOwnerEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.int
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.int = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    NAME_FIELD_NUMBER: _builtins.int
+    MADE_AT_FIELD_NUMBER: _builtins.int
+    EXPIRES_AT_FIELD_NUMBER: _builtins.int
+    FILES_ONLY_THERE_FIELD_NUMBER: _builtins.int
+    FILES_ONLY_HERE_FIELD_NUMBER: _builtins.int
+    FILES_BY_OWNER_FIELD_NUMBER: _builtins.int
+    IS_PARTIAL_FIELD_NUMBER: _builtins.int
+    IS_ALTERNATIVE_FIELD_NUMBER: _builtins.int
+    NODES_MISSING_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    made_at: _builtins.str
+    expires_at: _builtins.str
+    """empty while the server is read-only"""
+    files_only_there: _builtins.int
+    """files saved on the timeline that the database lacks"""
+    files_only_here: _builtins.int
+    """files saved in the database that the timeline lacks"""
+    is_partial: _builtins.bool
+    """some of the timeline can't be read, so the counts may be wrong"""
+    is_alternative: _builtins.bool
+    """RestoreNewerState would restore this timeline"""
+    @_builtins.property
+    def files_by_owner(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
+        """files_only_there, by email address"""
+
+    @_builtins.property
+    def nodes_missing(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """nodes that didn't respond and may have more of the timeline"""
+
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        made_at: _builtins.str = ...,
+        expires_at: _builtins.str = ...,
+        files_only_there: _builtins.int = ...,
+        files_only_here: _builtins.int = ...,
+        files_by_owner: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
+        is_partial: _builtins.bool = ...,
+        is_alternative: _builtins.bool = ...,
+        nodes_missing: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "files_by_owner", b"files_by_owner", "files_only_here", b"files_only_here", "files_only_there", b"files_only_there", "is_alternative", b"is_alternative", "is_partial", b"is_partial", "made_at", b"made_at", "name", b"name", "nodes_missing", b"nodes_missing"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TimelineInfo: _TypeAlias = TimelineInfo  # noqa: Y015
+
+@_typing.final
+class RecoverFilesRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    TIMELINE_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    timeline: _builtins.str
+    """TimelineInfo.name"""
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        timeline: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "timeline", b"timeline"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RecoverFilesRequest: _TypeAlias = RecoverFilesRequest  # noqa: Y015
+
+@_typing.final
+class RecoveredDrive(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    EMAIL_FIELD_NUMBER: _builtins.int
+    FILES_RECOVERED_FIELD_NUMBER: _builtins.int
+    FILES_LEFT_FIELD_NUMBER: _builtins.int
+    ERROR_FIELD_NUMBER: _builtins.int
+    email: _builtins.str
+    files_recovered: _builtins.int
+    files_left: _builtins.int
+    error: _builtins.str
+    """why the first file failed; empty if files are left because the account only exists on the timeline"""
+    def __init__(
+        self,
+        *,
+        email: _builtins.str = ...,
+        files_recovered: _builtins.int = ...,
+        files_left: _builtins.int = ...,
+        error: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "error", b"error", "files_left", b"files_left", "files_recovered", b"files_recovered"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RecoveredDrive: _TypeAlias = RecoveredDrive  # noqa: Y015
+
+@_typing.final
+class RecoverFilesResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    DRIVES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def drives(self) -> _containers.RepeatedCompositeFieldContainer[Global___RecoveredDrive]: ...
+    def __init__(
+        self,
+        *,
+        drives: _abc.Iterable[Global___RecoveredDrive] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["drives", b"drives"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RecoverFilesResponse: _TypeAlias = RecoverFilesResponse  # noqa: Y015
 
 @_typing.final
 class ListNodeBackupsResponse(_message.Message):
@@ -14763,6 +14931,7 @@ class ListNodeBackupsResponse(_message.Message):
     NODES_MISSING_FIELD_NUMBER: _builtins.int
     UNREADABLE_FIELD_NUMBER: _builtins.int
     NODES_SUSPECT_FIELD_NUMBER: _builtins.int
+    TIMELINES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     unreadable: _builtins.int
     """number of newer backups that none of this gateway's keys can decrypt"""
@@ -14776,6 +14945,10 @@ class ListNodeBackupsResponse(_message.Message):
     def nodes_suspect(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """nodes with backup pieces that the gateway didn't write; those pieces are ignored"""
 
+    @_builtins.property
+    def timelines(self) -> _containers.RepeatedCompositeFieldContainer[Global___TimelineInfo]:
+        """only with compare_files"""
+
     def __init__(
         self,
         *,
@@ -14784,10 +14957,11 @@ class ListNodeBackupsResponse(_message.Message):
         nodes_missing: _abc.Iterable[_builtins.str] | None = ...,
         unreadable: _builtins.int = ...,
         nodes_suspect: _abc.Iterable[_builtins.str] | None = ...,
+        timelines: _abc.Iterable[Global___TimelineInfo] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["backups", b"backups", "nodes_missing", b"nodes_missing", "nodes_suspect", b"nodes_suspect", "success", b"success", "unreadable", b"unreadable"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["backups", b"backups", "nodes_missing", b"nodes_missing", "nodes_suspect", b"nodes_suspect", "success", b"success", "timelines", b"timelines", "unreadable", b"unreadable"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -15149,15 +15323,21 @@ class RestoreNewerStateRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    LOST_NODE_IDS_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
+    @_builtins.property
+    def lost_node_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """permanently lost nodes; all others must be online"""
+
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
+        lost_node_ids: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "lost_node_ids", b"lost_node_ids"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -7140,6 +7140,11 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateResponse.FromString,
                 _registered_method=True)
+        self.RecoverFiles = channel.unary_unary(
+                '/cloudstorage.AdminService/RecoverFiles',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecoverFilesRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecoverFilesResponse.FromString,
+                _registered_method=True)
         self.ReviewRestoredAccess = channel.unary_unary(
                 '/cloudstorage.AdminService/ReviewRestoredAccess',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReviewRestoredAccessRequest.SerializeToString,
@@ -7710,6 +7715,13 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def RecoverFiles(self, request, context):
+        """Copy the files that only an abandoned timeline has to a new, private folder in each owner's drive.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def ReviewRestoredAccess(self, request, context):
         """List, suspend or resume the links, shares and accounts that a restore brought back.
         """
@@ -8133,6 +8145,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.RestoreNewerState,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateResponse.SerializeToString,
+            ),
+            'RecoverFiles': grpc.unary_unary_rpc_method_handler(
+                    servicer.RecoverFiles,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecoverFilesRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecoverFilesResponse.SerializeToString,
             ),
             'ReviewRestoredAccess': grpc.unary_unary_rpc_method_handler(
                     servicer.ReviewRestoredAccess,
@@ -10050,6 +10067,33 @@ class AdminService:
             '/cloudstorage.AdminService/RestoreNewerState',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RecoverFiles(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/RecoverFiles',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecoverFilesRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecoverFilesResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -2533,6 +2533,8 @@ class AdminServiceStub:
     """Replace a read-only gateway's database with the newer state stored on its nodes. Then use ReconcileCluster to open
     the gateway.
     """
+    RecoverFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecoverFilesRequest, _cloud_storage_pb2.RecoverFilesResponse]
+    """Copy the files that only an abandoned timeline has to a new, private folder in each owner's drive."""
     ReviewRestoredAccess: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]
     """List, suspend or resume the links, shares and accounts that a restore brought back."""
     AddAdminKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAdminKeyRequest, _cloud_storage_pb2.AddAdminKeyResponse]
@@ -2758,6 +2760,8 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Replace a read-only gateway's database with the newer state stored on its nodes. Then use ReconcileCluster to open
     the gateway.
     """
+    RecoverFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecoverFilesRequest, _cloud_storage_pb2.RecoverFilesResponse]  # type: ignore[assignment]
+    """Copy the files that only an abandoned timeline has to a new, private folder in each owner's drive."""
     ReviewRestoredAccess: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]  # type: ignore[assignment]
     """List, suspend or resume the links, shares and accounts that a restore brought back."""
     AddAdminKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAdminKeyRequest, _cloud_storage_pb2.AddAdminKeyResponse]  # type: ignore[assignment]
@@ -3394,6 +3398,14 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         """Replace a read-only gateway's database with the newer state stored on its nodes. Then use ReconcileCluster to open
         the gateway.
         """
+
+    @_abc_1.abstractmethod
+    def RecoverFiles(
+        self,
+        request: _cloud_storage_pb2.RecoverFilesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RecoverFilesResponse, _abc.Awaitable[_cloud_storage_pb2.RecoverFilesResponse]]:
+        """Copy the files that only an abandoned timeline has to a new, private folder in each owner's drive."""
 
     @_abc_1.abstractmethod
     def ReviewRestoredAccess(

@@ -86,6 +86,8 @@ def _begin(options: ServeOptions, kit_path: Path) -> None:
             )
         )
     places = disks.list_folders(state, folder)
+    if not has_keys:
+        report(recovery.describe_takeover())
     stores = disks.find_stores(places)
     if has_keys:
         kit = secrets_backup.build_kit(config).files

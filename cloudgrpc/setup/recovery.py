@@ -71,6 +71,13 @@ class MissingNodes:
         return True
 
 
+def describe_takeover() -> str:
+    return tr(
+        "A recovery takes over the disks, and the original server will stop accepting changes when it sees them. To "
+        "test your backup without changing the disks, press Ctrl+C and run: cloudgrpc export FOLDER --from DISK"
+    )
+
+
 def status() -> dict[str, Any]:
     """Return the status of this machine's gateway, or {} if it does not answer."""
     return dict(_run_admin("--status"))

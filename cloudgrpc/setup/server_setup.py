@@ -68,11 +68,7 @@ def set_up(args: argparse.Namespace) -> None:
 
     Raises: SetupFailed, UsageWrong.
     """
-    if args.moved and not args.recover:
-        raise UsageWrong(reason=tr("--moved requires --recover"))
-    if args.lost and not args.recover:
-        raise UsageWrong(reason=tr("--lost requires --recover"))
-    kit = recovery_sheet.open_kit(args.recover) if args.recover else {}
+    kit = _open_recovery_kit(args)
     # Caddy's site file is the last file that the first run writes.
     is_first_run = not (SITE.exists() or REMOVED_SITE.exists())
     settings, answers = _collect_settings(args, kit, is_first_run=is_first_run)
@@ -197,6 +193,17 @@ def _finish_plain(config: Config, outcome: final_summary.SetupOutcome) -> None:
         raise SetupFailed(reason=f"{diagnose_web_app(config, url)}; {advice}")
     machine.mark_finished("setup")
     final_summary.show(config, outcome)
+
+
+def _open_recovery_kit(args: argparse.Namespace) -> dict[str, bytes]:
+    """Return the kit's files, or {} if this isn't a recovery. Raises: UsageWrong."""
+    if args.moved and not args.recover:
+        raise UsageWrong(reason=tr("--moved requires --recover"))
+    if args.lost and not args.recover:
+        raise UsageWrong(reason=tr("--lost requires --recover"))
+    if args.recover and not args.moved:
+        print(recovery.describe_takeover(), flush=True)
+    return recovery_sheet.open_kit(args.recover) if args.recover else {}
 
 
 def _collect_settings(

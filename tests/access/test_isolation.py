@@ -584,6 +584,7 @@ def test_admin_rpcs_succeed_with_admin_key(stranger: grpc.Channel, carol: Seeded
     expected["ConfirmRecoveryCode"] = "INVALID_ARGUMENT"  # sent without a code
     expected["BeginImport"] = "PERMISSION_DENIED"  # requires the server's secrets
     expected["AddUserKey"] = "PERMISSION_DENIED"  # only for service accounts
+    expected["RecoverFiles"] = "NOT_FOUND"  # there is no other timeline
     expected["ExcludeTransaction"] = "NOT_FOUND"  # no statement has this transaction
     for name in methods_needing(RequiredCredentials.ADMIN_KEY):
         outcome = call(stranger, name, RPCS[name].ask(carol))

@@ -186,7 +186,7 @@ def test_continuing_from_older_database_keeps_payments_revocations_and_abandoned
     assert cluster.login(alice.email).download(lost_id) == b"b"
 
 
-def test_brief_failover_continues_and_keeps_lost_segments_through_merges(launch_cluster):
+def test_brief_failover_continues_and_keeps_lost_segments_through_merges(launch_cluster, tmp_path):
     cluster, alice, take_snapshot = launch_cluster("postgres")
     (code,) = add_vouchers(cluster, 1)
     standby = take_snapshot()
@@ -205,6 +205,10 @@ def test_brief_failover_continues_and_keeps_lost_segments_through_merges(launch_
     assert read_fingerprint(cluster) != old_fingerprint
     assert warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING} == {ABANDONED_WARNING}
     (abandoned,) = abandoned_points(cluster)
+    export(cluster, tmp_path / "export", "--restore-point", abandoned["name"])
+    assert sorted(tree(tmp_path / "export" / alice.email)) == ["lost", "old"]
+    admin(cluster, "recover-files", "--yes")
+    assert [alice.names(folder.folder_id) for folder in alice.ls().folders] == [["lost"]]
     assert recover_and_list(cluster) == [*later, "old"]
     assert recover_and_list(cluster, abandoned["name"]) == ["lost", "old"]
 

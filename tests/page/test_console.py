@@ -100,7 +100,8 @@ def test_console_restores_outdated_database_from_nodes(make_cluster, console):
     page = console(cluster).page
     dialog = page.get_by_role("dialog")
     page.get_by_role("button", name="Keep this database").click()
-    expect(dialog).to_contain_text("will be deleted from the nodes after 3 d")
+    expect(dialog).to_contain_text("Files only in the state on the nodes: 2")
+    expect(dialog).to_contain_text(re.compile("you'll have 3.d.* cloudgrpc admin recover-files"))
     expect(dialog).not_to_contain_text("work again")
     dialog.get_by_role("button", name="Cancel").click()
     page.get_by_role("button", name="Restore from nodes").click()

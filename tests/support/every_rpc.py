@@ -83,7 +83,7 @@ _RULES = {
         RevokeVoucher SetQuota SetUserDisabled CreateUser RenameUser RemoveUser InviteUsers RevokeInvitation SetSite
         EndUserKey EndLinks DrainNode RemoveNode StartRepair StartScrub ReclaimSpace ConfirmClock BackupMetadata
         MoveDrive RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode Announce HandleReport
-        RestoreNewerState""",
+        RestoreNewerState RecoverFiles""",
     ("OWN_ROLE", "MANAGES"): """AddAdminKey RevokeAdminKey AddUserKey SetPaymentPlaces MakeSignInLink BeginImport
         SetForwarder CreateRecoveryCode ConfirmRecoveryCode""",
     ("NODE", "MANAGES"): "RegisterNode Heartbeat RenewCertificate Tunnel",
@@ -788,6 +788,7 @@ RPCS: dict[str, RpcCase] = {
     "AdminService/ListNodeBackups": _admin_rpc(lambda p: pb.ListNodeBackupsRequest()),
     "AdminService/MoveDrive": _admin_rpc(lambda p: pb.MoveDriveRequest(action="cancel")),
     "AdminService/ReconcileCluster": _admin_rpc(lambda p: pb.ReconcileClusterRequest()),
+    "AdminService/RecoverFiles": _admin_rpc(lambda p: pb.RecoverFilesRequest(timeline="unknown")),
     "AdminService/RestoreNewerState": _admin_rpc(lambda p: pb.RestoreNewerStateRequest()),
     "AdminService/ReviewRestoredAccess": _admin_rpc(lambda p: pb.ReviewRestoredAccessRequest()),
     "AdminService/GetUserDetails": _admin_rpc(lambda p: pb.UserDetailsRequest(user_id=p.user.user_id)),

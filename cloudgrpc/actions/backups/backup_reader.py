@@ -110,6 +110,19 @@ class BackupTimeline:
         return self.files[-1].made_at
 
     @property
+    def has_gap(self) -> bool:
+        return self.end is None or bool(self.end.after_gap)
+
+    @property
+    def name(self) -> str:
+        """Return the name of the last restore point, or the last position if that can't be restored."""
+        return self.end.name if self.end and not self.has_gap else self.point.position
+
+    def list_missing_nodes(self, responded_ids: set[str]) -> list[str]:
+        """Return the silent nodes that may have more of this timeline."""
+        return sorted(set(self.files[-1].manifest.node_ids) - responded_ids)
+
+    @property
     def replayable_files(self) -> list[SealedFile]:
         """Return the files with the timeline's latest payments and revocations. Gaps don't affect their replay."""
         return [*self.end.files, *self.end.after_gap] if self.end else self.files
@@ -138,6 +151,14 @@ class RestorePointListing:
     timelines: list[BackupTimeline]
     bases: SealedFileListing
     segments: SealedFileListing
+
+    def get_timeline(self, name: str) -> BackupTimeline:
+        """Return the timeline with this name, or the part of one up to this restore point. Raises as `get_backup`."""
+        for timeline in self.timelines:
+            if timeline.name == name:
+                return timeline
+        end = replace(self.get_backup(name), after_gap=())
+        return BackupTimeline(end.point, end.manifest.generation, end.files, end)
 
     def get_backup(self, name: str) -> RestorePoint:
         """Return the restore point with this name. Raises: NoBackupFound, BackupUnreadable."""

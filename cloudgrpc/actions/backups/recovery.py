@@ -18,7 +18,7 @@ from cloudgrpc.actions.backups.key_repair import BackupKeyRepair
 from cloudgrpc.actions.backups.name_repair import rename_duplicates
 from cloudgrpc.core.backups.node_backups import next_name
 from cloudgrpc.core.clock import SECOND_US
-from cloudgrpc.errors import BackupUnreadable, MoveOutdated, NoNewerState
+from cloudgrpc.errors import BackupUnreadable, DatabaseDamaged, MoveOutdated, NodesAwaited, NoNewerState
 from cloudgrpc.meta.backups import abandoned_timelines, money_replay, restore_mode, revocation_replay
 from cloudgrpc.meta.encryption import sealing, stored_keys
 from cloudgrpc.system import clock
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.backups.backup_reader import RestorePoint, RestorePointListing
     from cloudgrpc.actions.backups.backup_store import BackupStore
     from cloudgrpc.actions.backups.backups import Backups
+    from cloudgrpc.actions.backups.other_timelines import OtherTimelines
     from cloudgrpc.actions.backups.sealed_files import SealedFile, SealedFileListing
     from cloudgrpc.actions.backups.timelines import Timelines
     from cloudgrpc.actions.nodes.nodes import NodeRegistry
@@ -51,8 +52,16 @@ class _Replay:
 
 class ClusterRecovery:
     def __init__(
-        self, database: Database, backups: Backups, store: BackupStore, nodes: NodeRegistry, timelines: Timelines
+        self,
+        database: Database,
+        backups: Backups,
+        store: BackupStore,
+        nodes: NodeRegistry,
+        timelines: Timelines,
+        *,
+        others: OtherTimelines,
     ) -> None:
+        self._others = others
         self._timelines = timelines
         self._db = database
         self._backups = backups
@@ -95,10 +104,12 @@ class ClusterRecovery:
             later = await self._read_before_restore(found, backup)
         return await self._restore_with_fallbacks(operator, backup, later, with_keys=is_newest, is_move=is_move)
 
-    async def restore_newer_state(self, operator: AdminIdentity) -> BackupRestoreResult:
+    async def restore_newer_state(self, operator: AdminIdentity, lost_ids: Collection[str] = ()) -> BackupRestoreResult:
         """Atomically replace a read-only server's database with the newer state on the nodes.
 
-        Raises: NoNewerState, BackupUnreadable, LocalFile.
+        The database becomes an abandoned timeline. See `restore` for `lost_ids`.
+
+        Raises: NoNewerState, NodesAwaited, NodesTooFew, PoolFull, BackupUnreadable, LocalFile.
         """
         found = await self._store.find()
         await self._timelines.record(found)
@@ -108,7 +119,14 @@ class ClusterRecovery:
         if row is None or row.restore_name not in found.by_name:
             raise NoNewerState
         backup = found.get_backup(row.restore_name)
-        with_keys = not (found.unreadable or found.missing or backup.gap)
+        chosen = found.get_timeline(row.restore_name)
+        if awaited_ids := chosen.list_missing_nodes({*found.answered, *lost_ids}):
+            raise NodesAwaited(nodes=", ".join(awaited_ids))
+        try:
+            await self._others.set_database_aside(found, chosen)
+        except DatabaseDamaged as error:
+            log.warning("couldn't save the database before replacing it: %s", error)
+        with_keys = not (found.unreadable or backup.gap)
         return await self._restore_with_fallbacks(operator, backup, [], with_keys=with_keys, replaces_database=True)
 
     async def _restore_with_fallbacks(

@@ -217,6 +217,10 @@ class Timelines:
         """Return when each restore point on an abandoned timeline will be deleted, by name."""
         return await self._db.read(_compute_expiries, found)
 
+    async def get_undecided(self, found: RestorePointListing) -> set[str] | None:
+        """Return the restore points that aren't in this database, or None if the admin has no choice to make."""
+        return await self._db.read(_list_undecided_points, found)
+
     async def get_protection(self, found: RestorePointListing) -> TimelineProtection:
         return await self._db.read(_compute_protection, found)
 
@@ -362,6 +366,7 @@ def _describe_divergence(
         restore_name=_restore_name(timeline, lost),
         forked_at=max((file.made_at for file in shared), default=0),
         is_brief=bool(shared) and (is_failover or is_brief_loss(lost, known_positions, running_since_at)),
+        has_stranded_files=lost[-1].manifest.has_stranded_files,
     )
 
 
@@ -394,6 +399,13 @@ def _compute_expiries(found: RestorePointListing) -> dict[str, int]:
         if row and row.expires_at and not backup.point.is_in(history):
             expiries[backup.name] = row.expires_at
     return expiries
+
+
+def _list_undecided_points(found: RestorePointListing) -> set[str] | None:
+    if abandoned_timelines.find_alternative() is None:
+        return None
+    history = change_log.get_history(change_log.get_state())
+    return {backup.name for backup in found.backups if not backup.point.is_in(history)}
 
 
 def _list_unreplayed() -> list[AbandonedTimeline]:

@@ -11,6 +11,7 @@ from contextlib import aclosing
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, cast
 
+from cloudgrpc.actions.export.stored_chunks import search_nodes
 from cloudgrpc.chunks.base import check_id
 from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.errors import ChunkMissing, CloudError, ExportNeedsSecrets, InvalidField
@@ -18,8 +19,10 @@ from cloudgrpc.meta.export import records
 from cloudgrpc.network.rpc import BATCH_BYTES, BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncGenerator, Iterable, Sequence
+    from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Sequence
 
+    from cloudgrpc.actions.backups.other_timelines import OtherTimelines
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.actions.transfers.download_buffer import DownloadBuffer
     from cloudgrpc.actions.transfers.fetches import ChunkFetches
     from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
@@ -39,8 +42,17 @@ class ChunkPart:
 
 class Exports:
     def __init__(
-        self, database: Database, fetches: ChunkFetches, small_downloads: SmallDownloads, digest_key: str
+        self,
+        database: Database,
+        fetches: ChunkFetches,
+        small_downloads: SmallDownloads,
+        digest_key: str,
+        *,
+        nodes: NodeRegistry,
+        others: OtherTimelines,
     ) -> None:
+        self._nodes = nodes
+        self._others = others
         self._db = database
         self._fetches = fetches
         self._small_downloads = small_downloads
@@ -66,6 +78,23 @@ class Exports:
                         yield part
             else:
                 yield ChunkPart(error_code=ChunkMissing.code)
+
+    def read_restore_point(self, proof: str, name: str) -> AsyncIterator[bytes]:
+        """Yield a restore point as a backup. Raises: ExportNeedsSecrets; as `OtherTimelines.read`."""
+        self._check_request(proof, "restore_point", count=1)
+        return self._others.read(name)
+
+    async def search(self, proof: str, chunk_ids: Sequence[str]) -> AsyncGenerator[ChunkPart, None]:
+        """Like `read`, but for a restore point's chunks, which the database may not list."""
+        self._check_request(proof, "chunk_ids", len(chunk_ids))
+        for chunk_id in list(map(check_id, chunk_ids)):
+            try:
+                data = await search_nodes(self._nodes, chunk_id, lambda chunk: bytes(chunk.data))
+            except CloudError as error:
+                yield ChunkPart(error_code=error.code)
+                continue
+            for offset in range(0, len(data) or 1, PIECE_BYTES):
+                yield ChunkPart(data[offset : offset + PIECE_BYTES], is_last=offset + PIECE_BYTES >= len(data))
 
     async def _stream_chunk(self, piece: VersionChunk) -> AsyncGenerator[ChunkPart, None]:
         """Yield the parts of one chunk, refetching it if the gateway evicted it because the caller was slow."""

@@ -28,6 +28,8 @@ from cloudgrpc.meta.transfers import revoked_uploads, upload_commit, upload_star
 from cloudgrpc.meta.transfers.uploads import UploadResult
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from cloudgrpc.actions.transfers.upload_receiver import Read, TransferContext
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.transfers.uploads import UploadRequest
@@ -44,10 +46,15 @@ class Uploads:
         # and replace it, even though the client is only waiting for the retry.
         self._begin_locks: weakref.WeakValueDictionary[tuple[str, str], asyncio.Lock] = weakref.WeakValueDictionary()
 
-    async def upload(self, request: UploadRequest, read: Read) -> UploadResult:
+    async def upload(
+        self,
+        request: UploadRequest,
+        read: Read,
+        commit: Callable[[upload_commit.StoredUpload, int], UploadResult] = upload_commit.commit_one,
+    ) -> UploadResult:
         """Store the bytes returned by `read` as the latest version of the requested file.
 
-        Nothing is kept if an error occurs.
+        Nothing is kept if an error occurs. `commit` is the final transaction.
 
         Raises: Missing, ReadOnlyShare, NameTaken, TooDeep, PathTooLong, VersionMoved, QuotaExceeded, RequestIdReused,
         UploadSizeWrong, ChecksumWrong, and anything `UploadReceiver.run` raises.
@@ -79,15 +86,10 @@ class Uploads:
             intake = UploadReceiver(self._parts, chunk_range, planned, read, seal=begun.seal, content=content)
             await intake.run()
             content.verify_checksums(request.name)
-            return await run(
-                upload_commit.commit,
-                upload_id,
-                intake.unwritten,
-                content.digest,
-                intake.quorum,
-                self._keep,
-                checksums=content.checksums,
+            sent = upload_commit.StoredUpload(
+                upload_id, intake.unwritten, content.digest, intake.quorum, checksums=content.checksums
             )
+            return await run(commit, sent, self._keep)
         except BaseException as error:
             await run(uploads.abort_all, [upload_id], sorted(chunk_range.unsent))
             await rejected_overwrites.record(self._parts.db, [(request, error)])

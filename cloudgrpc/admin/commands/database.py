@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file, common, restored_access
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import Exit, Unexpected, UsageWrong
+from cloudgrpc.errors import DriveReplaced, Exit, Unexpected, UsageWrong
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
@@ -95,14 +95,20 @@ def _reconcile_parser() -> CommandParser:
     description = """
     Show how many nodes and payments have been checked after a restore. Use --open to allow writes again.
 
-    If the nodes have newer data than the database, use --use-nodes to recover it, or --open to continue without it.
+    If the nodes have changes that the database lacks, continue with their state (--use-nodes) or with this database
+    (--open). Either way, you can then bring back the other side's files with: cloudgrpc admin recover-files
     """
     parser = CommandParser(prog, description, f"{prog}\n{prog} --open --yes\n{prog} --use-nodes")
     parser.set_defaults(handler=_reconcile)
     choice = parser.add_mutually_exclusive_group()
     choice.add_argument("--open", action="store_true", help="allow writes again")
-    choice.add_argument(
-        "--use-nodes", action="store_true", help="replace the database with the newer data on the nodes"
+    choice.add_argument("--use-nodes", action="store_true", help="replace the database with the state on the nodes")
+    parser.add_argument(
+        "--lost",
+        action="append",
+        default=[],
+        metavar="NODE",
+        help="with --use-nodes: continue without this permanently lost node; can be repeated",
     )
     parser.add_argument(
         "--force", action="store_true", help="with --open: continue even if the checks haven't finished"
@@ -264,17 +270,17 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
     --force allows writes even if the checks haven't finished. The output warns that the restore may have brought back
     links and shares that were revoked after the backup.
     """
-    if args.force and not args.open:
-        raise UsageWrong(reason="--force requires --open")
+    _check_reconcile_flags(args)
     if args.use_nodes:
         _use_nodes(client, args)
         return
     if args.open:
         terminal.check_can_ask(args)
-    reply = client.reconcile_cluster()
+    reply = _get_progress(client, args)
+    sides = _compare_sides(client) if reply.newer_state_at and not args.json else []
     warning = [] if args.json and args.yes else restored_access.warning_lines(client)
     if args.open and not reply.is_open:
-        lines = [*_reconcile_lines(reply), *warning, reply.message]
+        lines = [*_reconcile_lines(reply), *sides, *warning, reply.message]
         if reply.newer_state_at:
             lines.append(_data_loss_warning(reply))
         if not common.confirm_unless_yes(args, lines, "Allow writes again?"):
@@ -284,21 +290,56 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
         render.print_json(_reconcile_to_json(reply))
         return
     if args.yes or not args.open:
-        for line in [*_reconcile_lines(reply), *warning]:
+        for line in [*_reconcile_lines(reply), *sides, *warning]:
             common.print_status(line)
     common.print_status(reply.message)
     _print_next_step(reply)
 
 
+def _check_reconcile_flags(args: argparse.Namespace) -> None:
+    if args.force and not args.open:
+        raise UsageWrong(reason="--force requires --open")
+    if args.lost and not args.use_nodes:
+        raise UsageWrong(reason="--lost requires --use-nodes")
+
+
+def _get_progress(client: AdminClient, args: argparse.Namespace) -> pb.ReconcileClusterResponse:
+    try:
+        return client.reconcile_cluster()
+    except DriveReplaced:
+        if not args.json and (sides := _compare_sides(client)):
+            switch = "If this server was reverted to a snapshot, you can run: cloudgrpc admin reconcile --use-nodes"
+            for line in (*sides, switch):
+                common.print_status(line)
+        raise
+
+
+def _compare_sides(client: AdminClient) -> list[str]:
+    """Say how many files the database and the state on the nodes each have that the other lacks."""
+    timelines = client.node_backups(compare_files=True).timelines
+    other = next((timeline for timeline in timelines if timeline.is_alternative), None)
+    if other is None:
+        return []
+    lines = [
+        f"This database has {render.count(other.files_only_here, 'file')} that the state on the nodes lacks.",
+        f"The state on the nodes has {render.count(other.files_only_there, 'file')} that this database lacks.",
+    ]
+    if other.is_partial or other.nodes_missing:
+        lines.append("There may be more, because a node is offline or part of the change log can't be read.")
+    return lines
+
+
 def _print_next_step(reply: pb.ReconcileClusterResponse) -> None:
     if reply.is_open:
+        if reply.newer_state_at or reply.later_chunks:
+            common.print_status("To bring back files that this database lacks, run: cloudgrpc admin recover-files")
         common.print_status("To compare the metadata with the nodes, run: cloudgrpc admin check")
     elif reply.newer_state_at:
-        common.print_status("To recover the newer data on the nodes: cloudgrpc admin reconcile --use-nodes")
+        common.print_status("To continue with the state on the nodes: cloudgrpc admin reconcile --use-nodes")
         common.print_status(
             "To continue with this database instead: cloudgrpc admin reconcile --open   (add --force to skip waiting)"
         )
-        print(_data_loss_warning(reply))
+        common.print_status(_data_loss_warning(reply))
     else:
         common.print_status(
             "To allow writes once the checks finish, run: cloudgrpc admin reconcile --open   (add --force to skip "
@@ -309,36 +350,39 @@ def _print_next_step(reply: pb.ReconcileClusterResponse) -> None:
 def _use_nodes(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     lines = [
-        "The database will be replaced with the newer state on the nodes, and everyone will be signed out.",
-        "Changes that exist only in this database will be lost, except for payments and revocations.",
+        *([] if args.yes else _compare_sides(client)),
+        "The database will be replaced with the state on the nodes, and everyone will be signed out.",
+        "Payments and revocations will be kept, and you can bring back this database's files afterwards.",
     ]
     if not common.confirm_unless_yes(args, lines, "Restore the state saved on the nodes?"):
         return
-    reply = client.restore_newer_state()
+    reply = client.restore_newer_state(args.lost)
     if args.json:
         render.print_json(_reconcile_to_json(client.reconcile_cluster()))
         return
     common.print_status(f"Recovered the data as of {render.local_time(reply.made_at)}. The server is still read-only.")
     common.print_status("To allow writes once the nodes have been checked, run: cloudgrpc admin reconcile --open")
+    common.print_status("Then, to bring back files that only the replaced database had: cloudgrpc admin recover-files")
 
 
 def _data_loss_warning(reply: pb.ReconcileClusterResponse) -> str:
     hours = render.count(round(reply.grace_s / 3600), "hour")
     return (
-        f"If you continue with this database, newer files will be deleted from the nodes after {hours}. Newer payments "
-        "and revocations will be kept."
+        f"Payments and revocations from both sides will be kept. Once you allow writes, you'll have {hours} to bring "
+        "back the other side's files with: cloudgrpc admin recover-files"
     )
 
 
 def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
     """Describe the progress of the checks after a restore: a summary, lost files and unmatched payments."""
     lost = f"{render.count(reply.files_lost, 'file')}, {render.count(reply.chunks_lost, 'chunk')}"
+    no_loss = "" if reply.newer_state_at else "nothing"
     fields = [
         ("Restored", render.local_time(reply.restored_at)),
         ("Backup date", render.local_time(reply.backup_made_at)),
-        ("Newer data", reply.newer_state_at and f"on the nodes, as of {render.local_time(reply.newer_state_at)}"),
+        ("Other state", reply.newer_state_at and f"on the nodes, as of {render.local_time(reply.newer_state_at)}"),
         ("Nodes pending", ", ".join(reply.nodes_waiting) or "none; all nodes have been checked"),
-        ("Lost", lost if reply.chunks_lost else "nothing"),
+        ("Lost", lost if reply.chunks_lost else no_loss),
         ("Payments", _payment_summary(reply)),
     ]
     lines = [f"{label:<{LABEL_WIDTH}}{value}" for label, value in fields if value]

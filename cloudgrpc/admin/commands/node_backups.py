@@ -60,7 +60,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     if args.restore:
         _restore(client, listing, args)
     elif args.json:
-        keys = ("name", "made_at", "size_bytes", "is_whole", "gap_until", "is_abandoned", "expires_at")
+        keys = ("name", "made_at", "size_bytes", "is_whole", "gap_until", "is_abandoned", "is_undecided", "expires_at")
         backups = [{key: getattr(item, key) for key in keys} | {"nodes": [*item.node_ids]} for item in listing.backups]
         nodes = {"nodes_missing": [*listing.nodes_missing], "nodes_suspect": [*listing.nodes_suspect]}
         render.print_json({"backups": backups, **nodes, "unreadable": listing.unreadable})
@@ -74,11 +74,19 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
             print("No backups found on the nodes that are online.")
         for line in _newer_backup_warnings(listing):
             common.print_status(line)
+        _print_timeline_advice(listing)
     for backup in listing.backups:
         if backup.gap_until:
             common.print_status(format_gap(backup.made_at, backup.gap_until))
     for node_id in listing.nodes_suspect:
         common.print_status(str(BackupForged(node_id=node_id)))
+
+
+def _print_timeline_advice(listing: pb.ListNodeBackupsResponse) -> None:
+    if any(item.is_undecided for item in listing.backups):
+        common.print_status("To choose which timeline to continue with, run: cloudgrpc admin reconcile")
+    if any(item.is_abandoned for item in listing.backups):
+        common.print_status("To bring back an abandoned timeline's files, run: cloudgrpc admin recover-files")
 
 
 def format_gap(made_at: str, gap_until: str) -> str:
@@ -135,7 +143,9 @@ def _newer_backup_warnings(listing: pb.ListNodeBackupsResponse, lost_ids: Collec
 def _row(backup: pb.NodeBackupInfo) -> list[str]:
     created = render.local_time(backup.made_at)
     complete = "yes" if backup.is_whole else "unknown"
-    if backup.is_abandoned:
+    if backup.is_undecided:
+        created += " (not in this database)"
+    elif backup.is_abandoned:
         created += (
             f" (abandoned, expires {render.local_time(backup.expires_at)})" if backup.expires_at else " (abandoned)"
         )

@@ -54,6 +54,8 @@ class BackupManifest(msgspec.Struct):
 
     `generation`, `writer`, `history`: where the file belongs in its timeline (see `timelines`). Empty in 0.6.0 and
     earlier.
+
+    `has_stranded_files`: whether this database was about to be replaced by a timeline that lacks some of its files.
     """
 
     made_at: int
@@ -67,6 +69,7 @@ class BackupManifest(msgspec.Struct):
     generation: int = 0
     writer: str = ""
     history: dict[str, str] = {}
+    has_stranded_files: bool = False
 
 
 def encode_first_piece(manifest: BackupManifest, content: bytes) -> bytes:

@@ -84,6 +84,8 @@ class TimelineDivergence:
     `forked_at`: the time of the last state that the timeline and the database share, or 0 if unknown.
 
     `is_brief`: whether the loss is within what a failover is allowed to lose.
+
+    `has_stranded_files`: see `BackupManifest`.
     """
 
     point: LogPoint
@@ -92,6 +94,7 @@ class TimelineDivergence:
     restore_name: str
     forked_at: int
     is_brief: bool
+    has_stranded_files: bool = False
 
 
 def extend_history(history: History, writer: str, name: str) -> History:

@@ -128,10 +128,10 @@ class ReadOnlyAfterRestore(AdminWarning):
 class DatabaseBehind(AdminWarning):
     code = "database_behind"
     words = (
-        "The server is read-only because its database is out of date. The nodes have newer changes, made up to "
+        "The server is read-only because the nodes have changes that are missing from its database, made up to "
         "{newer_at:minute}."
     )
-    hint = "To restore the state saved on the nodes, or continue without those changes, run: cloudgrpc admin reconcile"
+    hint = "To compare the two and choose which to continue with, run: cloudgrpc admin reconcile"
     gravity = "critical"
     newer_at: int
 
@@ -142,7 +142,7 @@ class TimelineAbandonedWarning(AdminWarning):
         "Some changes made up to {made_at:minute} are missing from the database and will be deleted from the nodes on "
         "{expires_at:minute}. Payments and revocations aren't affected."
     )
-    hint = "[Until then, you can restore them from the restore point {name}. ]See: cloudgrpc admin backups"
+    hint = "[Their restore point is {name}. ]To bring back the files before then, run: cloudgrpc admin recover-files"
     made_at: int
     expires_at: int
     name: str
@@ -154,7 +154,10 @@ class TimelineUnreadable(AdminWarning):
         "Some changes made up to {made_at:minute} are missing from the database and will be deleted from the nodes on "
         "{expires_at:minute}. The payments and revocations in these changes can't be read."
     )
-    hint = "{error} Bring all nodes online and check that the server has the latest recovery kit."
+    hint = (
+        "{error} Bring all nodes online and check that the server has the latest recovery kit. Then run: cloudgrpc "
+        "admin recover-files"
+    )
     gravity = "critical"
     made_at: int
     expires_at: int

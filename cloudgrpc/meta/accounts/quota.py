@@ -55,6 +55,8 @@ class QuotaClaim:
     has_credit_ended: bool = False
     # The file that is getting a new version.
     file_id: str | None = None
+    # Whether to grant the claim even if it doesn't fit, without deleting or aborting anything to make room.
+    ignores_quota: bool = False
 
 
 @dataclass(frozen=True)
@@ -138,7 +140,7 @@ def reserve(claims: Sequence[QuotaClaim]) -> list[QuotaClaim | CloudError]:
     outcomes = list[QuotaClaim | CloudError]()
     for claim in claims:
         balance = after[claim.owner_id] = _reclaim_unsent(after[claim.owner_id], claim)
-        if balance.can_reserve(claim.size_bytes, claim.credit_bytes):
+        if claim.ignores_quota or balance.can_reserve(claim.size_bytes, claim.credit_bytes):
             after[claim.owner_id] = balance.with_reservation(claim.size_bytes, claim.credit_bytes)
             outcomes.append(claim)
         elif _can_overdraw(balance, claim, claim.size_bytes):
@@ -286,7 +288,7 @@ def _reclaim_unsent(balance: QuotaBalance, claim: QuotaClaim) -> QuotaBalance:
 
     Return the balance without these uploads. The caller must write its `reserved_bytes` to the account.
     """
-    if not claim.is_by_owner or balance.can_reserve(claim.size_bytes, claim.credit_bytes):
+    if claim.ignores_quota or not claim.is_by_owner or balance.can_reserve(claim.size_bytes, claim.credit_bytes):
         return balance
     unsent = reservations.unsent_by_others(claim.owner_id)
     if not unsent:

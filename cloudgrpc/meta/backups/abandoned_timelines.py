@@ -26,6 +26,10 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.backups.timelines import TimelineDivergence
 
+# The `hold_id`, until the server accepts writes, of a timeline that must then be reported. Setting `is_reported` any
+# earlier would ask the admin to choose again.
+REPORT_ON_OPENING = "report on opening"
+
 _POINT_DECODER = msgspec.json.Decoder(LogPoint)
 
 
@@ -107,10 +111,17 @@ def start_expiry(grace_us: int, hold_id: str) -> None:
     `hold_id` is the ID of the `Backup` row that protects their chunks.
     """
     expires_at = now() + grace_us
+    AbandonedTimeline.update(is_reported=True).where(AbandonedTimeline.hold_id == REPORT_ON_OPENING).execute()
     for row in list_undecided():
         events.record(kinds.TimelineAbandoned(made_at=row.made_at, expires_at=expires_at))
     change = AbandonedTimeline.update(expires_at=expires_at, hold_id=hold_id)
     change.where(AbandonedTimeline.expires_at.is_null()).execute()
+
+
+def clear_warning(position: str) -> None:
+    """Stop warning about a timeline whose files are back, unless its payments and revocations are still missing."""
+    is_settled = AbandonedTimeline.is_replayed & AbandonedTimeline.expires_at.is_null(False)
+    AbandonedTimeline.update(is_reported=False).where(AbandonedTimeline.position == position, is_settled).execute()
 
 
 def has_expired(row: AbandonedTimeline) -> bool:

@@ -12,7 +12,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.node_backups import next_generation
 from cloudgrpc.core.payments.offers import TRANSFER, VOUCHER
 from cloudgrpc.core.payments.payment_states import CREDITABLE, PaymentState
-from cloudgrpc.errors import BackupAwaited, DriveMoving, DriveRestored, NotReconciled, NotRestored
+from cloudgrpc.errors import BackupAwaited, DriveMoving, DriveReplaced, DriveRestored, NotReconciled, NotRestored
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.backups import abandoned_timelines
@@ -173,11 +173,11 @@ def is_awaiting_backup() -> Any:
 def get_reconciliation(*, sells: bool) -> Reconciliation:
     """Return the progress of the checks since the restore. `sells` means the gateway has a Campay account.
 
-    Raises: NotRestored, BackupAwaited.
+    Raises: NotRestored, DriveReplaced, BackupAwaited.
     """
     row = Cluster.get()
     if row.restored_at is None:
-        raise NotRestored
+        raise DriveReplaced if row.replaced_by else NotRestored
     if row.backup_made_at is None:
         raise BackupAwaited
     return _build_reconciliation(row, row.restored_at, sells=sells)
@@ -190,11 +190,11 @@ def allow_writes(operator: str, grace_us: int, *, sells: bool, force: bool) -> R
     Campay account. The generation is increased, so if the old server is still running, it stops when it sees the new
     generation. Other timelines on the nodes expire after `grace_us`.
 
-    Raises: NotRestored, BackupAwaited, NotReconciled.
+    Raises: NotRestored, DriveReplaced, BackupAwaited, NotReconciled.
     """
     row = locked(Cluster.select()).get()
     if row.restored_at is None:
-        raise NotRestored
+        raise DriveReplaced if row.replaced_by else NotRestored
     if row.backup_made_at is None:
         raise BackupAwaited
     progress = _build_reconciliation(row, row.restored_at, sells=sells)

@@ -14,7 +14,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.backups.timelines import FAILOVER_US, compute_expiry
+from cloudgrpc.core.backups.timelines import FAILOVER_US, LogPoint, compute_expiry
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import NoNewerState
 from cloudgrpc.meta.accounts.models import (
@@ -71,7 +71,12 @@ def record(divergence: TimelineDivergence, grace_us: int, retention_us: int) -> 
     server_move.observe_generation(divergence.generation)
     is_same_generation = divergence.generation == cluster.generation
     if restore_mode.is_read_only():
-        abandoned_timelines.add(divergence, is_reported=False)
+        # An admin who restores an earlier point knows what they leave behind, but not if the log has two branches of
+        # the same generation and the recovery picked one.
+        own_ends = [LogPoint(name, writer, {}) for writer, name in change_log.get_history(log).items() if writer]
+        is_rival = is_same_generation and not all(map(point.includes, own_ends))
+        hold_id = abandoned_timelines.REPORT_ON_OPENING if is_rival or divergence.has_stranded_files else ""
+        abandoned_timelines.add(divergence, is_reported=False, hold_id=hold_id)
     elif is_same_generation and not divergence.is_brief:
         _wait_for_admin(divergence, log.position_at or cluster.created_at)
     else:

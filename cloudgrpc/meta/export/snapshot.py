@@ -13,7 +13,7 @@ import sqlite3
 from contextlib import closing, contextmanager
 from enum import StrEnum
 from operator import itemgetter
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, ClassVar, NamedTuple, TypeVar
 
 from cloudgrpc.core.backups.backup_format import BackupHeader, TableRows
 from cloudgrpc.core.files.exported_account import FORMAT, ExportedAccount, ExportedAlbum, ExportedCaption
@@ -23,7 +23,10 @@ from cloudgrpc.meta.backups import restoring
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from contextlib import AbstractContextManager
     from typing import BinaryIO
+
+S = TypeVar("S", bound="ExportSnapshot")
 
 # The first column of each table is indexed. Columns that are missing from an older backup are null.
 COLUMNS = {
@@ -124,35 +127,41 @@ class ExportTask(NamedTuple):
     former_path: str = ""
 
 
+def open_backup(backup: BinaryIO) -> AbstractContextManager[ExportSnapshot]:
+    return open_snapshot(ExportSnapshot, backup)
+
+
 @contextmanager
-def open_backup(backup: BinaryIO) -> Iterator[ExportSnapshot]:
+def open_snapshot(kind: type[S], backup: BinaryIO) -> Iterator[S]:
     """Yield a backup's snapshot. The caller must have verified the backup's digest.
 
     Raises: BackupUnreadable, LocalFile.
     """
     try:
-        with closing(sqlite3.connect("")) as connection:
-            yield ExportSnapshot(connection, backup)
+        with closing(sqlite3.connect("", check_same_thread=False)) as connection:
+            yield kind(connection, backup)
     except sqlite3.OperationalError as error:
         raise LocalFile(path="$TMPDIR, /var/tmp", reason=error) from error
 
 
 class ExportSnapshot:
-    """The server's accounts and files as of `made_at`. May only be used by the thread that created it."""
+    """The server's accounts and files as of `made_at`. May only be used by one thread at a time."""
+
+    columns: ClassVar[dict[str, str]] = COLUMNS
 
     def __init__(self, connection: sqlite3.Connection, backup: BinaryIO) -> None:
         self.made_at = 0
         self._db = connection
         self._db.executescript(SCHEMA)
-        for table, columns in COLUMNS.items():
+        for table, columns in self.columns.items():
             self._db.execute(f"CREATE TABLE {table} ({columns})")
         for part in restoring.read_parts(backup):
             if isinstance(part, BackupHeader):
                 restoring.check_schema(part)
                 self.made_at = part.made_at
-            elif part.heading.table in COLUMNS:
+            elif part.heading.table in self.columns:
                 self._insert(part)
-        for table, columns in COLUMNS.items():
+        for table, columns in self.columns.items():
             first_column = columns.partition(",")[0]
             self._db.execute(f"CREATE INDEX {table}_lookup ON {table} ({first_column})")
         self._db.execute("CREATE INDEX entry_marked ON entry (entry_id, is_hidden) WHERE is_hidden IS NOT NULL")
@@ -301,7 +310,7 @@ class ExportSnapshot:
 
     def _insert(self, part: TableRows) -> None:
         heading = part.heading
-        columns = [column for column in COLUMNS[heading.table].split(", ") if column in heading.columns]
+        columns = [column for column in self.columns[heading.table].split(", ") if column in heading.columns]
         selected = itemgetter(*map(heading.columns.index, columns))
         placeholders = ", ".join("?" * len(columns))
         statement = f"INSERT INTO {heading.table} ({', '.join(columns)}) VALUES ({placeholders})"

@@ -98,12 +98,12 @@ def find_blocked(files: Sequence[File]) -> list[File]:
 
 def _is_blocked(account_id: str, version: Version) -> bool:
     blocked_digests = _digests_of_size(account_id, version.size_bytes)
-    if not blocked_digests:
-        return False
-    digest = identify_content(account_id, version).digest
-    if digest == UNKNOWN_DIGEST or UNKNOWN_DIGEST in blocked_digests:
-        return True
-    return digest in blocked_digests
+    return bool(blocked_digests) and matches(identify_content(account_id, version).digest, blocked_digests)
+
+
+def matches(digest: str, blocked_digests: Sequence[str]) -> bool:
+    """Return whether content is blocked, given the digests of the blocked content of the same size."""
+    return any(blocked == digest or UNKNOWN_DIGEST in {blocked, digest} for blocked in blocked_digests)
 
 
 @prepared.change

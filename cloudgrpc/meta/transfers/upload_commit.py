@@ -73,6 +73,8 @@ class StoredUpload:
     claimed_by: str = ""
     # The chunks of an existing version, if no data was sent. See `deduplication`.
     shared: Sequence[StoredChunk] = ()
+    # "" for a random ID.
+    version_id: str = ""
 
 
 @dataclass(slots=True)
@@ -154,6 +156,7 @@ class _CheckedUpload:
     claimed_by: str
     is_shared: bool
     is_overdrawn: bool
+    version_id: str
 
 
 def commit_all(sent: Sequence[StoredUpload], keep: int) -> list[UploadResult | CloudError]:
@@ -211,6 +214,10 @@ def commit(
     `digest`, or "" if the gateway computed it.
     """
     sent = StoredUpload(upload_id, stored, digest, quorum, expected_version, checksums=checksums, claimed_by=claimed_by)
+    return commit_one(sent, keep)
+
+
+def commit_one(sent: StoredUpload, keep: int) -> UploadResult:
     return unwrap_single(commit_all([sent], keep))
 
 
@@ -337,6 +344,7 @@ def _validate(
         sent.claimed_by,
         bool(sent.shared),
         is_overdrawn,
+        sent.version_id or new_id(),
     )
 
 
@@ -430,7 +438,7 @@ def _add_version(checked: _CheckedUpload, moment: int) -> tuple[str, int]:
     """
     upload = checked.upload
     target = checked.target
-    version_id = new_id()
+    version_id = checked.version_id
     mode, is_foreign = _resolve_mode(upload, target)
     entry_id, number = _set_newest_version(upload, target, version_id, moment)
     new_versions.add_uploaded(

@@ -136,7 +136,13 @@ def claim_for(request: UploadRequest, target: UploadTarget, keep: int) -> quota.
     credit_bytes = quota.calculate_credit(target.owner_id, target.existing_id or "", request.size_bytes, freed_bytes)
     is_by_owner = request.person.account_id == target.owner_id and not request.link_id
     return quota.QuotaClaim(
-        target.owner_id, request.name, request.size_bytes, credit_bytes, is_by_owner, file_id=target.existing_id
+        target.owner_id,
+        request.name,
+        request.size_bytes,
+        credit_bytes,
+        is_by_owner,
+        file_id=target.existing_id,
+        ignores_quota=request.ignores_quota,
     )
 
 

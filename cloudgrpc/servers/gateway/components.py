@@ -37,6 +37,7 @@ from cloudgrpc.actions.backups.listing_guard import ListingGuard
 from cloudgrpc.actions.backups.log_maintenance import LogMaintenance
 from cloudgrpc.actions.backups.log_shipping import LogShipper
 from cloudgrpc.actions.backups.node_backups import NodeBackups
+from cloudgrpc.actions.backups.other_timelines import OtherTimelines
 from cloudgrpc.actions.backups.recovery import ClusterRecovery
 from cloudgrpc.actions.backups.restore_mode import RestoreMode
 from cloudgrpc.actions.backups.server_move import ServerMove
@@ -51,6 +52,7 @@ from cloudgrpc.actions.events.history import AccountHistory
 from cloudgrpc.actions.events.trimming import RecordTrimmer
 from cloudgrpc.actions.export import schedule
 from cloudgrpc.actions.export.exports import Exports
+from cloudgrpc.actions.export.file_recovery import FileRecovery
 from cloudgrpc.actions.files.cleanup import StorageCleanup
 from cloudgrpc.actions.files.file_search import FileSearch
 from cloudgrpc.actions.files.files import Files, limits_from_settings
@@ -533,7 +535,14 @@ class TransferComponents:
         self.context = context
         self.downloads = Downloads(context)
         self.small_downloads = SmallDownloads(context)
-        self.exports = Exports(database, self.downloads.fetches, self.small_downloads, gateway.digest_key)
+        self.exports = Exports(
+            database,
+            self.downloads.fetches,
+            self.small_downloads,
+            gateway.digest_key,
+            nodes=nodes,
+            others=gateway.database.other_timelines,
+        )
         self.archives = ArchiveSource(database)
         self.checksums = ContentChecksums(
             context, self.downloads, gateway.jobs, Throttle(config.upkeep.scrub_mib_s, gateway.get_transfer_load)
@@ -543,6 +552,14 @@ class TransferComponents:
             close=self.checksums.close,
         )
         self.uploads = Uploads(context, drive)
+        self.file_recovery = FileRecovery(
+            database,
+            nodes,
+            self.uploads,
+            gateway.restore_mode,
+            timelines=gateway.database.timelines,
+            others=gateway.database.other_timelines,
+        )
         expiry = UploadExpiry(database, config.upkeep.upload_record_s)
         registry.add(
             {
@@ -741,7 +758,10 @@ class DatabaseComponents:
         self.server_move = ServerMove(database, nodes, self.node_backups, gateway.restore_mode, keys)
         check_marks = MaintenanceTask(self.server_move.check_marks, is_pausable=False, has_work=nodes.has_absent_nodes)
         registry.add({"generation marks": check_marks})
-        self.recovery = ClusterRecovery(database, self.backups, store, nodes, self.timelines)
+        self.other_timelines = OtherTimelines(database, store, self.timelines)
+        self.recovery = ClusterRecovery(
+            database, self.backups, store, nodes, self.timelines, others=self.other_timelines
+        )
 
     async def is_paused(self) -> bool:
         """Wait until the database is known to be current, then return whether maintenance is paused.

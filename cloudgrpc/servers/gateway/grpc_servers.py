@@ -166,6 +166,8 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
         moving=components.database.server_move,
         recovery=components.database.recovery,
         timelines=components.database.timelines,
+        other_timelines=components.database.other_timelines,
+        file_recovery=components.transfers.file_recovery,
         checking=components.replication.consistency_check,
         restore_mode=components.restore_mode,
         joining=components.cluster.joining,

@@ -1,25 +1,31 @@
 """Steps that fork the change log: an older database is restored, a replaced server boots, or a node returns late.
 
-None of these may lose a payment or undo a revocation. If any files disappear, there must be a warning.
+None of these may lose a payment or undo a revocation. If any files disappear, there must be a warning, and
+the admin must be able to bring them back.
 """
 
 from __future__ import annotations
 
 import copy
-from contextlib import closing, suppress
+from contextlib import closing, contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
 from grpc import StatusCode
 
+from backups.test_node_backups import pieces
 from drive_model.drive import LIFETIME_TIER, NODE_IDS
 from drive_model.history import StepNotApplicable, step
 from drive_model.invariants import require
-from drive_model.model import GrantKind
+from drive_model.model import TOP_FOLDER, Entry, GrantKind, Version
 from drive_model.steps import backups, files, links, payments
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
     from drive_model.history import ModelHistory
+    from drive_model.model import ClusterModel
 
 BEHIND = "database_behind"
 ABANDONED = "timeline_abandoned"
@@ -47,12 +53,22 @@ def _restore_older_snapshot(history: ModelHistory, *, returns_to_nodes: bool) ->
     drive = history.drive
     history.say("the host takes a snapshot of the server")
     with closing(drive.take_snapshot()) as snapshot:
+        shared_pieces = _list_log_pieces(history)
         drive.start_gateway()
         past = backups.ModelBackup("", len(history.said), copy.deepcopy(history.model))
+        shared_ids = set(past.model.entries)
         history.check()
         _change_files_and_access(history)
-        history.say("the server is put back to the snapshot")
-        drive.boot_from(snapshot)
+        _upload_to_branch(history, history.model)
+        history.say("the server is put back to the snapshot, and takes an upload before it sees the later log")
+        with _hide_later_log(history, shared_pieces):
+            drive.boot_from(snapshot)
+            _await_nodes(history)
+            _upload_to_branch(history, past.model)
+    drive.start_gateway()
+    _await_nodes(history)
+    drive.cluster.run_round("timelines")
+    abandoned = past.model if returns_to_nodes else copy.deepcopy(history.model)
     write = partial(drive.call, history.invariants.prober, "CreateFolder", folder_name="too early")
     require(history.attempt(write, StatusCode.UNAVAILABLE) is None, 1, "an older database accepts writes")
     require(BEHIND in drive.warning_codes(), 1, "files have disappeared without a warning")
@@ -63,10 +79,81 @@ def _restore_older_snapshot(history: ModelHistory, *, returns_to_nodes: bool) ->
     else:
         history.append_to_log(", and the admin continues from there")
         backups.roll_back_model(history, past)
+        history.model.given |= past.model.given
     history.invariants.check_visitors(is_full=True)
     _reopen_for_writes(history)
-    require(returns_to_nodes or ABANDONED in drive.warning_codes(), 1, "no warning says when the files expire")
+    require(ABANDONED in drive.warning_codes(), 1, "no warning says when the files expire")
+    _recover_files(history, abandoned, shared_ids)
     history.check(is_giving=False, is_full=True)
+
+
+def _list_log_pieces(history: ModelHistory) -> set[Path]:
+    return {path for node_id in NODE_IDS for path in pieces(history.drive.cluster, node_id).values()}
+
+
+@contextmanager
+def _hide_later_log(history: ModelHistory, shared_pieces: set[Path]) -> Iterator[None]:
+    """Hide the later log as if its nodes were offline. With three nodes, really stopping them would block uploads."""
+    history.drive.cluster.kill_gateway()
+    hidden = {path: path.read_bytes() for path in _list_log_pieces(history) - shared_pieces}
+    for path in hidden:
+        path.unlink()
+    yield
+    history.drive.cluster.kill_gateway()
+    for path, content in hidden.items():
+        path.write_bytes(content)
+
+
+def _await_nodes(history: ModelHistory) -> None:
+    drive = history.drive
+    drive.eventually(lambda: not drive.call_as_admin("ListNodeBackups").nodes_missing, "the nodes respond")
+
+
+def _upload_to_branch(history: ModelHistory, branch: ClusterModel) -> None:
+    """Upload a photo, which may be hidden and may be in a shared folder."""
+    content = history.new_content()
+    owner = max(branch.active_users(), key=lambda name: branch.quota_bytes(name) - branch.used_bytes(name)[1])
+    folder_id = history.pick(branch.folder_ids(owner))
+    name = f"branch {history.serial()}.bmp"
+    stored = history.users[owner].upload(name, content, folder=folder_id)
+    file = Entry(stored.file_id, owner, folder_id, name, [Version(1, content)], is_hidden=history.pick([True, False]))
+    history.call(owner, "SetHidden", file_ids=[file.entry_id], is_hidden=file.is_hidden)
+    branch.entries[file.entry_id] = file
+    branch.record_shared_content()
+    history.drive.await_log()
+
+
+def _recover_files(history: ModelHistory, abandoned: ClusterModel, shared_ids: set[str]) -> None:
+    """Recover the other branch's files into the model, so that the invariants check them and who can see them."""
+    history.append_to_log(", and brings back the other branch's files")
+    model = history.model
+    timelines = history.drive.call_as_admin("ListNodeBackups", compare_files=True).timelines
+    history.drive.call_as_admin("RecoverFiles", timeline=max(timeline.name for timeline in timelines))
+    for owner in model.active_users():
+        for folder in history.users[owner].ls().folders:
+            if folder.folder_name.startswith("Recovered") and folder.folder_id not in model.entries:
+                top = Entry(folder.folder_id, owner, TOP_FOLDER, folder.folder_name)
+                _add_recovered(history, abandoned, top, TOP_FOLDER)
+        accounted_for = {file.content for file in model.files(owner)} | model.blocked | model.suspect
+        for file in abandoned.files(owner):
+            is_kept = file.entry_id in shared_ids or file.content in accounted_for
+            require(is_kept, 1, f"{owner}'s {abandoned.path(file)} wasn't brought back")
+
+
+def _add_recovered(history: ModelHistory, abandoned: ClusterModel, folder: Entry, original_id: str) -> None:
+    history.model.entries[folder.entry_id] = folder
+    listing = history.users[folder.owner].ls(folder.entry_id)
+    children = [(child.folder_id, child.folder_name) for child in listing.folders]
+    children += [(child.file_id, child.filename) for child in listing.files]
+    for entry_id, name in children:
+        original = abandoned.child(folder.owner, original_id, name)
+        assert original, f"{name} wasn't on the abandoned branch"
+        entry = Entry(entry_id, folder.owner, folder.entry_id, name, is_hidden=original.is_hidden)
+        if original.is_folder:
+            _add_recovered(history, abandoned, entry, original.entry_id)
+        else:
+            entry.add_version(1, original.content)
+            history.model.entries[entry_id] = entry
 
 
 def _revive_old_server(history: ModelHistory) -> None:

@@ -19,10 +19,13 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.backups.backups import Backups
     from cloudgrpc.actions.backups.node_backups import NodeBackups
+    from cloudgrpc.actions.backups.other_timelines import OtherTimelines, TimelineReport
     from cloudgrpc.actions.backups.recovery import ClusterRecovery
     from cloudgrpc.actions.backups.restore_mode import RestoreMode
     from cloudgrpc.actions.backups.server_move import ServerMove
     from cloudgrpc.actions.backups.timelines import Timelines
+    from cloudgrpc.actions.export.exports import Exports
+    from cloudgrpc.actions.export.file_recovery import FileRecovery
     from cloudgrpc.actions.replication.consistency import ConsistencyCheck, ConsistencyFinding
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.backups.restore_mode import Reconciliation
@@ -43,6 +46,9 @@ class AdminDatabase:
     node_backups: NodeBackups
     recovery: ClusterRecovery
     timelines: Timelines
+    other_timelines: OtherTimelines
+    file_recovery: FileRecovery
+    exports: Exports
     checking: ConsistencyCheck
     restore_mode: RestoreMode
     moving: ServerMove
@@ -56,7 +62,11 @@ class AdminDatabase:
     async def BackupMetadata(
         self, request: pb.BackupMetadataRequest, operator: AdminIdentity, _context: Context
     ) -> AsyncIterator[pb.BackupMetadataResponse]:
-        async for piece in self.backups.create(operator, is_temporary=request.is_temporary):
+        if request.restore_point:
+            pieces = self.exports.read_restore_point(request.proof, request.restore_point)
+        else:
+            pieces = self.backups.create(operator, is_temporary=request.is_temporary)
+        async for piece in pieces:
             yield pb.BackupMetadataResponse(data=piece)
 
     async def ListNodeBackups(
@@ -76,6 +86,8 @@ class AdminDatabase:
             # already contain newer restore points, so leave those out.
             listed = [backup for backup in listed if backup.is_abandoned or backup.position <= created.position]
         intact_names = await self.node_backups.list_intact(inventory)
+        reports = await self.other_timelines.report(inventory) if request.compare_files else []
+        undecided = await self.timelines.get_undecided(inventory)
         expiries = await self.timelines.get_expiries(inventory)
         backups = [
             pb.NodeBackupInfo(
@@ -85,7 +97,8 @@ class AdminDatabase:
                 node_ids=backup.node_ids,
                 is_whole=backup.name in intact_names,
                 gap_until=rfc3339(backup.after_gap[-1].manifest.made_at) if backup.after_gap else "",
-                is_abandoned=backup.is_abandoned or backup.name in expiries,
+                is_abandoned=(backup.is_abandoned and undecided is None) or backup.name in expiries,
+                is_undecided=backup.name in (undecided or ()) and backup.name not in expiries,
                 expires_at=rfc3339(expiries.get(backup.name)),
             )
             for backup in listed
@@ -96,7 +109,17 @@ class AdminDatabase:
             nodes_missing=inventory.missing,
             unreadable=len(inventory.unreadable),
             nodes_suspect=inventory.suspects,
+            timelines=map(_timeline_message, reports),
         )
+
+    async def RecoverFiles(self, request: pb.RecoverFilesRequest, operator: AdminIdentity) -> pb.RecoverFilesResponse:
+        drives = [
+            pb.RecoveredDrive(
+                email=drive.email, files_recovered=drive.files_recovered, files_left=drive.files_left, error=drive.error
+            )
+            for drive in await self.file_recovery.recover(request.timeline, operator.name)
+        ]
+        return pb.RecoverFilesResponse(drives=drives)
 
     async def RestoreMetadata(
         self,
@@ -128,9 +151,9 @@ class AdminDatabase:
         return _restore_response(restored)
 
     async def RestoreNewerState(
-        self, _request: pb.RestoreNewerStateRequest, operator: AdminIdentity
+        self, request: pb.RestoreNewerStateRequest, operator: AdminIdentity
     ) -> pb.RestoreNewerStateResponse:
-        restored = await self.recovery.restore_newer_state(operator)
+        restored = await self.recovery.restore_newer_state(operator, request.lost_node_ids)
         return pb.RestoreNewerStateResponse(restored=_restore_response(restored))
 
     async def MoveDrive(self, request: pb.MoveDriveRequest, operator: AdminIdentity) -> pb.MoveDriveResponse:
@@ -227,6 +250,21 @@ def _restore_response(restored: BackupRestoreResult) -> pb.RestoreMetadataRespon
     )
 
 
+def _timeline_message(report: TimelineReport) -> pb.TimelineInfo:
+    difference = report.difference
+    return pb.TimelineInfo(
+        name=difference.name,
+        made_at=rfc3339(difference.made_at),
+        expires_at=rfc3339(report.expires_at),
+        files_only_there=sum(difference.files_by_owner.values()),
+        files_only_here=difference.files_only_here,
+        files_by_owner=difference.files_by_owner,
+        is_partial=difference.is_partial,
+        is_alternative=report.is_alternative,
+        nodes_missing=report.nodes_missing,
+    )
+
+
 def _finding_message(finding: ConsistencyFinding) -> pb.CheckClusterResponse:
     message = pb.CheckClusterResponse(level=finding.level, subject=finding.subject, message=finding.message)
     if finding.summary is not None:
@@ -235,9 +273,9 @@ def _finding_message(finding: ConsistencyFinding) -> pb.CheckClusterResponse:
 
 
 def _state_message(result: Reconciliation, *, is_open: bool) -> str:
-    unknown_files = (
-        f" {result.files_unknown} files on the nodes are newer than the backup:" if result.files_unknown else ""
-    )
+    unknown_files = ""
+    if result.files_unknown and not result.newer_state_at:
+        unknown_files = f" {result.files_unknown} files on the nodes are newer than the backup:"
     if is_open:
         return "The server is accepting writes again." + (
             f"{unknown_files} they will be deleted after the grace period." if unknown_files else ""

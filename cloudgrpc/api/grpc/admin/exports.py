@@ -28,6 +28,7 @@ class AdminExports:
     async def ExportChunks(
         self, request: pb.ExportChunksRequest, _admin: AdminIdentity, _context: object
     ) -> AsyncIterator[pb.ExportChunksResponse]:
-        async with aclosing(self.exports.read(request.proof, request.chunk_ids)) as parts:
+        read = self.exports.search if request.search_nodes else self.exports.read
+        async with aclosing(read(request.proof, request.chunk_ids)) as parts:
             async for part in parts:
                 yield pb.ExportChunksResponse(data=part.data, is_last=part.is_last, error_code=part.error_code)

@@ -3109,6 +3109,7 @@ export interface AnnounceExportResponse {
 export interface ExportChunksRequest {
   proof?: string;
   chunkIds?: string[];
+  searchNodes?: boolean;
 }
 
 export interface ExportChunksResponse {
@@ -3119,6 +3120,8 @@ export interface ExportChunksResponse {
 
 export interface BackupMetadataRequest {
   isTemporary?: boolean;
+  restorePoint?: string;
+  proof?: string;
 }
 
 export interface BackupMetadataResponse {
@@ -3127,6 +3130,7 @@ export interface BackupMetadataResponse {
 
 export interface ListNodeBackupsRequest {
   makeFirst?: boolean;
+  compareFiles?: boolean;
 }
 
 export interface ListNodeBackupsResponse {
@@ -3135,6 +3139,7 @@ export interface ListNodeBackupsResponse {
   nodesMissing?: string[];
   unreadable?: number;
   nodesSuspect?: string[];
+  timelines?: TimelineInfo[];
 }
 
 export interface NodeBackupInfo {
@@ -3146,6 +3151,19 @@ export interface NodeBackupInfo {
   gapUntil?: string;
   isAbandoned?: boolean;
   expiresAt?: string;
+  isUndecided?: boolean;
+}
+
+export interface TimelineInfo {
+  name?: string;
+  madeAt?: string;
+  expiresAt?: string;
+  filesOnlyThere?: string;
+  filesOnlyHere?: string;
+  filesByOwner?: Record<string, string>;
+  isPartial?: boolean;
+  isAlternative?: boolean;
+  nodesMissing?: string[];
 }
 
 export interface RestoreMetadataRequest {
@@ -3206,10 +3224,27 @@ export interface ReconcileClusterResponse {
   graceS?: string;
 }
 
-export type RestoreNewerStateRequest = object;
+export interface RestoreNewerStateRequest {
+  lostNodeIds?: string[];
+}
 
 export interface RestoreNewerStateResponse {
   restored?: RestoreMetadataResponse;
+}
+
+export interface RecoverFilesRequest {
+  timeline?: string;
+}
+
+export interface RecoverFilesResponse {
+  drives?: RecoveredDrive[];
+}
+
+export interface RecoveredDrive {
+  email?: string;
+  filesRecovered?: string;
+  filesLeft?: string;
+  error?: string;
 }
 
 export interface ReviewRestoredAccessRequest {
@@ -3691,6 +3726,7 @@ export interface AdminCalls {
   MoveDrive: [MoveDriveRequest, MoveDriveResponse];
   ReconcileCluster: [ReconcileClusterRequest, ReconcileClusterResponse];
   RestoreNewerState: [RestoreNewerStateRequest, RestoreNewerStateResponse];
+  RecoverFiles: [RecoverFilesRequest, RecoverFilesResponse];
   ReviewRestoredAccess: [ReviewRestoredAccessRequest, ReviewRestoredAccessResponse];
   AddAdminKey: [AddAdminKeyRequest, AddAdminKeyResponse];
   ListAdminKeys: [ListAdminKeysRequest, ListAdminKeysResponse];

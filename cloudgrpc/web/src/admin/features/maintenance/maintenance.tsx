@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { day, duration, size, time } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { navigate } from "../../../lib/router.ts";
+import type { TimelineInfo } from "../../../lib/rpc_types.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { call, num, post } from "../../lib/api.ts";
 import { cluster } from "../../lib/live_updates.ts";
@@ -152,25 +153,57 @@ function restoreBackup(): Promise<unknown> {
   });
 }
 
+/** The timeline that the admin can restore instead of this database. */
+async function findAlternative(): Promise<TimelineInfo | undefined> {
+  const { timelines } = await call("ListNodeBackups", { compareFiles: true });
+  return timelines?.find((each) => each.isAlternative);
+}
+
+function describeChoice(other: TimelineInfo | undefined, graceS: number): string[] {
+  const counts = other
+    ? [
+      t("Files only in this database: {count}", { count: formatCount(other.filesOnlyHere) }),
+      t("Files only in the state on the nodes: {count}", { count: formatCount(other.filesOnlyThere) }),
+    ]
+    : [];
+  if (other?.isPartial || other?.nodesMissing?.length) {
+    counts.push(t("There may be more, because a node is offline or part of the change log can't be read."));
+  }
+  return [
+    ...counts,
+    t(
+      "Payments and revocations from both sides will be kept. Once you allow writes, you'll have {period} to bring back the other side's files with: {command}",
+      { period: duration(graceS), command: "cloudgrpc admin recover-files" },
+    ),
+  ];
+}
+
 export async function restoreNewerState(): Promise<unknown> {
   const found = await call("ReconcileCluster", {});
+  const other = await findAlternative();
+  const missing = other?.nodesMissing ?? [];
   return confirmAction({
     title: t("Restore the state saved on the nodes?"),
     lines: [
-      t("The database will be replaced with the newer state on the nodes, and everyone will be signed out."),
-      t("Changes that exist only in this database will be lost, except for payments and revocations."),
+      t("The database will be replaced with the state on the nodes, and everyone will be signed out."),
+      ...describeChoice(other, num(found.graceS)),
     ],
     fields: (
-      <KeyValueList
-        of={[
-          [t("This database"), formatTimestamp(found.backupMadeAt)],
-          [t("State on the nodes"), formatTimestamp(found.newerStateAt)],
-        ]}
-      />
+      <>
+        <KeyValueList
+          of={[
+            [t("This database"), formatTimestamp(found.backupMadeAt)],
+            [t("State on the nodes"), formatTimestamp(found.newerStateAt)],
+          ]}
+        />
+        {missing.map((node) => (
+          <Check key={node} name={`lost ${node}`} label={t("{node} is permanently lost", { node })} />
+        ))}
+      </>
     ),
     button: t("Restore from nodes"),
     isLoss: true,
-    submit: () => call("RestoreNewerState", {}),
+    submit: (fields) => call("RestoreNewerState", { lostNodeIds: missing.filter((node) => fields[`lost ${node}`]) }),
   });
 }
 
@@ -178,24 +211,18 @@ export async function reconcile(): Promise<unknown> {
   const found = await call("ReconcileCluster", {});
   return confirmAction({
     title: t("Allow writes again?"),
-    lines: found.newerStateAt
-      ? [
-        t(
-          "Files that are newer than the database will be deleted from the nodes after {period}. Newer payments and revocations will be kept.",
-          {
-            period: duration(num(found.graceS)),
-          },
-        ),
-      ]
-      : [
-        t("Any data on the nodes that's newer than the backup will be deleted."),
-        t(
-          "Links, shares and accounts that were disabled or removed after the backup will work again. To suspend them, run: {command}",
-          {
-            command: "cloudgrpc admin restored-access --suspend",
-          },
-        ),
-      ],
+    lines: found.newerStateAt ? describeChoice(await findAlternative(), num(found.graceS)) : [
+      t(
+        "Files that this database lacks will be deleted from the nodes after {period}. To bring them back before then, run: {command}",
+        { period: duration(num(found.graceS)), command: "cloudgrpc admin recover-files" },
+      ),
+      t(
+        "Links, shares and accounts that were disabled or removed after the backup will work again. To suspend them, run: {command}",
+        {
+          command: "cloudgrpc admin restored-access --suspend",
+        },
+      ),
+    ],
     fields: (
       <>
         <KeyValueList
@@ -205,7 +232,7 @@ export async function reconcile(): Promise<unknown> {
             [t("Nodes to check"), found.nodesWaiting?.join(", ") ?? "0"],
             [t("Payments to check"), cluster.value.hasNoSales ? undefined : formatCount(found.paymentsWaiting)],
             [t("Campay payments missing from the database"), found.paymentsUnknown?.join(", ")],
-            [t("Lost files"), formatCount(found.filesLost)],
+            [t("Lost files"), found.newerStateAt && !num(found.filesLost) ? undefined : formatCount(found.filesLost)],
           ]}
         />
         <TruncatedList names={found.files} all={num(found.filesLost)} />

@@ -1,0 +1,167 @@
+"""Bring back an abandoned timeline's files, by reading them as an export does and uploading them for their owners."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import aclosing
+from dataclasses import dataclass, field
+from functools import partial
+from typing import TYPE_CHECKING
+
+from blake3 import blake3
+
+from cloudgrpc.actions.backups.backup_reader import in_thread
+from cloudgrpc.actions.export.stored_chunks import ChunkRequest, search_nodes
+from cloudgrpc.core.files.attributes import FileAttributes
+from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, CloudError
+from cloudgrpc.meta.backups import abandoned_timelines, recovered_files
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.export.timeline_files import iter_missing
+from cloudgrpc.meta.files import actors
+from cloudgrpc.meta.transfers.uploads import UploadRequest
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncGenerator
+
+    from cloudgrpc.actions.backups.other_timelines import OtherTimelines
+    from cloudgrpc.actions.backups.restore_mode import RestoreMode
+    from cloudgrpc.actions.backups.timelines import Timelines
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.actions.transfers.uploads import Uploads
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.export.timeline_files import TimelineFile, TimelineSnapshot
+
+
+@dataclass
+class DriveRecovery:
+    """The progress in one drive. `owner` is None if the account only exists on the abandoned timeline."""
+
+    email: str
+    owner: actors.Actor | None
+    files_recovered: int = 0
+    files_left: int = 0
+    # Why the first of the remaining files failed.
+    error: str = ""
+    # The new folders, by the IDs of their originals.
+    folder_ids: dict[str, str] = field(default_factory=dict)
+
+
+class FileRecovery:
+    def __init__(
+        self,
+        database: Database,
+        nodes: NodeRegistry,
+        uploads: Uploads,
+        mode: RestoreMode,
+        *,
+        timelines: Timelines,
+        others: OtherTimelines,
+    ) -> None:
+        self._db = database
+        self._nodes = nodes
+        self._uploads = uploads
+        self._mode = mode
+        self._timelines = timelines
+        self._others = others
+        self._lock = asyncio.Lock()
+
+    async def recover(self, name: str, operator: str) -> list[DriveRecovery]:
+        """Store the files that only this timeline has. A file that fails doesn't stop the others.
+
+        Raises: DriveRestored, DriveMoving, NoBackupFound, BackupUnreadable, LocalFile.
+        """
+        async with self._lock:
+            found = await self._timelines.compare()
+            await self._mode.check()
+            timeline = found.get_timeline(name)
+            await self._timelines.replay(found)
+            comparison = await self._others.begin_comparison(found)
+            drives: dict[str, DriveRecovery] = {}
+            async with comparison.open_with_shared(timeline) as (theirs, shared), self._others.open_database() as ours:
+                files = iter_missing(theirs, ours, shared, sealing.keyring())
+                while file := await in_thread(lambda: next(files, None)):
+                    await self._mode.check()
+                    account_id = file.owner.account_id
+                    if account_id not in drives:
+                        drives[account_id] = DriveRecovery(
+                            file.owner.email, await self._db.read(actors.find, account_id)
+                        )
+                    await self._try_file(theirs, file, drives[account_id], operator)
+            if not timeline.has_gap and not any(drive.files_left for drive in drives.values()):
+                await self._db.run(abandoned_timelines.clear_warning, timeline.point.position)
+            return list(drives.values())
+
+    async def _try_file(
+        self, source: TimelineSnapshot, file: TimelineFile, drive: DriveRecovery, operator: str
+    ) -> None:
+        if drive.owner is None:
+            drive.files_left += 1
+            return
+        try:
+            async with aclosing(self._read(source, file)) as pieces:
+                # Read first, so that a file whose nodes are offline leaves no empty folders behind.
+                unsent = [await anext(pieces)]
+
+                async def read() -> memoryview:
+                    return unsent.pop() if unsent else await anext(pieces, memoryview(b""))
+
+                entry = file.entry
+                origin = source.get_origin(entry.version_id)
+                request = UploadRequest(
+                    drive.owner,
+                    await self._ensure_parent(source, file, drive.owner, drive.folder_ids, operator),
+                    entry.name,
+                    entry.size_bytes,
+                    origin.mime_type,
+                    request_id="",
+                    expected_version=0,
+                    attributes=FileAttributes(entry.modified_ns, entry.mode, entry.link_target),
+                    ignores_quota=True,
+                )
+                commit = partial(recovered_files.commit, file, source.describe_entry(entry), origin)
+                await self._uploads.upload(request, read, commit)
+        except CloudError as error:
+            drive.files_left += 1
+            drive.error = drive.error or str(error)
+        else:
+            drive.files_recovered += 1
+
+    async def _ensure_parent(
+        self,
+        source: TimelineSnapshot,
+        file: TimelineFile,
+        owner: actors.Actor,
+        folder_ids: dict[str, str],
+        operator: str,
+    ) -> str:
+        run = self._db.run
+        limits = self._uploads.limits
+        if not folder_ids:
+            folder_ids[file.owner.root_id] = await run(recovered_files.create_top_folder, owner, operator, limits)
+        parent_id = folder_ids[file.owner.root_id]
+        for folder in file.folders:
+            if folder.entry_id not in folder_ids:
+                original = await in_thread(partial(source.describe_entry, folder))
+                folder_ids[folder.entry_id] = await run(
+                    recovered_files.create_folder, owner, parent_id, original, limits
+                )
+            parent_id = folder_ids[folder.entry_id]
+        return parent_id
+
+    async def _read(self, source: TimelineSnapshot, file: TimelineFile) -> AsyncGenerator[memoryview, None]:
+        """Yield a file's content and then an empty view. The digest is checked before the last chunk is yielded."""
+        if not file.entry.has_version_row:
+            raise BackupUnreadable(reason="part of its change log is missing")
+        seal = file.get_seal(sealing.keyring())
+        digest = file.get_verified_digest(sealing.keyring())
+        hasher = blake3()
+        extents = source.list_extents(file.entry.version_id)
+        for extent in extents:
+            pieces = await search_nodes(self._nodes, extent.chunk_id, ChunkRequest(extent, seal).decrypt)
+            for piece in pieces:
+                hasher.update(piece)
+            if extent is extents[-1] and digest not in {"", f"blake3:{hasher.hexdigest()}"}:
+                raise ChunkCorrupt(chunk_id=extent.chunk_id)
+            for piece in pieces:
+                yield piece
+        yield memoryview(b"")

@@ -1,0 +1,118 @@
+"""`admin recover-files`: bring back the files of abandoned timelines."""
+
+from __future__ import annotations
+
+import shlex
+from typing import TYPE_CHECKING
+
+from cloudgrpc.admin.commands import common
+from cloudgrpc.errors import BackupUnreadable, Exit, UsageWrong
+from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal.flags import add_yes
+from cloudgrpc.terminal.parser import CommandParser
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Iterator, Sequence
+
+    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+PROG = "cloudgrpc admin recover-files"
+
+
+def parser_of(_subcommand: str) -> CommandParser:
+    description = """
+    Copy the files that only an abandoned timeline has to a new, private Recovered folder in each owner's drive, even
+    if that exceeds their quota. The owners are notified. If you run the command again, only missing files are copied.
+
+    Exits with code 1 if any files are left on the timeline.
+    """
+    parser = CommandParser(PROG, description, f"{PROG} --dry-run\n{PROG}")
+    parser.set_defaults(handler=_run)
+    parser.add_argument("name", metavar="NAME", nargs="?", help="timeline shown by --dry-run (default: all)")
+    parser.add_argument("--dry-run", action="store_true", help="only count the files")
+    add_yes(parser)
+    common.add_json(parser)
+    return parser
+
+
+def _run(client: AdminClient, args: argparse.Namespace) -> int:
+    if not args.dry_run:
+        terminal.check_can_ask(args)
+    listing = client.node_backups(compare_files=True)
+    timelines = [timeline for timeline in listing.timelines if args.name in {None, timeline.name}]
+    if args.name and not timelines:
+        raise UsageWrong(reason=f"no online node has the timeline {args.name}; to list them, run: {PROG} --dry-run")
+    lines = [line for timeline in timelines for line in _describe_plan(timeline)]
+    lines = lines or ["No abandoned timelines were found on the nodes that are online."]
+
+    results: dict[str, Sequence[pb.RecoveredDrive]] = {}
+    is_unfinished = False
+    if timelines and not args.dry_run:
+        if not common.confirm_unless_yes(args, lines, "Copy these files to their owners' drives?"):
+            return Exit.OK
+        lines = []
+        for timeline in timelines:
+            try:
+                drives = results[timeline.name] = client.recover_files(timeline.name)
+            except BackupUnreadable as error:
+                lines += [
+                    f"Timeline {timeline.name}: {error}",
+                    f"  To save what's readable: {_export_command(timeline)}",
+                ]
+                is_unfinished = True
+            else:
+                lines += _describe_result(timeline, drives)
+                is_unfinished |= timeline.is_partial or any(drive.files_left for drive in drives)
+    if args.json:
+        render.print_json({"timelines": [_to_json(item, results.get(item.name, ())) for item in timelines]})
+    else:
+        for line in lines:
+            common.print_status(line)
+    return Exit.FAILED if is_unfinished else Exit.OK
+
+
+def _describe_plan(timeline: pb.TimelineInfo) -> Iterator[str]:
+    files = render.count(timeline.files_only_there, "missing file")
+    yield f"Timeline {timeline.name}, last changed {render.local_time(timeline.made_at)}: {files}"
+    for email, count in sorted(timeline.files_by_owner.items()):
+        yield f"  {email}: {render.count(count, 'file')}"
+    yield from _describe_doubts(timeline)
+
+
+def _describe_result(timeline: pb.TimelineInfo, drives: Sequence[pb.RecoveredDrive]) -> Iterator[str]:
+    total = sum(drive.files_recovered for drive in drives)
+    yield f"Recovered {render.count(total, 'file')} from timeline {timeline.name}."
+    for drive in drives:
+        if drive.files_recovered:
+            yield f"  {drive.email}: {render.count(drive.files_recovered, 'file')} recovered"
+        if drive.files_left:
+            reason = "This account only exists on that timeline."
+            if drive.error:
+                reason = f"{drive.error} Fix this and try again, or export them."
+            yield f"  {drive.email}: {render.count(drive.files_left, 'file')} not recovered. {reason}"
+            command = f"{_export_command(timeline)} --user {shlex.quote(drive.email)}"
+            yield f"    To export them, run this before {render.local_time(timeline.expires_at)}: {command}"
+    yield from _describe_doubts(timeline)
+
+
+def _describe_doubts(timeline: pb.TimelineInfo) -> Iterator[str]:
+    if timeline.is_partial:
+        yield "  Part of this timeline can't be read, so it may have more files."
+    if timeline.nodes_missing:
+        yield f"  These nodes aren't responding and may have more files: {', '.join(timeline.nodes_missing)}."
+
+
+def _export_command(timeline: pb.TimelineInfo) -> str:
+    return f"cloudgrpc export FOLDER --restore-point {timeline.name}"
+
+
+def _to_json(timeline: pb.TimelineInfo, drives: Sequence[pb.RecoveredDrive]) -> dict[str, object]:
+    keys = ("name", "made_at", "files_only_there", "files_only_here", "is_partial")
+    drive_keys = ("email", "files_recovered", "files_left", "error")
+    return {key: getattr(timeline, key) for key in keys} | {
+        "expires_at": timeline.expires_at or None,
+        "nodes_missing": list(timeline.nodes_missing),
+        "drives": [{key: getattr(drive, key) for key in drive_keys} for drive in drives],
+    }

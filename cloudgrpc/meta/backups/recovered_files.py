@@ -1,0 +1,94 @@
+"""Create the folders and commit the uploads that bring back an abandoned timeline's files."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts.locales import Locale
+from cloudgrpc.core.accounts.notifications import EssentialAnnouncement
+from cloudgrpc.core.files.paths import find_free_name
+from cloudgrpc.errors import NameTaken
+from cloudgrpc.meta.accounts import notifications
+from cloudgrpc.meta.accounts.accounts import check_enabled
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import changes, tree
+from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.photos import hidden_filter
+from cloudgrpc.meta.transfers import upload_commit
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.export.timeline_files import PathPart, TimelineFile, VersionOrigin
+    from cloudgrpc.meta.files.actors import Actor
+    from cloudgrpc.meta.files.tree import DriveLimits
+    from cloudgrpc.meta.transfers.uploads import UploadResult
+
+FOLDER_NAME = "Recovered"
+
+
+def create_top_folder(owner: Actor, operator: str, limits: DriveLimits) -> str:
+    """Create the folder, tell its owner, and return its ID. An existing folder may be shared, so it's never reused.
+
+    Raises: AccountDisabled, TooManyEntries.
+    """
+
+    def is_taken(name: str) -> bool:
+        return tree.find_live_child(owner.root_id, name) is not None
+
+    tree.lock([owner.account_id])
+    tree.resolve_folder(owner, owner.root_id)
+    account = Account.get_by_id(owner.account_id)
+    check_enabled(account.disabled_at, account.disabled_reason)
+    name = find_free_name(FOLDER_NAME, is_taken) if is_taken(FOLDER_NAME) else FOLDER_NAME
+    folder = changes.make_folder(owner, owner.root_id, name, limits)
+    events.record(kinds.ImportStarted(name=name), account_id=owner.account_id, operator=operator)
+    # An announcement rather than a new kind of notification, which 0.7.0 couldn't send after a rollback.
+    texts = {language: _describe_folder(Locale(language), name) for language in {"en", "fr", account.language or "en"}}
+    notice = EssentialAnnouncement(text_en=texts.pop("en"), text_fr=texts.pop("fr"), translations=texts)
+    notifications.add(account.email, notice)
+    return folder.folder_id
+
+
+def create_folder(owner: Actor, parent_id: str, original: PathPart, limits: DriveLimits) -> str:
+    folder_id = changes.make_folder(owner, parent_id, original.name, limits).folder_id
+    _copy_marks(folder_id, original)
+    # The owner may have hidden the original folder since the timelines split.
+    hidden_filter.keep_hidden(owner.account_id, folder_id, original.entry_id)
+    return folder_id
+
+
+def commit(
+    file: TimelineFile, original: PathPart, origin: VersionOrigin, sent: upload_commit.StoredUpload, keep: int
+) -> UploadResult:
+    """Commit a recovered file together with its marks, so that a hidden photo is never shown."""
+    version_id = file.recovered_version_id
+    tree.lock([file.owner.account_id])
+    if Version.get_or_none(Version.version_id == version_id):
+        # Another gateway has just recovered it.
+        raise NameTaken(name=original.name)
+    result = upload_commit.commit_one(replace(sent, version_id=version_id), keep)
+    current = Entry.get_or_none(Entry.entry_id == original.entry_id)
+    _copy_marks(result.file_id, original._replace(is_hidden=True) if current and current.is_hidden else original)
+    if origin.is_foreign:
+        Version.update(is_foreign=True).where(Version.version_id == version_id).execute()
+    if origin.made_by != file.owner.email:
+        # Don't bring back the address of an author whose account has been erased.
+        made_by = origin.made_by if Account.get_or_none(Account.email == origin.made_by) else ""
+        Version.update(made_by=made_by).where(Version.version_id == version_id).execute()
+    return result
+
+
+def _copy_marks(entry_id: str, original: PathPart) -> None:
+    if original.is_hidden is not None or original.is_foreign:
+        change = Entry.update(is_hidden=original.is_hidden, is_foreign=original.is_foreign)
+        change.where(Entry.entry_id == entry_id).execute()
+
+
+def _describe_folder(locale: Locale, name: str) -> str:
+    return locale.tr(
+        "Some of your files were missing after a problem with the server. The admin is putting them back in your new "
+        "folder “{name}”, which isn't shared with anyone.",
+        name=name,
+    )

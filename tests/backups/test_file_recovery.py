@@ -1,0 +1,168 @@
+"""Test that no file is hidden when both branches of the change log have files."""
+
+# ruff: noqa: F811 - the imported fixture
+
+from __future__ import annotations
+
+import pytest
+
+from backups.test_change_log import upload_and_log
+from backups.test_node_backups import lose_database
+from backups.test_timelines import (
+    ABANDONED_WARNING,
+    BEHIND_WARNING,
+    abandoned_points,
+    boot_from,
+    launch_cluster,  # noqa: F401 - a fixture
+    list_folders,
+    reopen_server,
+)
+from cloudgrpc.errors import DriveRestored, Exit
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import admin, admin_json, warning_codes
+from support.clients.file_transfers import MIB, content
+from support.exports import export, tree
+
+pytestmark = pytest.mark.slow
+
+
+def read_drive(user, folder_id="", prefix=""):
+    listing = user.ls(folder_id)
+    files = {prefix + file.filename: user.download(file.file_id) for file in listing.files}
+    for folder in listing.folders:
+        files |= read_drive(user, folder.folder_id, f"{prefix}{folder.folder_name}/")
+    return files
+
+
+def wait_for_warning(cluster, code):
+    cluster.wait(lambda: cluster.run_round("timelines") or code in warning_codes(cluster), what=code)
+
+
+def test_snapshot_that_took_an_upload_keeps_files_from_both_branches(launch_cluster, tmp_path):
+    cluster, alice, take_snapshot = launch_cluster(nodes=2, cluster_write_quorum=1)
+    snapshot = take_snapshot()
+    cluster.kill("node1")
+    upload_and_log(alice, "monday", "tuesday")
+    cluster.kill("node2")
+    boot_from(cluster, snapshot)
+    cluster.start_node("node1")
+    upload_and_log(alice, "shipped")
+    alice.upload("unshipped", b"unshipped")
+    alice.upload("unshipped too", b"unshipped too")
+    cluster.start_node("node2")
+    wait_for_warning(cluster, BEHIND_WARNING)
+
+    question = admin(cluster, "reconcile")
+    assert "This database has 3 files" in question
+    assert "nodes has 2 files" in question
+    assert "newer data" not in question.lower()
+    assert not abandoned_points(cluster)
+    assert "read-only" in admin(cluster, "recover-files", "--yes", exit_code=DriveRestored.exit_code)
+    for index, source in enumerate([(), ("--from", cluster.data)]):
+        first, second = tmp_path / f"first{index}", tmp_path / f"second{index}"
+        result = export(cluster, first, *source, exit_code=Exit.FAILED)
+        assert not result["complete"]
+        export(cluster, second, *source, "--restore-point", *result["other_timelines"])
+        assert {*tree(first / alice.email), *tree(second / alice.email)} >= {"monday", "tuesday", "shipped"}
+
+    admin(cluster, "reconcile", "--use-nodes", "--yes")
+    cluster.wait(lambda: len(cluster.online()) == 2)
+    assert not admin_json(cluster, "reconcile")["newer_state_at"]
+    reopen_server(cluster)
+    assert "recover-files" in admin(cluster, "--status", exit_code=Exit.MISSING)
+    admin(cluster, "recover-files", "--yes")
+    recovered = ["Recovered/shipped", "Recovered/unshipped", "Recovered/unshipped too"]
+    assert sorted(read_drive(cluster.login(alice.email))) == [*recovered, "monday", "old", "tuesday"]
+    assert ABANDONED_WARNING not in warning_codes(cluster)
+    cluster.run_round("change log")
+    assert export(cluster, tmp_path / "all", "--from", cluster.data)["complete"]
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+def test_recovery_copies_only_missing_files_privately_and_over_quota(launch_cluster, tmp_path, engine):
+    cluster, alice, take_snapshot = launch_cluster(engine)
+    bob, erased = cluster.enroll("bob@example.org"), cluster.enroll("erased@example.org")
+    shared_id = alice.mkdir("Recovered")
+    alice.share(shared_id, bob.email, "write")
+    purged_id = alice.upload("purged later", b"purged later").file_id
+    snapshot = take_snapshot()
+    film = content(5 * MIB)
+    bob.upload("film", film, folder=shared_id)
+    alice.upload("old", b"edited")
+    alice.upload("empty", b"")
+    hidden_id = alice.upload("hidden.jpg", b"hidden").file_id
+    cluster.files.SetHidden(pb.SetHiddenRequest(session_token=alice.token, file_ids=[hidden_id], is_hidden=True))
+    private_id = alice.mkdir("private")
+    alice.upload(".nomedia", b"synced", folder=private_id)
+    alice.upload("a.jpg", b"private", folder=private_id)
+    link = alice.link(alice.upload("blocked", b"blocked").file_id)
+    admin(cluster, "reports", "take-down", link.link_id, "--reason", "Phishing")
+    alice.delete(alice.upload("trashed", b"trashed").file_id)
+    upload_and_log(erased, "erased")
+    upload_and_log(cluster.enroll("new@example.org"), "newcomer")
+    boot_from(cluster, snapshot)
+    reopen_server(cluster)
+    alice, bob = cluster.login(alice.email), cluster.login(bob.email)
+    alice.upload("synced again", b"synced")
+    alice.delete(purged_id, permanent=True)
+    admin(cluster, "user", "remove", erased.email, "--yes")
+    admin(cluster, "quota", alice.email, "1MB", "--yes")
+    before = read_drive(alice)
+
+    output = admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
+    expected = {
+        "Recovered/film": film,
+        "old": b"edited",
+        "empty": b"",
+        "hidden.jpg": b"hidden",
+        "private/a.jpg": b"private",
+    }
+    assert read_drive(alice) == before | {f"Recovered (2)/{path}": data for path, data in expected.items()}
+    assert not read_drive(bob, shared_id)
+    assert sorted(cluster.rows("SELECT name FROM entry WHERE is_hidden")) == [("hidden.jpg",), ("private",)]
+    assert sum("Recovered (2)" in facts for (facts,) in cluster.rows("SELECT facts FROM listed_notice")) == 1
+    assert erased.email not in output
+    export(cluster, tmp_path / "export", *output.split("export FOLDER")[1].split())
+    assert list(tree(tmp_path / "export" / "new@example.org")) == ["newcomer"]
+
+    alice.delete(next(folder.folder_id for folder in alice.ls().folders if folder.folder_id != shared_id))
+    assert "Recovered 0 files" in admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
+    assert list_folders(cluster) == ["Recovered"]
+    admin(cluster, "check")
+
+
+def test_real_server_continues_after_practice_recovery_with_one_disk(launch_cluster, tmp_path):
+    cluster, alice, take_snapshot = launch_cluster(nodes=2, cluster_write_quorum=1)
+    cluster.kill("node2")
+    upload_and_log(alice, "newest")
+    real_server = take_snapshot()
+    cluster.kill_gateway()
+    cluster.kill("node1")
+    cluster.start_node("node2", ready=False)
+    lose_database(cluster)
+    admin(cluster, "backups", "--restore", "newest", "--lost", "node1", "--yes")
+    reopen_server(cluster, "--force")
+    upload_and_log(cluster.login(alice.email), "practice")
+    boot_from(cluster, real_server)
+    cluster.start_node("node1")
+    wait_for_warning(cluster, "replaced")
+
+    assert "only a test" in admin(cluster, "reconcile", exit_code=Exit.NOT_NOW)
+    assert export(cluster, tmp_path / "early", "--from", cluster.data, exit_code=Exit.FAILED)["other_timelines"]
+    admin(cluster, "move", "--cancel", "--force", "--yes")
+    admin(cluster, "recover-files", "--yes")
+    cluster.run_round("change log")
+    assert export(cluster, tmp_path / "export", "--from", cluster.data)["complete"]
+    assert sorted(tree(tmp_path / "export" / alice.email)) == ["Recovered/practice", "newest", "old"]
+
+
+def test_use_nodes_needs_lost_flag_for_offline_node_and_keeps_access_keys(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster(nodes=2)
+    alice.add_key("phone")
+    snapshot = take_snapshot()
+    upload_and_log(alice, "a", "b")
+    cluster.kill("node2")
+    boot_from(cluster, snapshot)
+    assert "--lost" in admin(cluster, "reconcile", "--use-nodes", "--yes", exit_code=Exit.NOT_NOW)
+    admin(cluster, "reconcile", "--use-nodes", "--lost", "node2", "--yes")
+    assert cluster.rows("SELECT name FROM access_key") == [("phone",)]
