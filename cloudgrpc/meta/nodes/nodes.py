@@ -352,6 +352,9 @@ def record_inventory(
         raise NodeUnknown(node_id=node_id)
     if instance_id and instance_id != previous[1]:
         return
+    # An inventory that began before a rollback was detected doesn't count as a check, so the node must stay due.
+    if began_at and Cluster.select().where(Cluster.restored_at > began_at).exists():
+        return
     is_first = Node.select().where(Node.node_id == node_id, Node.inventory_at.is_null()).exists()
     if is_first:
         _end_distrust_if_empty(node_id)
