@@ -130,7 +130,7 @@ def test_older_database_is_read_only_until_admin_returns_to_state_on_nodes(launc
     compare_nodes(cluster)
     assert stored_pieces(cluster, SEGMENT_PREFIX).keys() == segments
     assert "--use-nodes" in admin(cluster, "reconcile")
-    assert "nodes are ahead of the database" in admin(cluster, "--status", exit_code=Exit.MISSING)
+    assert "nodes differ from the database" in admin(cluster, "--status", exit_code=Exit.MISSING)
 
     admin(cluster, "reconcile", "--use-nodes", "--yes")
     reopen_server(cluster)

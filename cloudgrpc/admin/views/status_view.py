@@ -117,7 +117,7 @@ def _format_lines(status: pb.SystemStatusResponse, address: str, now: datetime) 
 
 def _describe_backup(status: pb.SystemStatusResponse, now: datetime) -> str:
     if any(warning.coded.code == DatabaseBehind.code for warning in status.concerns):
-        return "nodes are ahead of the database"
+        return "nodes differ from the database"
     if not status.backup_made_at:
         return "no backup on the nodes"
     if status.backup_lag_s >= 1:
