@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: edb853fe37c41e91fe670bb26766f76c3cac5dfd9826437d57f8d47981e753c2
+# sha256 of the proto: c0301e04635bd504dfe93be7946a9afb6f27df6fa3f4bbbfaef227d277979b59

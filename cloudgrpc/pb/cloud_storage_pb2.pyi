@@ -14852,6 +14852,8 @@ Global___TimelineInfo: _TypeAlias = TimelineInfo  # noqa: Y015
 
 @_typing.final
 class RecoverFilesRequest(_message.Message):
+    """The server must be accepting writes."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -14875,6 +14877,8 @@ Global___RecoverFilesRequest: _TypeAlias = RecoverFilesRequest  # noqa: Y015
 
 @_typing.final
 class RecoveredDrive(_message.Message):
+    """The result for one account that had missing files."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     EMAIL_FIELD_NUMBER: _builtins.int
@@ -14904,6 +14908,8 @@ Global___RecoveredDrive: _TypeAlias = RecoveredDrive  # noqa: Y015
 
 @_typing.final
 class RecoverFilesResponse(_message.Message):
+    """Empty if no files were missing."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     DRIVES_FIELD_NUMBER: _builtins.int
