@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
 A, B, C, D = "19100000001", "19100000002", "19100000003", "19100000004"
 JOHN = "JOHN OTIENO 0733000222"
 NOTE_AFTER = "Transfert {amount}F de DOSSOU PAUL (2290150000412) Ref:{note} Solde:{balance}F ID:{id}"
-NOTE_BEFORE = "Transfert de DOSSOU PAUL (2290150000412) Ref:{note} {amount}F Solde:{balance}F ID:{id}"
+NOTE_BEFORE = "Transfert de DOSSOU PAUL (2290150000412) Ref:{note} - {amount}F Frais:0F Solde:{balance}F ID:{id}"
 BUILT_IN = "You have received {amount} XAF from {payer}. Your new MoMoPay balance: {balance}. Transaction ID: {id}."
 REVERSALS = (
     (
@@ -105,7 +105,7 @@ def test_payer_note_cannot_turn_payment_into_reversal(database, is_after_lost_sm
 
 
 @pytest.mark.parametrize(
-    ("amount", "note"), [(5, "500F frais 495"), (5, "500F frais 490 frais"), (460, "500F frais 40")]
+    ("amount", "note"), [(5, "500F Frais 495"), (5, "500F Frais 490 frais"), (460, "500F Frais 40")]
 )
 def test_note_before_amount_cannot_raise_amount(database, amount, note):
     shop = open_franc_shop(database, NOTE_BEFORE)
