@@ -243,9 +243,10 @@ class AdminClient:
         request = pb.ReconcileClusterRequest(admin_key=self._key, open=should_open, force=force)
         return self._gateway.call(self._admin.ReconcileCluster, request, COUNT_TIMEOUT_S)
 
-    def recover_files(self, timeline: str) -> list[pb.RecoveredDrive]:
+    def recover_files(self, timeline: str) -> Iterator[Sequence[pb.RecoveredDrive]]:
+        """Yield the totals so far. The last ones are the result."""
         request = pb.RecoverFilesRequest(admin_key=self._key, timeline=timeline)
-        return list(self._gateway.call(self._admin.RecoverFiles, request, RESTORE_TIMEOUT_S).drives)
+        return (reply.drives for reply in self._gateway.stream(self._admin.RecoverFiles, request))
 
     def restore_newer_state(self, lost_ids: Iterable[str] = ()) -> pb.RestoreMetadataResponse:
         request = pb.RestoreNewerStateRequest(admin_key=self._key, lost_node_ids=lost_ids)

@@ -549,6 +549,13 @@ class DatabaseRolledBack(ClusterEvent):
     words = "the server is read-only because the nodes have changes that are missing from its database"
     state_at: int
     newer_at: int
+class DatabaseMarkedReverted(ClusterEvent):
+    code = "cluster.marked_reverted"
+    words = "the database was marked as reverted to a snapshot, and everyone was signed out"
+class FileRecovered(ClusterEvent):
+    code = "backup.file_recovered"
+    words = "a file was recovered from an abandoned timeline"
+    version_id: str
 class TimelineAbandoned(ClusterEvent):
     code = "backup.abandoned"
     words = "changes that are missing from the database are being kept on the nodes for now (abandoned timeline)"

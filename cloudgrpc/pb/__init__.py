@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: c0301e04635bd504dfe93be7946a9afb6f27df6fa3f4bbbfaef227d277979b59
+# sha256 of the proto: 7e4f89449f6f2922e525c063e97c2ed90865b7a7a2c6a1ab9c05ac0ca2804d47

@@ -14809,6 +14809,7 @@ class TimelineInfo(_message.Message):
     IS_PARTIAL_FIELD_NUMBER: _builtins.int
     IS_ALTERNATIVE_FIELD_NUMBER: _builtins.int
     NODES_MISSING_FIELD_NUMBER: _builtins.int
+    REVOKES_KEYS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     made_at: _builtins.str
     expires_at: _builtins.str
@@ -14821,6 +14822,8 @@ class TimelineInfo(_message.Message):
     """some of the timeline can't be read, so the counts may be wrong"""
     is_alternative: _builtins.bool
     """RestoreNewerState would restore this timeline"""
+    revokes_keys: _builtins.bool
+    """restoring it revokes all access keys, passkeys and sign-in provider links"""
     @_builtins.property
     def files_by_owner(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
         """files_only_there, by email address"""
@@ -14841,10 +14844,11 @@ class TimelineInfo(_message.Message):
         is_partial: _builtins.bool = ...,
         is_alternative: _builtins.bool = ...,
         nodes_missing: _abc.Iterable[_builtins.str] | None = ...,
+        revokes_keys: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "files_by_owner", b"files_by_owner", "files_only_here", b"files_only_here", "files_only_there", b"files_only_there", "is_alternative", b"is_alternative", "is_partial", b"is_partial", "made_at", b"made_at", "name", b"name", "nodes_missing", b"nodes_missing"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "files_by_owner", b"files_by_owner", "files_only_here", b"files_only_here", "files_only_there", b"files_only_there", "is_alternative", b"is_alternative", "is_partial", b"is_partial", "made_at", b"made_at", "name", b"name", "nodes_missing", b"nodes_missing", "revokes_keys", b"revokes_keys"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14908,7 +14912,7 @@ Global___RecoveredDrive: _TypeAlias = RecoveredDrive  # noqa: Y015
 
 @_typing.final
 class RecoverFilesResponse(_message.Message):
-    """Empty if no files were missing."""
+    """The totals so far. The last message is the result, which is empty if no files were missing."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15003,11 +15007,14 @@ class RestoreMetadataResponse(_message.Message):
     CLUSTER_ID_FIELD_NUMBER: _builtins.int
     ROWS_FIELD_NUMBER: _builtins.int
     ENDED_FIELD_NUMBER: _builtins.int
+    KEYS_REVOKED_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     made_at: _builtins.str
     """when the backup was made"""
     cluster_id: _builtins.str
+    keys_revoked: _builtins.bool
+    """access keys, passkeys and sign-in provider links weren't restored"""
     @_builtins.property
     def rows(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
         """row count for each table"""
@@ -15025,10 +15032,11 @@ class RestoreMetadataResponse(_message.Message):
         cluster_id: _builtins.str = ...,
         rows: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
         ended: Global___AccessCounts | None = ...,
+        keys_revoked: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["ended", b"ended"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["cluster_id", b"cluster_id", "ended", b"ended", "made_at", b"made_at", "message", b"message", "rows", b"rows", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["cluster_id", b"cluster_id", "ended", b"ended", "keys_revoked", b"keys_revoked", "made_at", b"made_at", "message", b"message", "rows", b"rows", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -7140,7 +7140,7 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateResponse.FromString,
                 _registered_method=True)
-        self.RecoverFiles = channel.unary_unary(
+        self.RecoverFiles = channel.unary_stream(
                 '/cloudstorage.AdminService/RecoverFiles',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecoverFilesRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecoverFilesResponse.FromString,
@@ -8146,7 +8146,7 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateResponse.SerializeToString,
             ),
-            'RecoverFiles': grpc.unary_unary_rpc_method_handler(
+            'RecoverFiles': grpc.unary_stream_rpc_method_handler(
                     servicer.RecoverFiles,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecoverFilesRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecoverFilesResponse.SerializeToString,
@@ -10088,7 +10088,7 @@ class AdminService:
             wait_for_ready=None,
             timeout=None,
             metadata=None):
-        return grpc.experimental.unary_unary(
+        return grpc.experimental.unary_stream(
             request,
             target,
             '/cloudstorage.AdminService/RecoverFiles',

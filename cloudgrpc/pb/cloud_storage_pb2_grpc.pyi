@@ -2533,7 +2533,7 @@ class AdminServiceStub:
     """Replace a read-only gateway's database with the newer state stored on its nodes. Then use ReconcileCluster to open
     the gateway.
     """
-    RecoverFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecoverFilesRequest, _cloud_storage_pb2.RecoverFilesResponse]
+    RecoverFiles: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.RecoverFilesRequest, _cloud_storage_pb2.RecoverFilesResponse]
     """Copy the files that only an abandoned timeline has to a new, private folder in each owner's drive."""
     ReviewRestoredAccess: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]
     """List, suspend or resume the links, shares and accounts that a restore brought back."""
@@ -2760,7 +2760,7 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Replace a read-only gateway's database with the newer state stored on its nodes. Then use ReconcileCluster to open
     the gateway.
     """
-    RecoverFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecoverFilesRequest, _cloud_storage_pb2.RecoverFilesResponse]  # type: ignore[assignment]
+    RecoverFiles: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.RecoverFilesRequest, _cloud_storage_pb2.RecoverFilesResponse]  # type: ignore[assignment]
     """Copy the files that only an abandoned timeline has to a new, private folder in each owner's drive."""
     ReviewRestoredAccess: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]  # type: ignore[assignment]
     """List, suspend or resume the links, shares and accounts that a restore brought back."""
@@ -3404,7 +3404,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.RecoverFilesRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.RecoverFilesResponse, _abc.Awaitable[_cloud_storage_pb2.RecoverFilesResponse]]:
+    ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.RecoverFilesResponse], _abc.AsyncIterator[_cloud_storage_pb2.RecoverFilesResponse]]:
         """Copy the files that only an abandoned timeline has to a new, private folder in each owner's drive."""
 
     @_abc_1.abstractmethod

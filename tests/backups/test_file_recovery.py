@@ -16,7 +16,9 @@ from backups.test_timelines import (
     launch_cluster,  # noqa: F401 - a fixture
     list_folders,
     reopen_server,
+    stored_pieces,
 )
+from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX
 from cloudgrpc.errors import DriveRestored, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, warning_codes
@@ -74,6 +76,12 @@ def test_snapshot_that_took_an_upload_keeps_files_from_both_branches(launch_clus
     recovered = ["Recovered/shipped", "Recovered/unshipped", "Recovered/unshipped too"]
     assert sorted(read_drive(cluster.login(alice.email))) == [*recovered, "monday", "old", "tuesday"]
     assert ABANDONED_WARNING not in warning_codes(cluster)
+
+    alice = cluster.login(alice.email)
+    alice.delete(alice.ls().folders[0].folder_id, permanent=True)
+    cluster.run_round("purged trash")
+    assert len(cluster.rows("SELECT 1 FROM version")) == 3
+    assert "Recovered 0 files" in admin(cluster, "recover-files", "--yes"), "the owner didn't want them"
     cluster.run_round("change log")
     assert export(cluster, tmp_path / "all", "--from", cluster.data)["complete"]
 
@@ -99,6 +107,7 @@ def test_recovery_copies_only_missing_files_privately_and_over_quota(launch_clus
     admin(cluster, "reports", "take-down", link.link_id, "--reason", "Phishing")
     alice.delete(alice.upload("trashed", b"trashed").file_id)
     upload_and_log(erased, "erased")
+    upload_and_log(cluster.enroll("check-1@upgrade.invalid"), "health check")
     upload_and_log(cluster.enroll("new@example.org"), "newcomer")
     boot_from(cluster, snapshot)
     reopen_server(cluster)
@@ -122,6 +131,7 @@ def test_recovery_copies_only_missing_files_privately_and_over_quota(launch_clus
     assert sorted(cluster.rows("SELECT name FROM entry WHERE is_hidden")) == [("hidden.jpg",), ("private",)]
     assert sum("Recovered (2)" in facts for (facts,) in cluster.rows("SELECT facts FROM listed_notice")) == 1
     assert erased.email not in output
+    assert "upgrade.invalid" not in output
     export(cluster, tmp_path / "export", *output.split("export FOLDER")[1].split())
     assert list(tree(tmp_path / "export" / "new@example.org")) == ["newcomer"]
 
@@ -155,6 +165,11 @@ def test_real_server_continues_after_practice_recovery_with_one_disk(launch_clus
     assert export(cluster, tmp_path / "export", "--from", cluster.data)["complete"]
     assert sorted(tree(tmp_path / "export" / alice.email)) == ["Recovered/practice", "newest", "old"]
 
+    lose_database(cluster)
+    listing = admin(cluster, "backups")
+    assert "(other timeline)" in listing
+    assert "abandoned" not in listing
+
 
 def test_use_nodes_needs_lost_flag_for_offline_node_and_keeps_access_keys(launch_cluster):
     cluster, alice, take_snapshot = launch_cluster(nodes=2)
@@ -166,3 +181,23 @@ def test_use_nodes_needs_lost_flag_for_offline_node_and_keeps_access_keys(launch
     assert "--lost" in admin(cluster, "reconcile", "--use-nodes", "--yes", exit_code=Exit.NOT_NOW)
     admin(cluster, "reconcile", "--use-nodes", "--lost", "node2", "--yes")
     assert cluster.rows("SELECT name FROM access_key") == [("phone",)]
+
+
+def test_use_nodes_warns_that_gap_revokes_keys_and_later_files_can_be_recovered(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster()
+    snapshot = take_snapshot()
+    upload_and_log(alice, "a", "b")
+    earlier = stored_pieces(cluster, SEGMENT_PREFIX)
+    upload_and_log(alice, "in the gap")
+    missed = [path for name, path in stored_pieces(cluster, SEGMENT_PREFIX).items() if name not in earlier]
+    upload_and_log(alice, "after the gap")
+    for path in missed:
+        path.unlink()
+    boot_from(cluster, snapshot)
+    wait_for_warning(cluster, BEHIND_WARNING)
+
+    assert "will revoke all access keys" in admin(cluster, "reconcile")
+    assert "connect their apps again" in admin(cluster, "reconcile", "--use-nodes", "--yes")
+    reopen_server(cluster)
+    admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
+    assert sorted(read_drive(cluster.login(alice.email))) == ["Recovered/after the gap", "a", "b", "old"]

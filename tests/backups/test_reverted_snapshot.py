@@ -116,6 +116,7 @@ def test_mark_reverted_changes_fingerprint_and_signs_everyone_out(make_cluster):
     known_fingerprint = read_fingerprint(app)
     result = cluster.run("admin", "mark-reverted", "--data-dir", str(cluster.data), "--yes")
     assert result.returncode == 0, result.stderr
+    assert cluster.rows("SELECT 1 FROM event WHERE kind = 'cluster.marked_reverted'")
     assert read_fingerprint(app) != known_fingerprint
     with rejected("UNAUTHENTICATED"):
         alice.names()

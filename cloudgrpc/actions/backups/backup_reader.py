@@ -152,6 +152,10 @@ class RestorePointListing:
     bases: SealedFileListing
     segments: SealedFileListing
 
+    def may_lack_revocations(self, backup: RestorePoint) -> bool:
+        """Return whether later changes can't be read or applied, so that a restore mustn't keep access keys."""
+        return bool(self.unreadable or backup.gap)
+
     def get_timeline(self, name: str) -> BackupTimeline:
         """Return the timeline with this name, or the part of one up to this restore point. Raises as `get_backup`."""
         for timeline in self.timelines:

@@ -33,6 +33,7 @@ class TimelineReport:
     # Whether `--use-nodes` would restore this timeline.
     is_alternative: bool
     nodes_missing: list[str]
+    revokes_keys: bool
 
 
 class OtherTimelines:
@@ -72,7 +73,9 @@ class OtherTimelines:
                     difference = await comparison.compare(ours, timeline)
                     is_alternative = alternative is not None and row.position == alternative.position
                     missing = timeline.list_missing_nodes(found.answered)
-                    reports.append(TimelineReport(difference, row.expires_at, is_alternative, missing))
+                    end = found.by_name.get(row.restore_name)
+                    revokes_keys = end is not None and found.may_lack_revocations(end)
+                    reports.append(TimelineReport(difference, row.expires_at, is_alternative, missing, revokes_keys))
         return reports
 
     async def read(self, name: str) -> AsyncIterator[bytes]:

@@ -95,7 +95,7 @@ class ClusterRecovery:
         found = await self._store.find()
         backup = found.get_backup(name)
         awaited_ids = set(found.missing) - set(lost_ids)
-        may_have_later = bool(found.unreadable or backup.gap or (awaited_ids and not is_move))
+        may_have_later = found.may_lack_revocations(backup) or bool(awaited_ids and not is_move)
         is_newest = backup is found.backups[0] and not may_have_later
         if is_move and not (is_newest and backup.manifest.is_last):
             raise MoveOutdated(name=name)
@@ -126,7 +126,7 @@ class ClusterRecovery:
             await self._others.set_database_aside(found, chosen)
         except DatabaseDamaged as error:
             log.warning("couldn't save the database before replacing it: %s", error)
-        with_keys = not (found.unreadable or backup.gap)
+        with_keys = not found.may_lack_revocations(backup)
         return await self._restore_with_fallbacks(operator, backup, [], with_keys=with_keys, replaces_database=True)
 
     async def _restore_with_fallbacks(

@@ -19,6 +19,7 @@ from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.export.timeline_files import iter_missing
 from cloudgrpc.meta.files import actors
 from cloudgrpc.meta.transfers.uploads import UploadRequest
+from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator
@@ -30,6 +31,8 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.uploads import Uploads
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.export.timeline_files import TimelineFile, TimelineSnapshot
+
+REPORT_INTERVAL_S = 1.0
 
 
 @dataclass
@@ -65,8 +68,10 @@ class FileRecovery:
         self._others = others
         self._lock = asyncio.Lock()
 
-    async def recover(self, name: str, operator: str) -> list[DriveRecovery]:
+    async def recover(self, name: str, operator: str) -> AsyncGenerator[list[DriveRecovery], None]:
         """Store the files that only this timeline has. A file that fails doesn't stop the others.
+
+        Yield the totals regularly, and at the end.
 
         Raises: DriveRestored, DriveMoving, NoBackupFound, BackupUnreadable, LocalFile.
         """
@@ -77,6 +82,7 @@ class FileRecovery:
             await self._timelines.replay(found)
             comparison = await self._others.begin_comparison(found)
             drives: dict[str, DriveRecovery] = {}
+            next_report_s = clock.monotonic()
             async with comparison.open_with_shared(timeline) as (theirs, shared), self._others.open_database() as ours:
                 files = iter_missing(theirs, ours, shared, sealing.keyring())
                 while file := await in_thread(lambda: next(files, None)):
@@ -87,9 +93,12 @@ class FileRecovery:
                             file.owner.email, await self._db.read(actors.find, account_id)
                         )
                     await self._try_file(theirs, file, drives[account_id], operator)
+                    if clock.monotonic() >= next_report_s:
+                        next_report_s = clock.monotonic() + REPORT_INTERVAL_S
+                        yield list(drives.values())
             if not timeline.has_gap and not any(drive.files_left for drive in drives.values()):
                 await self._db.run(abandoned_timelines.clear_warning, timeline.point.position)
-            return list(drives.values())
+            yield list(drives.values())
 
     async def _try_file(
         self, source: TimelineSnapshot, file: TimelineFile, drive: DriveRecovery, operator: str

@@ -5,6 +5,7 @@ restore it.
 from __future__ import annotations
 
 import argparse
+import sys
 from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -37,6 +38,12 @@ without cluster.key, nodes can't join. Keep one of these away from the server:
   a recovery code: cloudgrpc secrets code
   a recovery kit:  cloudgrpc secrets backup FILE
 Neither includes files that your settings refer to, such as a password_file."""
+
+KEYS_WARNING = (
+    "Part of the change log can't be read, so --use-nodes will revoke all access keys, passkeys and sign-in provider "
+    "links."
+)
+KEYS_REVOKED = "Access keys, passkeys and sign-in provider links weren't restored. Users must connect their apps again."
 
 
 def parser_of(subcommand: str) -> CommandParser:
@@ -251,6 +258,8 @@ def show_restored(client: AdminClient, reply: pb.RestoreMetadataResponse) -> Non
     for line in _format_row_counts(dict(reply.rows)):
         print(line)
     print("All users must sign in again. Create new keys for your admins.")
+    if reply.keys_revoked:
+        print(KEYS_REVOKED)
     print("\n".join(restored_access.warning_lines(client)))
     print("The gateway needs the original nodes, and the original secrets in secrets/ in its data folder.")
     common.print_status("Then, to check progress and allow writes again, run: cloudgrpc admin reconcile")
@@ -326,6 +335,8 @@ def _compare_sides(client: AdminClient) -> list[str]:
     ]
     if other.is_partial or other.nodes_missing:
         lines.append("There may be more, because a node is offline or part of the change log can't be read.")
+    if other.revokes_keys:
+        lines.append(KEYS_WARNING)
     return lines
 
 
@@ -357,6 +368,8 @@ def _use_nodes(client: AdminClient, args: argparse.Namespace) -> None:
     if not common.confirm_unless_yes(args, lines, "Restore the state saved on the nodes?"):
         return
     reply = client.restore_newer_state(args.lost)
+    if reply.keys_revoked:
+        print(KEYS_REVOKED, file=sys.stderr if args.json else sys.stdout)
     if args.json:
         render.print_json(_reconcile_to_json(client.reconcile_cluster()))
         return

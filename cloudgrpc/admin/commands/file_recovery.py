@@ -55,7 +55,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> int:
         lines = []
         for timeline in timelines:
             try:
-                drives = results[timeline.name] = client.recover_files(timeline.name)
+                drives = results[timeline.name] = _recover(client, timeline)
             except BackupUnreadable as error:
                 lines += [
                     f"Timeline {timeline.name}: {error}",
@@ -71,6 +71,18 @@ def _run(client: AdminClient, args: argparse.Namespace) -> int:
         for line in lines:
             common.print_status(line)
     return Exit.FAILED if is_unfinished else Exit.OK
+
+
+def _recover(client: AdminClient, timeline: pb.TimelineInfo) -> Sequence[pb.RecoveredDrive]:
+    line = terminal.ProgressLine()
+    drives: Sequence[pb.RecoveredDrive] = ()
+    try:
+        for drives in client.recover_files(timeline.name):
+            done = sum(drive.files_recovered for drive in drives)
+            line.update(f"Files recovered: {done:,} of {timeline.files_only_there:,}")
+    finally:
+        line.end()
+    return drives
 
 
 def _describe_plan(timeline: pb.TimelineInfo) -> Iterator[str]:

@@ -86,7 +86,9 @@ def _print_timeline_advice(listing: pb.ListNodeBackupsResponse) -> None:
     if any(item.is_undecided for item in listing.backups):
         common.print_status("To choose which timeline to continue with, run: cloudgrpc admin reconcile")
     if any(item.is_abandoned for item in listing.backups):
-        common.print_status("To bring back an abandoned timeline's files, run: cloudgrpc admin recover-files")
+        common.print_status(
+            "To bring back another timeline's files once writes are allowed, run: cloudgrpc admin recover-files"
+        )
 
 
 def format_gap(made_at: str, gap_until: str) -> str:
@@ -145,8 +147,9 @@ def _row(backup: pb.NodeBackupInfo) -> list[str]:
     complete = "yes" if backup.is_whole else "unknown"
     if backup.is_undecided:
         created += " (not in this database)"
+    elif backup.expires_at:
+        created += f" (abandoned, expires {render.local_time(backup.expires_at)})"
     elif backup.is_abandoned:
-        created += (
-            f" (abandoned, expires {render.local_time(backup.expires_at)})" if backup.expires_at else " (abandoned)"
-        )
+        # The server is still read-only, so the admin may yet choose this one.
+        created += " (other timeline)"
     return [backup.name, created, format_size(backup.size_bytes), complete, ", ".join(backup.node_ids)]

@@ -69,6 +69,8 @@ def commit(
         # Another gateway has just recovered it.
         raise NameTaken(name=original.name)
     result = upload_commit.commit_one(replace(sent, version_id=version_id), keep)
+    # This outlives the copy, so that a file that its owner then deletes permanently doesn't count as missing again.
+    events.record(kinds.FileRecovered(version_id=file.entry.version_id))
     current = Entry.get_or_none(Entry.entry_id == original.entry_id)
     _copy_marks(result.file_id, original._replace(is_hidden=True) if current and current.is_hidden else original)
     if origin.is_foreign:

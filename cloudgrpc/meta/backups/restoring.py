@@ -70,6 +70,7 @@ class BackupRestoreResult:
     made_at: int
     # Row count per table.
     rows: dict[str, int]
+    has_keys: bool
 
 
 def check_empty() -> None:
@@ -136,7 +137,7 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     change_log.begin_after_restore()
     restored = kinds.ClusterRestored(cluster_id=header.cluster_id, backup_made_at=header.made_at, rows=counts)
     events.record(restored, operator=operator)
-    return BackupRestoreResult(cluster_id, header.made_at, counts)
+    return BackupRestoreResult(cluster_id, header.made_at, counts, with_keys)
 
 
 def skip_lost_changes(lost_us: int, *, has_numbers: bool = True) -> None:

@@ -106,6 +106,7 @@ def mark_reverted() -> None:
     restoring.skip_lost_changes(DAY_US)
     for table in (*UNLOGGED_CREDENTIALS, Countdown):
         table.delete().execute()
+    events.record(kinds.DatabaseMarkedReverted())
 
 
 def replay(records: JournalRecords, unseen_after_at: int) -> None:

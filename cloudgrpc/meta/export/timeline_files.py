@@ -7,12 +7,16 @@ Versions are compared by ID rather than by time, because the clocks of the two t
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import json
+from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from blake3 import blake3
 
+from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.core.encryption.sealing import SEALED_PREFIX
+from cloudgrpc.core.event_kinds import FileRecovered
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
 from cloudgrpc.meta.export.snapshot import COLUMNS, ExportSnapshot, StoredEntry
 from cloudgrpc.meta.links import takedowns
@@ -20,6 +24,7 @@ from cloudgrpc.meta.links import takedowns
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from cloudgrpc.core.backups.backup_format import TableRows
     from cloudgrpc.core.encryption.sealing import ContentCipher, Keyring
     from cloudgrpc.meta.export.snapshot import SnapshotAccount
 
@@ -76,7 +81,13 @@ class TimelineSnapshot(ExportSnapshot):
         "copy": "chunk_id, state",
         "taken_down": "account_id, size_bytes, digest",
         "revocation": "subject, kind",
+        "event": "kind, details",
     }
+
+    @cached_property
+    def recovered_version_ids(self) -> set[str]:
+        """The versions from other timelines that were recovered here, even if the copies have since been deleted."""
+        return {json.loads(details)["version_id"] for (details,) in self._db.execute("SELECT details FROM event")}
 
     def iter_files(self, owner: SnapshotAccount) -> Iterator[TimelineFile]:
         pending: list[tuple[StoredEntry, ...]] = [()]
@@ -90,6 +101,12 @@ class TimelineSnapshot(ExportSnapshot):
 
     def has_version(self, version_id: str) -> bool:
         return self._exists("version WHERE version_id = ?", version_id)
+
+    def knows_file(self, file: TimelineFile) -> bool:
+        """Return whether this state has the file's version, or has recovered it."""
+        version_id = file.entry.version_id
+        is_recovered = version_id in self.recovered_version_ids or self.has_version(file.recovered_version_id)
+        return is_recovered or self.has_version(version_id)
 
     def knows_account(self, account_id: str) -> bool:
         """Return whether an account exists or was removed."""
@@ -117,6 +134,12 @@ class TimelineSnapshot(ExportSnapshot):
             mark = True
         return PathPart(entry.entry_id, entry.name, None if mark is None else bool(mark), bool(is_foreign))
 
+    def _insert(self, part: TableRows) -> None:
+        if part.heading.table == "event":
+            kind = part.heading.columns.index("kind")
+            part = replace(part, rows=[row for row in part.rows if row[kind] == FileRecovered.code])
+        super()._insert(part)
+
     def _exists(self, rows: str, value: str) -> bool:
         return self._db.execute(f"SELECT 1 FROM {rows}", [value]).fetchone() is not None
 
@@ -132,6 +155,9 @@ def iter_missing(
     known = [target, shared] if shared else [target]
     target_owners = {owner.account_id: owner for owner in target.owners()}
     for owner in source.owners():
+        # `serve` stores a test file at every start, which is also when timelines tend to split.
+        if is_smoke_test_address(owner.email):
+            continue
         target_owner = target_owners.get(owner.account_id)
         if target_owner is None and any(state.knows_account(owner.account_id) for state in known):
             continue
@@ -155,7 +181,5 @@ def _iter_new(
     source: TimelineSnapshot, owner: SnapshotAccount, known: list[TimelineSnapshot]
 ) -> Iterator[TimelineFile]:
     for file in source.iter_files(owner):
-        if not any(
-            state.has_version(file.entry.version_id) or state.has_version(file.recovered_version_id) for state in known
-        ):
+        if not any(state.knows_file(file) for state in known):
             yield file

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+from contextlib import aclosing, suppress
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.backups.server_move import ServerMove
     from cloudgrpc.actions.backups.timelines import Timelines
     from cloudgrpc.actions.export.exports import Exports
-    from cloudgrpc.actions.export.file_recovery import FileRecovery
+    from cloudgrpc.actions.export.file_recovery import DriveRecovery, FileRecovery
     from cloudgrpc.actions.replication.consistency import ConsistencyCheck, ConsistencyFinding
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.backups.restore_mode import Reconciliation
@@ -112,14 +112,12 @@ class AdminDatabase:
             timelines=map(_timeline_message, reports),
         )
 
-    async def RecoverFiles(self, request: pb.RecoverFilesRequest, operator: AdminIdentity) -> pb.RecoverFilesResponse:
-        drives = [
-            pb.RecoveredDrive(
-                email=drive.email, files_recovered=drive.files_recovered, files_left=drive.files_left, error=drive.error
-            )
-            for drive in await self.file_recovery.recover(request.timeline, operator.name)
-        ]
-        return pb.RecoverFilesResponse(drives=drives)
+    async def RecoverFiles(
+        self, request: pb.RecoverFilesRequest, operator: AdminIdentity, _context: Context
+    ) -> AsyncIterator[pb.RecoverFilesResponse]:
+        async with aclosing(self.file_recovery.recover(request.timeline, operator.name)) as progress:
+            async for drives in progress:
+                yield pb.RecoverFilesResponse(drives=map(_drive_message, drives))
 
     async def RestoreMetadata(
         self,
@@ -247,6 +245,13 @@ def _restore_response(restored: BackupRestoreResult) -> pb.RestoreMetadataRespon
         made_at=rfc3339(restored.made_at),
         cluster_id=restored.cluster_id,
         rows=restored.rows,
+        keys_revoked=not restored.has_keys,
+    )
+
+
+def _drive_message(drive: DriveRecovery) -> pb.RecoveredDrive:
+    return pb.RecoveredDrive(
+        email=drive.email, files_recovered=drive.files_recovered, files_left=drive.files_left, error=drive.error
     )
 
 
@@ -262,6 +267,7 @@ def _timeline_message(report: TimelineReport) -> pb.TimelineInfo:
         is_partial=difference.is_partial,
         is_alternative=report.is_alternative,
         nodes_missing=report.nodes_missing,
+        revokes_keys=report.revokes_keys,
     )
 
 

@@ -3164,6 +3164,7 @@ export interface TimelineInfo {
   isPartial?: boolean;
   isAlternative?: boolean;
   nodesMissing?: string[];
+  revokesKeys?: boolean;
 }
 
 export interface RestoreMetadataRequest {
@@ -3180,6 +3181,7 @@ export interface RestoreMetadataResponse {
   clusterId?: string;
   rows?: Record<string, string>;
   ended?: AccessCounts;
+  keysRevoked?: boolean;
 }
 
 export interface AccessCounts {
@@ -4367,6 +4369,8 @@ export interface Events {
   "cluster.replaced": object;
   "cluster.restored": { cluster_id: string; backup_made_at: number; rows: Record<string, number> };
   "cluster.rolled_back": { state_at: number; newer_at: number };
+  "cluster.marked_reverted": object;
+  "backup.file_recovered": { version_id: string };
   "backup.abandoned": { made_at: number; expires_at: number };
   "cluster.reconciled": { not_waited_for: string; chunks_lost: number; files_lost: number; files_unknown: number };
   "payment.unknown": { transaction: string; reference: string; payment_id: string };

@@ -182,10 +182,14 @@ export async function restoreNewerState(): Promise<unknown> {
   const found = await call("ReconcileCluster", {});
   const other = await findAlternative();
   const missing = other?.nodesMissing ?? [];
+  const keysWarning = t(
+    "Access keys, passkeys and sign-in provider links will be revoked, because part of the change log can't be read. Users will need to connect their apps again.",
+  );
   return confirmAction({
     title: t("Restore the state saved on the nodes?"),
     lines: [
       t("The database will be replaced with the state on the nodes, and everyone will be signed out."),
+      ...(other?.revokesKeys ? [keysWarning] : []),
       ...describeChoice(other, num(found.graceS)),
     ],
     fields: (
