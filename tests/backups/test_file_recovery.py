@@ -201,3 +201,22 @@ def test_use_nodes_warns_that_gap_revokes_keys_and_later_files_can_be_recovered(
     reopen_server(cluster)
     admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
     assert sorted(read_drive(cluster.login(alice.email))) == ["Recovered/after the gap", "a", "b", "old"]
+
+
+def test_recovery_on_full_node_loses_nothing_and_finishes_with_another_node(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster(capacity_gb=0.01, drive_overcommit=1000, cluster_write_quorum=1)
+    snapshot = take_snapshot()
+    film = content(9 * MIB)
+    alice.upload("film", film, folder=alice.mkdir("films"))
+    cluster.run_round("change log")
+    alice.mkdir("later")
+    cluster.run_round("change log")
+    boot_from(cluster, snapshot)
+    reopen_server(cluster)
+
+    assert "enough space" in admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
+    cluster.start_node("node2")
+    admin(cluster, "recover-files", "--yes")
+    files = read_drive(cluster.login(alice.email))
+    assert sorted(files) == ["Recovered/films/film", "old"]
+    assert files["Recovered/films/film"] == film

@@ -48,11 +48,11 @@ def launch_cluster(make_cluster, request):
     """
     with ExitStack() as stack:
 
-        def start_cluster(engine="sqlite", nodes=1, **settings):
+        def start_cluster(engine="sqlite", nodes=1, capacity_gb=500, **settings):
             is_postgres = engine == "postgres"
             postgres = request.getfixturevalue("postgres") if is_postgres else None
             database = request.getfixturevalue("postgres_database") if is_postgres else None
-            cluster = make_cluster(nodes=nodes, capacity_gb=500, database=database, **SETTINGS, **settings)
+            cluster = make_cluster(nodes=nodes, capacity_gb=capacity_gb, database=database, **SETTINGS, **settings)
             alice = cluster.enroll("alice@example.org")
             cluster.run_round("backups")
             upload_and_log(alice, "old")

@@ -108,7 +108,8 @@ class FileRecovery:
             return
         try:
             async with aclosing(self._read(source, file)) as pieces:
-                # Read first, so that a file whose nodes are offline leaves no empty folders behind.
+                # Do these first, so that full or offline nodes leave no empty folders behind.
+                await self._uploads.check_space(file.entry.size_bytes)
                 unsent = [await anext(pieces)]
 
                 async def read() -> memoryview:

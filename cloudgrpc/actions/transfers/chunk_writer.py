@@ -101,6 +101,14 @@ class ChunkWriter:
             placement = None
             await asyncio.sleep(RETRY_S)
 
+    async def check_space(self, length: int) -> None:
+        """Fail early if `store` would have nowhere to put a chunk. Raises: NodesTooFew, PoolFull."""
+        try:
+            await self._nodes.place(length)
+        except PoolFull:
+            if not await self._reclaiming.free_space():
+                raise
+
     async def place_together(self, length: int) -> ChunkPlacement | None:
         """Choose one set of nodes for several small chunks, to save requests.
 

@@ -21,7 +21,7 @@ from cloudgrpc.actions.transfers.budget import deprioritise_if_large
 from cloudgrpc.actions.transfers.upload_receiver import ChunkRange, UploadReceiver
 from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.transfers.checksums import for_upload
-from cloudgrpc.core.transfers.chunking import chunk_count
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import UploadEnded, UploadSizeWrong
 from cloudgrpc.meta.transfers import revoked_uploads, upload_commit, upload_start, uploads
@@ -96,6 +96,10 @@ class Uploads:
             if isinstance(error, UploadEnded):
                 await self._parts.db.read(revoked_uploads.raise_if_access_lost, request)
             raise
+
+    async def check_space(self, size_bytes: int) -> None:
+        """Check that the nodes can take a file's first chunk. Raises: NodesTooFew, PoolFull."""
+        await self._parts.storing.check_space(min(size_bytes, CHUNK_BYTES))
 
     def _begin_lock(self, request: UploadRequest) -> asyncio.Lock:
         if not request.request_id:
