@@ -47,7 +47,7 @@ class DriveReplaced(NotNow):
     words = "Another server has taken over from this one, so this server will stay read-only."
     hint = (
         "If the other server is in use, shut this one down. If that recovery was only a test, shut the other server "
-        "down and run: cloudgrpc move --cancel --force. Then bring back any files that were saved on it with: "
+        "down and run: cloudgrpc admin move --cancel --force. Then bring back any files that were saved on it with: "
         "cloudgrpc admin recover-files"
     )
     shown_in = Shown.CONSOLE

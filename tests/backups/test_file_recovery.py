@@ -157,7 +157,9 @@ def test_real_server_continues_after_practice_recovery_with_one_disk(launch_clus
     cluster.start_node("node1")
     wait_for_warning(cluster, "replaced")
 
-    assert "only a test" in admin(cluster, "reconcile", exit_code=Exit.NOT_NOW)
+    advice = admin(cluster, "reconcile", exit_code=Exit.NOT_NOW)
+    assert "only a test" in advice
+    assert "cloudgrpc admin move --cancel --force" in advice, "cloudgrpc move only works after setup"
     assert export(cluster, tmp_path / "early", "--from", cluster.data, exit_code=Exit.FAILED)["other_timelines"]
     admin(cluster, "move", "--cancel", "--force", "--yes")
     admin(cluster, "recover-files", "--yes")

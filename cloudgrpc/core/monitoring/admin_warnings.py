@@ -168,7 +168,8 @@ class ServerMoveInProgress(AdminWarning):
     code = "moving"
     words = "This server is read-only because the cluster is moving to another server."
     hint = (
-        "Once the new server is accepting changes, shut this one down. To cancel the move, run: cloudgrpc move --cancel"
+        "Once the new server is accepting changes, shut this one down. To cancel the move, run: "
+        "cloudgrpc admin move --cancel"
     )
 
 
