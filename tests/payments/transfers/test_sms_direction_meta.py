@@ -115,6 +115,16 @@ def test_note_before_amount_cannot_raise_amount(database, amount, note):
     assert outcomes(shop, B)[0] not in {"completed", "matched"}
 
 
+@pytest.mark.parametrize("note", ["1", "mois 1", "code 1234", "677 123 456"])
+def test_note_that_runs_into_amount_is_listed_with_real_amount(database, note):
+    layout = NOTE_BEFORE.replace(" - ", " ")
+    shop = open_franc_shop(database, layout)
+    shop.forward(shop.mpesa.receive_in(layout, A, PRICE, note=note))
+    shop.forward(shop.mpesa.receive_in(layout, B, PRICE, note=""))
+    assert shop.unused()[A].amount == PRICE
+    assert outcomes(shop, A, B) == ["unverified", "completed"]
+
+
 def test_guess_limit_counts_balances_instead_of_messages(shop):
     for number in range(5):
         shop.forward(f"UZZ000000{number} Ksh110 Ksh120 Ksh130 fee Ksh3 Bal Ksh{9000 + 100 * number}")

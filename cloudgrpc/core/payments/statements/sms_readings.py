@@ -129,6 +129,7 @@ class _UnknownSms:
 
     def __init__(self, entry: Entry, tokens: list[SmsToken], currency: str, own_numbers: Sequence[str]) -> None:
         self._entry = entry
+        self._currency = currency
         self._tokens = tokens
         self._phone = sms_tokens.find_phone(tokens, own_numbers)
         self._name = sms_tokens.find_name(tokens, self._phone)
@@ -282,7 +283,17 @@ class _UnknownSms:
             )
             for balance in balances[:MAX_BALANCES]
         ]
+        if endings := self._list_endings(amount):
+            readings = [replace(item, amount=option, layout="") for item in readings for option in (value, *endings)]
         return readings or [SmsReading(value, currency, balance=None)]
+
+    def _list_endings(self, amount: int) -> list[Decimal]:
+        """Return what the amount is if its first digits belong to the payer's note, as in "Ref:month 1 500F"."""
+        if not self._is_in_note(amount) or amount in self._list_labelled(_AMOUNT_WORDS):
+            return []
+        groups = self._tokens[amount].text.split()
+        endings = ["".join(groups[start:]) for start in range(1, len(groups)) if not groups[start].startswith("0")]
+        return [value for ending in endings if (value := amounts.parse_sms(ending, self._currency))]
 
     def _is_to_own_number(self) -> bool:
         is_payee = any(self._tokens[position - 1].word not in _BEFORE_PAYER for position in self._own)
