@@ -8,6 +8,7 @@ from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.revocations import RevocationKind
+from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota, sessions
 from cloudgrpc.meta.accounts.accounts import use_proof
@@ -103,6 +104,7 @@ def erase(account: Account, **cause: Any) -> None:
     for table in (Mailbox, OidcLink, OperatorLink, Passkey, Plan, Countdown, ListedNotice):
         table.delete().where(table.account == account_id).execute()
     Payment.update(sealed_phone="", payer="").where(Payment.account_id == account_id).execute()
+    Payment.update(phone="").where(Payment.account_id == account_id, Payment.mode == TRANSFER).execute()
     # Do the reversals first, because they're looked up by the transactions' payers.
     reversals.erase_payers(account_id)
     transactions.erase_payers(account_id)

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import time
+from dataclasses import replace
 
 import pytest
 
+from cloudgrpc.meta.accounts import closed_accounts
+from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.payments import claims, payments
 from cloudgrpc.meta.payments.incoming import transactions
 from cloudgrpc.meta.payments.matching import alarms, auto_confirm
 from support.clients.seller_phone import JANE
 from support.metadata.meta_database import visitor
+from support.metadata.purchases import MONTH, order_transfer
 from support.metadata.seller import PRICE, SellerHarness
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
@@ -42,7 +46,7 @@ def test_number_confirms_order_and_its_renewal_without_id(shop, alice):
 def test_doubtful_match_is_only_suggested(shop, bob, doubt):
     shop.configure(is_storage_only=doubt != "shared wallet", max_overpayment=60)
     shop.mpesa.balance += doubt == "balance"
-    payer = {"masked": "JANE 2547*****111", "other phone": JOHN}.get(doubt, JANE)
+    payer = {"masked": "JANE 2547****5111", "other phone": JOHN}.get(doubt, JANE)
     if doubt == "paid first":
         shop.forward(shop.mpesa.receive(A, PRICE))
     other_id = shop.order(bob, NUMBER) if doubt in {"two orders", "used"} else ""
@@ -108,3 +112,49 @@ def test_later_claim_by_someone_else_raises_one_alarm(shop, alice, bob):
     shop.database.run(alarms.dismiss, payment_id, visitor(), "boss")
     shop.database.run(alarms.dispute, bob, shop.order(bob), [A])
     assert (shop.alarms(), len(shop.database.read(transactions.list_unchecked))) == ({}, 2)
+
+
+def test_erasure_removes_number_so_that_new_account_can_use_it(shop, alice):
+    erased_id = shop.order(alice, NUMBER)
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    shop.database.run(lambda: closed_accounts.erase(Account.get_by_id(alice.account_id)))
+    erased = shop.database.read(payments.get_payment, erased_id)
+    assert (erased.payer, erased.phone) == ("", "")
+    payment_id = shop.order(payer=NUMBER)
+    shop.forward(shop.mpesa.receive(B, PRICE))
+    assert shop.outcome(payment_id) == "completed"
+
+
+def test_number_does_not_choose_between_orders_of_one_customer(shop, alice):
+    other_tier = replace(MONTH, tier_id="other", currency=shop.currency)
+    payment_ids = [shop.order(alice, NUMBER), order_transfer(shop.database, alice, other_tier, NUMBER)]
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    assert list(map(shop.outcome, payment_ids)) == ["pending", "pending"]
+
+
+def test_number_does_not_confirm_delayed_sms_of_earlier_payment(shop):
+    payment_id = shop.order(payer=NUMBER)
+    shop.mpesa.now_s = lambda: time.time() - 3600
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    assert shop.outcome(payment_id) == "pending"
+
+
+@pytest.mark.parametrize("doubt", ["rejected", "other transaction"])
+def test_number_does_not_confirm_claim_that_needs_review(shop, alice, doubt):
+    payment_id = shop.claim(B, alice, payment_id=shop.order(alice, NUMBER))
+    if doubt == "rejected":
+        shop.database.run(claims.reject, payment_id, "", 0, visitor(), "boss")
+        shop.claim(B, alice, payment_id=payment_id)
+    else:
+        shop.forward(shop.mpesa.receive(B, 70, JOHN))
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    assert payment_id in shop.open_claims()
+
+
+def test_claim_with_id_from_payers_network_blocks_match_by_number(shop):
+    impostor = shop.order(payer=NUMBER)
+    shop.claim(B)
+    when = time.strftime("%d/%m/%y %I:%M %p", time.gmtime())
+    balance = shop.mpesa.balance + PRICE
+    shop.forward(f"TID:{A}. Received Ksh {PRICE} from JANE {NUMBER} on {when}. Bal:Ksh {balance} Sender TID:{B}.")
+    assert shop.outcome(impostor) == "pending"
