@@ -10,7 +10,7 @@ from support.clients.admin_cli import admin, admin_json
 from support.clients.seller_phone import NAIROBI, FakeMpesaAccount, forward
 from support.program import ROOT, free_port
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 RELEASE_0_7_0 = "030f443"
 MONTH = {"tier_id": "month", "name": "Month", "storage_mb": 10, "price_xaf": 1500, "days": 30}
