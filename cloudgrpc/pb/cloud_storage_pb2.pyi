@@ -10190,6 +10190,7 @@ class InitiatePaymentRequest(_message.Message):
     IS_GIFT_FIELD_NUMBER: _builtins.int
     CURRENCY_FIELD_NUMBER: _builtins.int
     EXPECTED_AMOUNT_FIELD_NUMBER: _builtins.int
+    CHECK_PHONE_NUMBER_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     tier_id: _builtins.str
     provider: _builtins.str
@@ -10210,6 +10211,8 @@ class InitiatePaymentRequest(_message.Message):
     """the currency the customer saw the price in; any other currency is rejected; "" means XAF"""
     expected_amount: _builtins.int
     """replaces expected_amount_xaf"""
+    check_phone_number: _builtins.bool
+    """for a transfer: reject an invalid phone_number instead of ignoring it"""
     def __init__(
         self,
         *,
@@ -10224,10 +10227,11 @@ class InitiatePaymentRequest(_message.Message):
         is_gift: _builtins.bool = ...,
         currency: _builtins.str = ...,
         expected_amount: _builtins.int = ...,
+        check_phone_number: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["currency", b"currency", "expected_amount", b"expected_amount", "expected_amount_xaf", b"expected_amount_xaf", "is_gift", b"is_gift", "phone_number", b"phone_number", "place_id", b"place_id", "provider", b"provider", "quantity", b"quantity", "request_id", b"request_id", "session_token", b"session_token", "tier_id", b"tier_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["check_phone_number", b"check_phone_number", "currency", b"currency", "expected_amount", b"expected_amount", "expected_amount_xaf", b"expected_amount_xaf", "is_gift", b"is_gift", "phone_number", b"phone_number", "place_id", b"place_id", "provider", b"provider", "quantity", b"quantity", "request_id", b"request_id", "session_token", b"session_token", "tier_id", b"tier_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

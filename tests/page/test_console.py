@@ -390,6 +390,7 @@ def test_seller_dialogs_read_local_prices_show_errors_and_question_short_numbers
     expect(tab.field("Price (XAF)").last).to_have_value("2.000")
     tab.press("Save")
     expect(tab.page.locator("dialog .error")).to_be_in_viewport(ratio=1)
+    tab.sees("A name or description contains an invisible character, such as a tab. Type it again.")
     tab.field("Name").last.fill("Élève 10")
     tab.answer("Save")
     assert {tier["tier_id"]: tier["price"] for tier in admin_json(shop, "price")} == before | {"eleve-10": 2000}

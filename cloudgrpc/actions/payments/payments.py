@@ -164,6 +164,7 @@ class CustomerPayments:
         quantity: int = 1,
         currency: str = "",
         place_id: str = "",
+        check_phone: bool = False,
         is_gift: bool = False,
     ) -> tuple[Payment, bool]:
         """Start a payment. Return it, and whether an earlier request with this `request_id` started it.
@@ -188,7 +189,7 @@ class CustomerPayments:
         offer = accepted or replace(await self.get_offer(tier_id, quantity, mode), is_gift=is_gift)
         # An admin may have changed the currency since the first check.
         check_client_currency(currency, offer.currency)
-        choice = PaymentChoice(caller.account_id, provider, phone, place_id, settings.country)
+        choice = PaymentChoice(caller.account_id, provider, phone, place_id, settings.country, check_phone)
         terms = await chosen.terms(choice)
         if agreed_xaf not in (0, offer.amount_xaf):
             raise PriceChanged(now=f"{offer.amount_xaf:,}", expected=f"{agreed_xaf:,}", currency=offer.currency)

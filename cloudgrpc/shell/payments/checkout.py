@@ -184,7 +184,10 @@ class Checkout:
         request.place_id = number.place_id
         # A transfer always costs the full price, even if Campay is only charging a test amount.
         request.expected_amount_xaf = tier.price_xaf
-        return self._initiate(request)
+        response = self._initiate(request)
+        if request.phone_number and not response.payment.payer:
+            self._user.tell("That phone number couldn't be used for this order, so submit the transaction ID.")
+        return response
 
     def _get_payer_number(self, offer: pb.GetStorageTiersResponse, options: PurchaseOptions) -> str:
         """Return the number that a transfer will come from, or ""."""

@@ -6,7 +6,6 @@ They cover an SMS forwarder, a payer without a transaction ID, a password-protec
 import json
 from datetime import datetime, timedelta
 
-import grpc
 import pytest
 from playwright.sync_api import expect
 
@@ -190,11 +189,15 @@ def test_customers_pay_without_id_and_seller_handles_overpayment_withdrawal_and_
     tab.sees("There are no transfers to confirm.")
     assert jane.payment(renewal_id).status == "completed"
 
-    with pytest.raises(grpc.RpcError, match="already been used"):
-        claim(cluster, "john@example.org", "ULTABCQZXC")
+    john = visit(cluster.enroll("john@example.org"), "/buy/month", "phone", "fr")
+    john.press("Pay with {name}", name="My number")
+    john.field("Transaction ID or confirmation SMS").fill("ULTABCQZXC")
+    john.press("I've paid")
+    john.sees("If you made this payment and didn't get your storage, don't pay again. Contact the admin.")
     tab.page.reload()
     expect(tab.page.get_by_text("john@example.org has since claimed")).to_be_visible()
     tab.press("Take back storage")
+    tab.sees("john@example.org won't get the storage automatically. Send them a voucher.")
     tab.field("Reason (shown to the user)").fill("John made this payment")
     tab.press("Take back storage")
     expect(tab.page.get_by_text("Confirmed, but claimed by someone else")).to_have_count(0)

@@ -31,6 +31,8 @@ class PaymentChoice:
     phone: str = ""
     place_id: str = ""
     country: str = DEFAULT_COUNTRY
+    # Whether a transfer rejects an invalid number. Clients written for 0.7.0 may send anything, because it was unused.
+    check_phone: bool = False
 
 
 @dataclass(frozen=True)

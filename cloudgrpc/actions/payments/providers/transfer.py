@@ -12,7 +12,7 @@ from cloudgrpc.actions.payments.providers.base import Terms
 from cloudgrpc.core.encryption.sealing import encrypt_text
 from cloudgrpc.core.payments import phone
 from cloudgrpc.core.payments.offers import TRANSFER
-from cloudgrpc.errors import PlaceUnknown
+from cloudgrpc.errors import PhoneWrong, PlaceUnknown
 from cloudgrpc.meta.payments import payment_numbers
 
 if TYPE_CHECKING:
@@ -38,9 +38,12 @@ class TransferProvider:
         place = next((place for place in places if place.place_id == choice.place_id), None)
         if place is None:
             raise PlaceUnknown
-        if not choice.phone.strip():
+        try:
+            number = phone.normalise(choice.phone, choice.country)
+        except PhoneWrong:
+            if choice.check_phone and choice.phone.strip():
+                raise
             return Terms(place=place)
-        number = phone.normalise(choice.phone, choice.country)
         return Terms(phone.mask(number), encrypt_text(self._key, choice.account_id, number), place, payer=number)
 
     async def start(self, payment: Payment, choice: PaymentChoice) -> None:

@@ -85,6 +85,7 @@ class PaymentService:
             agreed_xaf=request.expected_amount or request.expected_amount_xaf,
             currency=request.currency,
             place_id=request.place_id,
+            check_phone=request.check_phone_number,
             is_gift=request.is_gift,
             quantity=request.quantity or 1,
         )

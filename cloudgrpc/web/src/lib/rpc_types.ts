@@ -1734,6 +1734,7 @@ export interface InitiatePaymentRequest {
   isGift?: boolean;
   currency?: string;
   expectedAmount?: number;
+  checkPhoneNumber?: boolean;
 }
 
 export interface InitiatePaymentResponse {

@@ -9,6 +9,10 @@ import { num } from "./api.ts";
 /** Describe an error. If it has no translation, the server's English message is more useful than a code. */
 export function errorText(error: unknown): string {
   if (!(error instanceof ApiError) || error.isOffline) return t("The gateway didn't respond.");
+  // The Prices dialog submits one list, so the gateway's name for the field means nothing to the admin.
+  if (error.facts.field === "tiers" && error.facts.reason_coded) {
+    return t("A name or description contains an invisible character, such as a tab. Type it again.");
+  }
   // Translations omit a reason that has no code, unless `reason_coded` is set.
   const facts = error.facts.reason ? { reason_coded: "none", ...error.facts } : error.facts;
   return knownErrorText(new ApiError(error.code, error.message, facts)) || error.message || driveErrorText(error);

@@ -31,6 +31,7 @@ export function PaymentNumbers(
       const { paymentId } = await callOnce("PaymentService/InitiatePayment", {
         ...request,
         phoneNumber,
+        checkPhoneNumber: true,
         provider: "transfer",
         isGift: isBuyingGift(),
       });

@@ -210,6 +210,12 @@ function ClaimForm({ payment, look, button }: Props & { button: string }): JSX.E
       {isNumberWrong
         ? <p id="claim-error" class="error" role="alert">{t("Enter the full mobile number you paid from.")}</p>
         : <FieldError id="claim-error" error={work.error} />}
+      {isError(work.error, "transaction_used") && (
+        <>
+          <p>{t("If you made this payment and didn't get your storage, don't pay again. Contact the admin.")}</p>
+          {payment.status === "pending" && <Contact />}
+        </>
+      )}
       <button type="submit" class="button main wide" aria-disabled={work.isBusy}>
         {hasNoId ? t("I've paid") : button}
       </button>

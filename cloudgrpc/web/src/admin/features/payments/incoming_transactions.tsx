@@ -46,12 +46,13 @@ export function MissingMoneyAlerts({ alarms }: ListTransactionsResponse): JSX.El
   );
 }
 
-function askToTakeBack({ paymentId, transactionId, email }: IncomingTransaction): void {
+function askToTakeBack({ paymentId, transactionId, email, disputedBy }: IncomingTransaction): void {
   confirmAction({
     title: t("Take back storage"),
     lines: [
       `${transactionId} · ${email}`,
       t("The payment will be recorded as refunded. No money will be transferred."),
+      disputedBy && t("{email} won't get the storage automatically. Send them a voucher.", { email: disputedBy }),
     ],
     fields: <ReasonField required />,
     button: t("Take back storage"),

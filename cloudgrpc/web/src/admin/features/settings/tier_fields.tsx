@@ -9,6 +9,9 @@ import { Field } from "../../ui/fields.tsx";
 import { AmountField } from "../payments/index.ts";
 import { withTierIds } from "./tier_ids.ts";
 
+/** The gateway's limit. */
+const MAX_TIERS = 50;
+
 export function TierFields({ first, currency }: { first: TierSetting[]; currency: string | undefined }): JSX.Element {
   // An amount field keeps its own text, so a row's key must survive the removal of an earlier row.
   const [rows, setRows] = useState(first.map((tier, key) => ({ key, tier })));
@@ -31,7 +34,12 @@ export function TierFields({ first, currency }: { first: TierSetting[]; currency
       <p class="hint">
         {t("Customers see 30 days as a month and 365 days as a year. Existing purchases won't change.")}
       </p>
-      <ActionButton name={t("Add")} run={() => setRows([...rows, { key: nextKey.current++, tier: {} }])} />
+      {rows.length < MAX_TIERS && (
+        <ActionButton
+          name={t("Add")}
+          run={() => setRows([...rows, { key: nextKey.current++, tier: {} }])}
+        />
+      )}
     </>
   );
 }
