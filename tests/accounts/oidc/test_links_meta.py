@@ -211,8 +211,8 @@ def test_owner_revokes_all_of_impostors_access_in_one_step(database):
     assert database.rows("SELECT session_id FROM session") == [(owner.session_id,)]
     for table in ("oidc_link", "access_key", "passkey"):
         assert not database.rows(f"SELECT 1 FROM {table}")
-    # These are kinds that 0.7.0 can replay.
-    assert sorted(database.rows("SELECT kind FROM revocation")) == [("access_key",), ("passkey",), ("passkey",)]
+    # These are kinds that 0.7.0 can replay. "passkey" also covers the link and the other session.
+    assert sorted(database.rows("SELECT kind FROM revocation")) == [("access_key",)] + [("passkey",)] * 3
 
 
 def test_unverified_address_cannot_sign_up_or_reveal_an_account_on_server_without_email(database, alice):
