@@ -115,7 +115,7 @@ def test_note_before_amount_cannot_raise_amount(database, amount, note):
     assert outcomes(shop, B)[0] not in {"completed", "matched"}
 
 
-@pytest.mark.parametrize("note", ["1", "mois 1", "677 123 456"])
+@pytest.mark.parametrize("note", ["1", "mois 1", "code 1234", "677 123 456"])
 def test_note_that_runs_into_amount_is_listed_with_real_amount(database, note):
     layout = NOTE_BEFORE.replace(" - ", " ")
     shop = open_franc_shop(database, layout)

@@ -51,10 +51,12 @@ _CODE = (
     r"(?:t_[a-z0-9]{8,30}|(?=[a-z]{0,7}\d)[a-z0-9]{6,8}\.\d{4}\.[a-z0-9]{5,12}|"
     r"(?=[a-z*]{0,20}\d)[a-z0-9*]{8,40}(?:-(?=[a-z]{0,11}\d)[a-z0-9]{4,12}){0,4})"
 )
+# A space after four or more digits isn't a thousands separator, so "code 1234 500F" has two numbers.
+_NUMBER = rf"\d{{4,7}}(?= \d)|{amounts.DIGITS}"
 _TOKEN = re.compile(
     rf"(?P<time>{DATETIME}|(?<!\d)\d\d?[:h]\d\d(?::\d\d)?(?: ?[ap]m)?)"
     r"|(?P<ignored>[*#]\d[\d*#]{0,20}#|\d{1,4} ?(?:%|[mg][ob]s?\b))"
-    rf"|(?P<code>{_CODE})|(?P<number>{amounts.DIGITS})|(?P<word>[^\W\d_]+(?:['-][^\W\d_]+)*|[$€£₦₵])",
+    rf"|(?P<code>{_CODE})|(?P<number>{_NUMBER})|(?P<word>[^\W\d_]+(?:['-][^\W\d_]+)*|[$€£₦₵])",
     re.IGNORECASE,
 )
 
