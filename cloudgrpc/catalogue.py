@@ -20,6 +20,8 @@ from collections.abc import Callable, Mapping
 from enum import Flag, auto
 from typing import Any, ClassVar, Literal, Self, dataclass_transform
 
+from cloudgrpc.deployment import Installation
+from cloudgrpc.languages import placeholders
 from cloudgrpc.languages.placeholders import OPTIONAL_PART, PLACEHOLDER, is_condition
 
 Gravity = Literal["good", "info", "warning", "critical"]
@@ -49,6 +51,8 @@ class Entry:
         [{name:if}text]      text that appears only if the fact isn't empty
         [{name:unless}text]  text that appears only if the fact is empty
         [{name:=read}text]   text that appears only if the fact is "read"
+        {cloudgrpc:admin node drain $name}   the command to type on this installation, with the fact quoted
+        {remedy:read_log}    this installation's advice from `remedies.py`
 
     Each template is also a translatable message. `Locale.say` renders an entry in the user's language.
     """
@@ -104,7 +108,13 @@ class Entry:
         """The template for the hint. Subclasses can override this to choose one based on the facts."""
         return self.hint
 
-    def fill(self, words: str, formats: Mapping[str, Callable[[Any], str]] | None = None) -> str:
+    def fill(
+        self,
+        words: str,
+        formats: Mapping[str, Callable[[Any], str]] | None = None,
+        *,
+        installation: Installation | None = None,
+    ) -> str:
         """Render a template with this entry's facts. A missing fact appears as its name in upper case.
 
         In `formats`, the function under the key "" is used for placeholders that don't specify a format.
@@ -113,11 +123,15 @@ class Entry:
 
         def keep_or_drop(optional_part: re.Match[str]) -> str:
             text = optional_part[1]
-            appears = all(self._is_condition_met(name, format_name) for name, format_name in PLACEHOLDER.findall(text))
+            appears = all(
+                self._is_condition_met(name, format_name) for name, format_name in placeholders.find_facts(text)
+            )
             return text if appears else ""
 
         def write_fact(placeholder: re.Match[str]) -> str:
             name, format_name = placeholder.groups("")
+            if name == placeholders.COMMAND:
+                return placeholders.fill_command(format_name, self.facts, installation)
             if is_condition(format_name):
                 return ""
             if not hasattr(self, name):
@@ -128,7 +142,7 @@ class Entry:
             return format(fact, format_name)
 
         # Substitute the facts last, so that brackets and braces in a fact are never treated as template syntax.
-        template = OPTIONAL_PART.sub(keep_or_drop, words)
+        template = OPTIONAL_PART.sub(keep_or_drop, placeholders.include_remedies(words))
         return PLACEHOLDER.sub(write_fact, template)
 
     def coded(self) -> dict[str, str]:

@@ -1,13 +1,19 @@
-"""Find out whether this process runs in the container image, or belongs to a server that `cloudgrpc serve` runs.
+"""Find out how the server was installed, and write the commands that its admin has to type.
 
-Both are recorded in environment variables, so that child processes inherit them.
+The container and the data folder of `serve` are recorded in environment variables, so that child processes inherit
+them.
 """
 
 from __future__ import annotations
 
 import os
 import re
+import shlex
+import shutil
+import sys
+from enum import StrEnum
 from pathlib import Path
+from typing import NamedTuple
 
 # Set by the image.
 CONTAINER_VARIABLE = "CLOUDGRPC_CONTAINER"
@@ -21,11 +27,91 @@ STATE_FILE = "serve.json"
 # Set for admin commands that keep running as root instead of switching to the service user.
 STAYS_ROOT_VARIABLE = "_CLOUDGRPC_STAYS_ROOT"
 
+# The folder in which `setup` records what it has installed.
+SETUP_RECORDS = Path("/etc/cloudgrpc/setup")
+
+# The roles that manage the systemd services. They always need root.
+SETUP_ROLES = ("setup", "upgrade", "uninstall", "move")
+# The roles that work on an existing server. Others, such as `node` and `shell`, are typed the same way everywhere.
+SERVER_ROLES = ("admin", "certs", "config", "doctor", "export", "secrets", "serve")
+
+_PROGRAM_VARIABLE = "_CLOUDGRPC_PROGRAM"
 _FOLDER_VARIABLE = "_CLOUDGRPC_SERVED_FOLDER"
 _DEFAULT_FOLDER = "cloudgrpc-data"
 
 # The start of a suggested command, in English or French. `gateway` and `node` are left out: they mustn't run as root.
 _SUGGESTED_COMMAND = r"(^|: +|\b(?:[Rr]un|avec|par) )(?=cloudgrpc (?:admin|certs|secrets|doctor|move)\b)"
+
+
+class InstallationKind(StrEnum):
+    # Installed by `setup`.
+    SYSTEMD = "systemd"
+    SERVE = "serve"
+    CONTAINER = "container"
+    BY_HAND = "by_hand"
+
+
+class Installation(NamedTuple):
+    """How a server was installed. `program` is typed before a command's role, and `flags` after it."""
+
+    kind: InstallationKind
+    program: str = "cloudgrpc"
+    flags: tuple[str, ...] = ()
+
+    def format_command(self, words: str, *values: object) -> str:
+        """Return the line to type. `words` start with the role and are used as they are. `values` are quoted."""
+        role, _, arguments = words.partition(" ")
+        if role in SERVER_ROLES:
+            # `config` only prints the sample settings, so it takes no data folder.
+            flags = () if role == "config" else self.flags
+            prefix = f"{self.program} {shlex.join([role, *flags])}"
+        else:
+            prefix = f"sudo cloudgrpc {role}" if role in SETUP_ROLES else f"cloudgrpc {role}"
+        return " ".join(filter(None, [prefix, arguments, shlex.join(map(str, values))]))
+
+
+BY_HAND = Installation(InstallationKind.BY_HAND)
+
+
+def detect_installation() -> Installation:
+    """Return the installation that this process belongs to."""
+    folder = served_folder()
+    if is_container():
+        if "KUBERNETES_SERVICE_HOST" in os.environ:
+            # Compose's commands don't work here, and we don't know how the admin reaches the pod.
+            return Installation(InstallationKind.SERVE)
+        service = "cloudgrpc" if folder else "gateway"
+        return Installation(InstallationKind.CONTAINER, f"docker compose exec {service} cloudgrpc")
+    if folder:
+        program = os.environ.get(_PROGRAM_VARIABLE, "cloudgrpc")
+        return Installation(InstallationKind.SERVE, program, ("--data-dir", str(folder)))
+    used_sudo = "SWITCHED_TO" in os.environ or STAYS_ROOT_VARIABLE in os.environ
+    is_setup_role = any(role in SETUP_ROLES for role in sys.argv[1:2])
+    if used_sudo or is_setup_role or os.access(SETUP_RECORDS, os.F_OK):
+        return Installation(InstallationKind.SYSTEMD, "sudo cloudgrpc")
+    return BY_HAND
+
+
+def format_command(words: str, *values: object) -> str:
+    """Return the line to type on this installation. Call this at the point of use, never at import time."""
+    return detect_installation().format_command(words, *values)
+
+
+def launch_command(*, is_for_any_folder: bool = False) -> str:
+    """Return the command that the user ran to start this program, for use in printed instructions."""
+    started_as = Path(sys.argv[0])
+    path = str(started_as.absolute()) if is_for_any_folder else sys.argv[0]
+    if getattr(sys, "frozen", False) or started_as.name == "cloudgrpc":
+        is_on_path = sys.argv[0] in {started_as.name, shutil.which(started_as.name)}
+        return shlex.quote(started_as.name if is_on_path else path)
+    if started_as.name == "cloudgrpc.py":
+        return f"python3 {shlex.quote(path)}"
+    script = Path(__file__).parents[1] / "scripts" / "run.py"
+    if not script.is_file():
+        return f"{shlex.quote(sys.executable)} -m cloudgrpc"
+    if not is_for_any_folder and script.is_relative_to(Path.cwd()):
+        script = script.relative_to(Path.cwd())
+    return f"python3 {shlex.quote(str(script))}"
 
 
 def is_container() -> bool:
@@ -49,6 +135,8 @@ def select_served_folder(data_dir: str | None, *, may_be_new: bool) -> None:
     folder = os.path.expanduser(data_dir or os.environ.get("CLOUDGRPC_DATA_FOLDER") or default)  # noqa: PTH111 - never raises
     if may_be_new or os.path.exists(Path(folder, STATE_FILE)):  # noqa: PTH110 - never raises
         os.environ[_FOLDER_VARIABLE] = os.path.realpath(folder)
+        # The gateway writes commands too, but isn't started the way the admin starts the program.
+        os.environ.setdefault(_PROGRAM_VARIABLE, launch_command(is_for_any_folder=True))
 
 
 def without_sudo(text: str) -> str:

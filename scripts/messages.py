@@ -16,6 +16,7 @@ from jinja2 import nodes
 
 from cloudgrpc import languages
 from cloudgrpc.catalogue import Entry, Shown
+from cloudgrpc.remedies import REMEDIES
 from environment import ROOT
 
 if TYPE_CHECKING:
@@ -71,6 +72,9 @@ def extract_from_package() -> Iterator[MessageOccurrence]:
         yield from _extract_from_template(path)
     for entry in _collect_entries(Entry):
         yield from _extract_from_entry(entry)
+    for remedy in REMEDIES.values():
+        for template in filter(None, remedy):
+            yield MessageOccurrence(template, "cloudgrpc/remedies.py", ADMINS)
 
 
 def extract_from_python(code: str, path: Path) -> Iterator[MessageOccurrence]:
@@ -81,7 +85,7 @@ def extract_from_python(code: str, path: Path) -> Iterator[MessageOccurrence]:
     for call in sorted(calls, key=lambda call: (call.lineno, call.col_offset)):
         name = getattr(call.func, "id", "") or getattr(call.func, "attr", "")
         texts = [_literal(argument) for argument in call.args[: KEYWORDS.get(name, 0)]]
-        if not texts or not all(texts):
+        if not texts or not all(map(_has_text, texts)):
             continue
         keywords = {keyword.arg: _literal(keyword.value) for keyword in call.keywords}
         line_above = lines[call.lineno - 2]

@@ -4,10 +4,21 @@ Translations come from outside the code, so they never go through `str.format`, 
 """
 
 import re
-from collections.abc import Mapping
+import shlex
+from collections.abc import Callable, Mapping
+
+from cloudgrpc.deployment import Installation, detect_installation
+from cloudgrpc.remedies import REMEDIES
 
 # A placeholder is `{name}` or `{name:format}`. The two groups are the name and the format.
 PLACEHOLDER = re.compile(r"\{(\w+)(?::([^{}]+))?\}")
+
+# `{cloudgrpc:admin node drain $node_id}` is a command. It becomes the line to type, with each `$fact` quoted.
+COMMAND = "cloudgrpc"
+COMMAND_FACT = re.compile(r"\$(\w+)")
+
+# `{remedy:NAME}` includes this installation's advice from `remedies.py`.
+REMEDY = re.compile(r"\{remedy:(\w+)\}")
 
 # An optional part is enclosed in square brackets and contains at least one placeholder.
 OPTIONAL_PART = re.compile(r"\[([^\[\]]*\{[^\[\]]*)\]")
@@ -18,7 +29,32 @@ CONTROL_CHARACTER = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029]")
 
 def fill(text: str, facts: Mapping[str, object]) -> str:
     """Fill in the placeholders in a single pass. A placeholder with no value is left unchanged."""
-    return PLACEHOLDER.sub(lambda place: str(facts.get(place[1], place[0])), text)
+
+    def write(place: re.Match[str]) -> str:
+        return fill_command(place[2], facts) if place[1] == COMMAND else str(facts.get(place[1], place[0]))
+
+    return PLACEHOLDER.sub(write, include_remedies(text))
+
+
+def fill_command(words: str, facts: Mapping[str, object], installation: Installation | None = None) -> str:
+    """Return the line to type for a command placeholder. A missing fact appears as its name in upper case."""
+    quoted = COMMAND_FACT.sub(lambda fact: shlex.quote(str(facts.get(fact[1], fact[1].upper()))), words)
+    return (installation or detect_installation()).format_command(quoted)
+
+
+def include_remedies(text: str, translate: Callable[[str], str] = str) -> str:
+    """Replace each remedy placeholder with its template for this installation."""
+    return REMEDY.sub(lambda place: translate(REMEDIES[place[1]].get_text(detect_installation().kind)), text)
+
+
+def find_facts(text: str) -> list[tuple[str, str]]:
+    """Return the name and format of each fact that a template uses, including those in its commands."""
+    facts = []
+    for name, format_name in PLACEHOLDER.findall(REMEDY.sub("", text)):
+        facts += (
+            [(fact, "") for fact in COMMAND_FACT.findall(format_name)] if name == COMMAND else [(name, format_name)]
+        )
+    return facts
 
 
 def is_condition(format_name: str) -> bool:
@@ -30,7 +66,7 @@ def is_condition(format_name: str) -> bool:
 
 
 def find_names(text: str) -> set[str]:
-    return {name for name, _ in PLACEHOLDER.findall(text)}
+    return {name for name, _ in find_facts(text)}
 
 
 def find_problem(translation: str, english: str) -> str:

@@ -135,7 +135,7 @@ def unlink(disk: KnownDisk, data_folder: Path) -> None:
 
 def describe_missing(disk: KnownDisk) -> str:
     return tr(
-        "Warning: the disk at {folder} ({node}) is missing, or isn't the one this server used. Mount it again.\n"
+        "Warning: the disk at {folder} ({node}) is missing, or isn't the one this server used. {remedy:mount_disk}\n"
         "If you've replaced it with a new disk, run:  {command}",
         folder=disk.folder,
         node=disk.node_id,

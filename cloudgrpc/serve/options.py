@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -15,7 +14,6 @@ from cloudgrpc.config.rules import EMAIL_PATTERN
 from cloudgrpc.config.settings import is_this_machine
 from cloudgrpc.config.urls import parse_server_url
 from cloudgrpc.errors import ServeFailed, UsageWrong
-from cloudgrpc.servers.child_process import launch_command
 from cloudgrpc.setup import address, disks
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.language import tr
@@ -89,10 +87,7 @@ def check_persistent(folder: Path) -> None:
 
 def format_command(role: str, *words: object) -> str:
     """Return the command that the admin has to type to run a role against this server."""
-    arguments = [str(word) for word in words]
-    if deployment.is_container():
-        return f"docker compose exec cloudgrpc cloudgrpc {shlex.join([role, *arguments])}"
-    return f"{launch_command()} {shlex.join([role, '--data-dir', str(deployment.served_folder()), *arguments])}"
+    return deployment.format_command(role, *words)
 
 
 def report(message: str) -> None:

@@ -9,22 +9,19 @@ from __future__ import annotations
 
 import contextlib
 import os
-import shlex
 import signal
 import subprocess
-import sys
 import threading
 import time
 from collections import deque
-from pathlib import Path
 from typing import TYPE_CHECKING
 
-import cloudgrpc
 from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.system import executable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
+    from pathlib import Path
 
 # The number of log lines to show when a child fails.
 LOG_TAIL_LINES = 5
@@ -34,24 +31,6 @@ RESTART_BACKOFF = Backoff(first_s=1.0, max_s=30.0)
 
 # The backoff is reset if a child ran for this long before failing.
 BACKOFF_RESET_S = 60.0
-
-CHECKOUT = Path(cloudgrpc.__file__).parents[1]
-
-
-def launch_command() -> str:
-    """Return the command that the user ran to start this program, for use in printed instructions."""
-    script = CHECKOUT / "scripts" / "run.py"
-    started_as = Path(sys.argv[0])
-    if getattr(sys, "frozen", False):
-        return shlex.quote(sys.argv[0])
-    if started_as.name in {"cloudgrpc", "cloudgrpc.py"}:
-        quoted = shlex.quote(sys.argv[0])
-        return f"python3 {quoted}" if started_as.suffix else started_as.name
-    if script.is_file():
-        with contextlib.suppress(ValueError):
-            script = script.relative_to(Path.cwd())
-        return f"python3 {shlex.quote(str(script))}"
-    return "python3 -m cloudgrpc"
 
 
 class ChildProcess:

@@ -24,7 +24,7 @@ HOME = Path("/var/lib/cloudgrpc")
 PROGRAM = Path("/opt/cloudgrpc/bin/cloudgrpc")
 
 # A folder that exists on every machine managed by `setup`.
-RECORDS = Path("/etc/cloudgrpc/setup")
+RECORDS = deployment.SETUP_RECORDS
 
 # A variable in a node service's environment, set to "yes" or "no".
 UPGRADES_VARIABLE = "NODE_UPGRADES"

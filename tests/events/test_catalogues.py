@@ -13,7 +13,7 @@ from cloudgrpc.core.accounts import notifications
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.payments import reasons
 from cloudgrpc.errors import MobileMoneyDown, PaymentRefused
-from cloudgrpc.languages.placeholders import PLACEHOLDER
+from cloudgrpc.languages.placeholders import find_names, include_remedies
 from cloudgrpc.meta.payments.models import Payment
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ pytestmark = pytest.mark.quick
 
 
 def find_placeholders(words: str) -> set[str]:
-    return {name for name, _ in PLACEHOLDER.findall(words)}
+    return find_names(include_remedies(words))
 
 
 @pytest.mark.parametrize(

@@ -78,10 +78,7 @@ class Locale:
 
         `context` distinguishes different meanings of the same English text.
         """
-        if isinstance(english, TranslatableText):
-            context = english.context
-        text = languages.load(self.language).text(english, context)
-        return self._fill_placeholders(text, facts)
+        return self._fill_placeholders(self._translate(english, context), facts)
 
     def trn(self, singular: str, plural: str, n: int, /, *, context: str = "", **facts: object) -> str:
         """Translate a message that has plural forms. `n` selects the form and fills the {n} placeholder."""
@@ -93,7 +90,7 @@ class Locale:
         string.
         """
         if isinstance(what, Phrase):
-            return self._fill_placeholders(self.tr(what.message), what.facts)
+            return self._fill_placeholders(self._translate(what.message), what.facts)
         if isinstance(what, TranslatableText):
             return self.tr(what)
         # An error reported by another process comes with its own message, and its placeholder values may be missing.
@@ -117,11 +114,11 @@ class Locale:
         else:
             template = translations.text(entry.words)
         suffix = "".join(map(translations.text, entry.more))
-        return entry.fill(template + suffix, self._formats(entry))
+        return entry.fill(self._include_remedies(template + suffix), self._formats(entry))
 
     def fill(self, entry: Entry, template: str) -> str:
         """Translate one of an entry's templates and fill it in with the entry's values."""
-        return entry.fill(self.tr(template), self._formats(entry))
+        return entry.fill(self._include_remedies(self._translate(template)), self._formats(entry))
 
     def size(self, size_bytes: int) -> str:
         """Format a size, such as "1.5 GB" or "1,5 Go"."""
@@ -155,8 +152,16 @@ class Locale:
     def _is_english(self) -> bool:
         return self.language in {"", ENGLISH}
 
+    def _translate(self, english: str, context: str = "") -> str:
+        if isinstance(english, TranslatableText):
+            context = english.context
+        return languages.load(self.language).text(english, context)
+
+    def _include_remedies(self, template: str) -> str:
+        return placeholders.include_remedies(template, self._translate)
+
     def _fill_placeholders(self, text: str, facts: dict[str, object]) -> str:
-        return placeholders.fill(text, {name: self.say(fact) for name, fact in facts.items()})
+        return placeholders.fill(self._include_remedies(text), {name: self.say(fact) for name, fact in facts.items()})
 
     def _formats(self, entry: Entry) -> dict[str, Callable[[Any], str]]:
         return {

@@ -203,11 +203,7 @@ class NodeDiskFailed(RootCauseWarning, MachineWarning):
     code = "offline.disk"
     words = "The disk at {folder} ({node_id}) is missing or has failed."
     gravity = "critical"
-    hint = (
-        "[{no_systemd:unless}Mount that disk or a replacement at the same path, then run: sudo cloudgrpc setup]"
-        "[{no_systemd:if}Mount that disk again, or mount a replacement there and run: cloudgrpc serve --replace-disk "
-        "{folder}]"
-    )
+    hint = "{remedy:replace_disk}"
     folder: str
 
 

@@ -22,8 +22,9 @@ from typing import TYPE_CHECKING, NoReturn
 
 from cloudgrpc import __version__
 from cloudgrpc.config import Gateway
+from cloudgrpc.deployment import launch_command
 from cloudgrpc.errors import CallTooSlow, ChildFailed, CloudError, Exit, NodeRemoved
-from cloudgrpc.servers.child_process import ChildProcess, launch_command
+from cloudgrpc.servers.child_process import ChildProcess
 from cloudgrpc.servers.demo.credentials import DemoCertificates
 from cloudgrpc.servers.demo.plan import HOST, build_environment, build_plan
 from cloudgrpc.servers.supervisor import EMAIL_PREFIXES, GATEWAY_READY, POLL_INTERVAL_S, Supervisor
