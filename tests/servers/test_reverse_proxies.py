@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 from contextlib import closing
+from functools import partial
 
 import pytest
 import requests
@@ -14,7 +15,14 @@ from cloudgrpc.doctor import checks_proxy
 from cloudgrpc.errors import GrpcNotForwarded
 from support.clients.file_transfers import new_user
 from support.program import HOST, free_port
-from support.servers.reverse_proxies import MINIMAL_SITES, PROXY_NAMES, get_snippets, proxy_settings, run_proxy
+from support.servers.reverse_proxies import (
+    MINIMAL_SITES,
+    PROXY_MANAGER_SITE,
+    PROXY_NAMES,
+    get_snippets,
+    proxy_settings,
+    run_proxy,
+)
 from support.settings import IDLE
 from support.tls_cluster import TlsCluster
 
@@ -60,6 +68,38 @@ def run_doctor(cluster, proxy, **settings):
     return [(finding.status, finding.to_do) for finding in findings]
 
 
+def send_request(proxy, key, verb, path, **options):
+    return requests.request(verb, proxy.url + path, auth=("", key), verify=proxy.ca, timeout=60, **options)
+
+
+def check_restart(cluster, call):
+    """Check that the Android app would retry a photo that it sent while the gateway was down."""
+    cluster.stop_gateway()
+    try:
+        assert call("GET", "/").status_code == 503
+        assert call("PUT", "/remote.php/webdav/a.jpg", data=b"photo", headers=ANDROID).status_code == 503
+        assert call("HEAD", "/remote.php/webdav/a.jpg", headers=ANDROID).status_code == 503
+        assert call("HEAD", "/remote.php/webdav/Camera/", headers=ANDROID).status_code == 200
+        assert call("HEAD", "/remote.php/webdav/Camera/").status_code == 503
+    finally:
+        cluster.start_gateway()
+    cluster.wait(lambda: call("PUT", "/remote.php/webdav/a.jpg", data=b"photo", headers=ANDROID).ok)
+
+
+def test_nginx_proxy_manager_block_returns_503_during_restart_and_logs_no_requests(plain_cluster):
+    site = PROXY_MANAGER_SITE.replace("CUSTOM_BLOCK", get_snippets("nginx")[1])
+    data = os.urandom(5 << 20)
+    with run_proxy("nginx", plain_cluster, site) as proxy:
+        call = partial(send_request, proxy, new_user(plain_cluster).add_key().key)
+        assert call("PUT", "/dav/a", data=data).status_code == 201
+        assert call("MOVE", "/dav/a", headers={"Destination": f"{proxy.url}/dav/50%25%3B%23"}).status_code == 201
+        assert call("GET", "/dav/50%25%3B%23").content == data
+        assert call("HEAD", "/remote.php/webdav/Camera/", headers=ANDROID).status_code == 404
+        assert run_doctor(plain_cluster, proxy) == [("ok", "")]
+        check_restart(plain_cluster, call)
+    assert [log.read_text() for log in plain_cluster.folder.glob("nginx*/proxy-host_access.log")] == [""]
+
+
 @pytest.mark.parametrize("name", PROXY_NAMES)
 @pytest.mark.parametrize("kind", ["tls_cluster", "plain_cluster"])
 def test_snippet_forwards_webdav_and_grpc_and_returns_503_during_restart(request, kind, name, tmp_path):
@@ -67,10 +107,7 @@ def test_snippet_forwards_webdav_and_grpc_and_returns_503_during_restart(request
     key = new_user(cluster).add_key().key
     data = os.urandom(5 << 20)
     with run_proxy(name, cluster) as proxy:
-
-        def call(verb, path, **options):
-            return requests.request(verb, proxy.url + path, auth=("", key), verify=proxy.ca, timeout=60, **options)
-
+        call = partial(send_request, proxy, key)
         assert call("PUT", "/dav/a", data=data).status_code == 201
         assert call("MOVE", "/dav/a", headers={"Destination": f"{proxy.url}/dav/50%25%3B%23"}).status_code == 201
         assert call("GET", "/dav/50%25%3B%23").content == data
@@ -80,17 +117,7 @@ def test_snippet_forwards_webdav_and_grpc_and_returns_503_during_restart(request
         assert call("GET", "/dav/again").content == data
         assert call("HEAD", "/remote.php/webdav/Camera/", headers=ANDROID).status_code == 404
         assert run_doctor(cluster, proxy) == [("ok", "")]
-
-        cluster.stop_gateway()
-        try:
-            assert call("GET", "/").status_code == 503
-            assert call("PUT", "/remote.php/webdav/a.jpg", data=b"photo", headers=ANDROID).status_code == 503
-            assert call("HEAD", "/remote.php/webdav/a.jpg", headers=ANDROID).status_code == 503
-            assert call("HEAD", "/remote.php/webdav/Camera/", headers=ANDROID).status_code == 200
-            assert call("HEAD", "/remote.php/webdav/Camera/").status_code == 503
-        finally:
-            cluster.start_gateway()
-        cluster.wait(lambda: call("PUT", "/remote.php/webdav/a.jpg", data=b"photo", headers=ANDROID).ok)
+        check_restart(cluster, call)
 
 
 @pytest.mark.parametrize("name", PROXY_NAMES)

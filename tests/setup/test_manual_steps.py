@@ -1,4 +1,4 @@
-"""Run the commands from the manual's "One machine" page on Debian 12 with real systemd, without rebooting."""
+"""Run the commands from the manual's pages for families on Debian 12 with real systemd, without rebooting."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from support.servers.world import ADMIN_EMAIL
 
 pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(5400)]
 
-MANUAL = PAGES["docs/running/one-machine.md"]
+MANUAL = "\n".join(PAGES[f"docs/running/{name}.md"] for name in ("one-machine", "disks", "export"))
 DISK1, DISK2 = "/mnt/disk1", "/mnt/disk2"
 PASSPORT = f"/media/{LOGIN}/My Passport"
 EXPORT_FOLDER = f"{PASSPORT}/drive"
@@ -60,7 +60,8 @@ class ManualSetupFamily(Family):
 
     def recover(self, folders, answers=None):
         """Connect the disks and run the manual's recovery commands, without mounting any lost disk."""
-        *mounting, command = manual_text("setup --recover").splitlines()
+        mounting = manual_text("/dev/sdY").splitlines()
+        command = manual_text("setup --recover")
         for device, folder in zip(("/dev/sdb", "/dev/sdc"), folders, strict=False):
             self.server.connect_disk(device, self.disks[folder])
             self.server.sh(re.sub(r"/dev/sd[XY]", device, next(line for line in mounting if folder in line)))
@@ -112,7 +113,7 @@ def set_up(family):
     assert len(lines) <= MAX_FIRST_LINES
     assert len(re.search(r"(?s)This will.*?\n(.*?)Continue\?", output)[1].splitlines()) <= MAX_PLAN_LINES
     assert len(questions) == 5
-    assert manual_text("setup --recover").splitlines()[-1] in output, "the sheet names the program on the disk"
+    assert manual_text("setup --recover") in output, "the sheet names the program on the disk"
     family.code = re.search(recovery_sheet.CODE_PATTERN, output)[0].lower().replace("  ", " ")
     family.key = family.server.sh(f"sudo cloudgrpc admin access-key add {ADMIN_EMAIL} phone 2>/dev/null").strip()
     family.store_photo()
@@ -123,9 +124,12 @@ def replace_dead_disk(family):
     server.break_disk(DISK2, family.disks[DISK2])
     family.store_photo()
     family.wait_for_warning(DISK2)
+    report = server.sh("sudo cloudgrpc doctor", exit_code=1)
+    advice = re.search(rf"The disk at {DISK2} .*\n +> .*run: +(.+)", report)
+    assert advice, report
     server.sh(manual_text("umount --lazy"))
     family.prepare_disk("/dev/sdd", DISK2)
-    questions, output = family.run_interactive("sudo cloudgrpc setup")
+    questions, output = family.run_interactive(advice[1])
     assert len(questions) == 1
     assert f"The new disk at {DISK2} is working" in output
     family.check_two_copies()
@@ -134,7 +138,7 @@ def replace_dead_disk(family):
 def export_to_ntfs_disk_with_a_space(family):
     server = family.server
     server.sh("mkdir /mnt/usb")
-    questions, output = family.run_interactive(manual_text("cloudgrpc export /mnt/usb/drive"))
+    questions, output = family.run_interactive("sudo " + manual_text("cloudgrpc export /mnt/usb/drive"))
     assert "system disk" in questions[0]
     assert not server.sh("ls /mnt/usb")
 

@@ -46,6 +46,39 @@ MINIMAL_SITES = {
 """,
 }
 
+# A proxy host with the structure and defaults of Nginx Proxy Manager 2.15, with "Websockets Support" turned on. nginx
+# rejects a custom block that repeats some of these directives.
+PROXY_MANAGER_SITE = """
+gzip on;
+client_max_body_size 2000m;
+proxy_connect_timeout 90s;
+proxy_read_timeout 90s;
+server {
+    set $forward_scheme http;
+    set $upstream "127.0.0.1:8080";
+    listen 443 ssl http2;
+    ssl_certificate /etc/ssl/drive/fullchain.pem;
+    ssl_certificate_key /etc/ssl/drive/privkey.pem;
+    proxy_set_header Upgrade $http_upgrade;
+    proxy_set_header Connection $http_connection;
+    proxy_http_version 1.1;
+    access_log proxy-host_access.log;
+    error_log proxy-host_error.log warn;
+    CUSTOM_BLOCK
+    location / {
+        proxy_set_header Upgrade $http_upgrade;
+        proxy_set_header Connection $http_connection;
+        proxy_http_version 1.1;
+        add_header X-Served-By $host;
+        proxy_set_header Host $host;
+        proxy_set_header X-Forwarded-Proto $scheme;
+        proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
+        proxy_set_header X-Real-IP $remote_addr;
+        proxy_pass $forward_scheme://$upstream$request_uri;
+    }
+}
+"""
+
 
 @dataclass(frozen=True)
 class ReverseProxy:
