@@ -142,7 +142,7 @@ class Entry:
             return format(fact, format_name)
 
         # Substitute the facts last, so that brackets and braces in a fact are never treated as template syntax.
-        template = OPTIONAL_PART.sub(keep_or_drop, placeholders.include_remedies(words))
+        template = OPTIONAL_PART.sub(keep_or_drop, placeholders.include_remedies(words, installation=installation))
         return PLACEHOLDER.sub(write_fact, template)
 
     def coded(self) -> dict[str, str]:

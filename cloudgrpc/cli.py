@@ -285,7 +285,7 @@ def _exit_with_help(parser: argparse.ArgumentParser, role: str) -> NoReturn:
 
 
 def _print_error(error: CloudError) -> int:
-    print(f"{translate(error)}\n{deployment.with_sudo(translate_advice(error))}", file=sys.stderr)
+    print(f"{translate(error)}\n{translate_advice(error)}", file=sys.stderr)
     return error.exit_code
 
 

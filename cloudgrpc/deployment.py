@@ -7,7 +7,6 @@ them.
 from __future__ import annotations
 
 import os
-import re
 import shlex
 import shutil
 import sys
@@ -39,15 +38,14 @@ _PROGRAM_VARIABLE = "_CLOUDGRPC_PROGRAM"
 _FOLDER_VARIABLE = "_CLOUDGRPC_SERVED_FOLDER"
 _DEFAULT_FOLDER = "cloudgrpc-data"
 
-# The start of a suggested command, in English or French. `gateway` and `node` are left out: they mustn't run as root.
-_SUGGESTED_COMMAND = r"(^|: +|\b(?:[Rr]un|avec|par) )(?=cloudgrpc (?:admin|certs|secrets|doctor|move)\b)"
-
 
 class InstallationKind(StrEnum):
     # Installed by `setup`.
     SYSTEMD = "systemd"
     SERVE = "serve"
     CONTAINER = "container"
+    # A container that runs only a gateway or a node, without `serve`.
+    CLUSTER = "cluster"
     BY_HAND = "by_hand"
 
 
@@ -57,6 +55,8 @@ class Installation(NamedTuple):
     kind: InstallationKind
     program: str = "cloudgrpc"
     flags: tuple[str, ...] = ()
+    # What to type before any program so that it can access the server's files.
+    prefix: str = ""
 
     def format_command(self, words: str, *values: object) -> str:
         """Return the line to type. `words` start with the role and are used as they are. `values` are quoted."""
@@ -64,10 +64,10 @@ class Installation(NamedTuple):
         if role in SERVER_ROLES:
             # `config` only prints the sample settings, so it takes no data folder.
             flags = () if role == "config" else self.flags
-            prefix = f"{self.program} {shlex.join([role, *flags])}"
+            start = f"{self.prefix}{self.program} {shlex.join([role, *flags])}"
         else:
-            prefix = f"sudo cloudgrpc {role}" if role in SETUP_ROLES else f"cloudgrpc {role}"
-        return " ".join(filter(None, [prefix, arguments, shlex.join(map(str, values))]))
+            start = f"sudo cloudgrpc {role}" if role in SETUP_ROLES else f"cloudgrpc {role}"
+        return " ".join(filter(None, [start, arguments, shlex.join(map(str, values))]))
 
 
 BY_HAND = Installation(InstallationKind.BY_HAND)
@@ -77,18 +77,19 @@ def detect_installation() -> Installation:
     """Return the installation that this process belongs to."""
     folder = served_folder()
     if is_container():
+        # Under Kubernetes, we don't know how the admin reaches the pod, so commands are for a shell inside it.
         if "KUBERNETES_SERVICE_HOST" in os.environ:
-            # Compose's commands don't work here, and we don't know how the admin reaches the pod.
-            return Installation(InstallationKind.SERVE)
-        service = "cloudgrpc" if folder else "gateway"
-        return Installation(InstallationKind.CONTAINER, f"docker compose exec {service} cloudgrpc")
+            return Installation(InstallationKind.SERVE if folder else InstallationKind.CLUSTER)
+        if folder:
+            return Installation(InstallationKind.CONTAINER, prefix="docker compose exec cloudgrpc ")
+        return Installation(InstallationKind.CLUSTER, prefix="docker compose exec gateway ")
     if folder:
         program = os.environ.get(_PROGRAM_VARIABLE, "cloudgrpc")
         return Installation(InstallationKind.SERVE, program, ("--data-dir", str(folder)))
     used_sudo = "SWITCHED_TO" in os.environ or STAYS_ROOT_VARIABLE in os.environ
     is_setup_role = any(role in SETUP_ROLES for role in sys.argv[1:2])
     if used_sudo or is_setup_role or os.access(SETUP_RECORDS, os.F_OK):
-        return Installation(InstallationKind.SYSTEMD, "sudo cloudgrpc")
+        return Installation(InstallationKind.SYSTEMD, prefix="sudo ")
     return BY_HAND
 
 
@@ -126,7 +127,7 @@ def served_folder() -> Path | None:
 
 def has_no_systemd() -> bool:
     """Return whether advice about sudo, systemd or `setup` would be wrong here."""
-    return is_container() or served_folder() is not None
+    return detect_installation().kind not in {InstallationKind.SYSTEMD, InstallationKind.BY_HAND}
 
 
 def select_served_folder(data_dir: str | None, *, may_be_new: bool) -> None:
@@ -137,14 +138,3 @@ def select_served_folder(data_dir: str | None, *, may_be_new: bool) -> None:
         os.environ[_FOLDER_VARIABLE] = os.path.realpath(folder)
         # The gateway writes commands too, but isn't started the way the admin starts the program.
         os.environ.setdefault(_PROGRAM_VARIABLE, launch_command(is_for_any_folder=True))
-
-
-def without_sudo(text: str) -> str:
-    """Remove sudo from the commands in a message if they don't need it here. `setup` always does."""
-    return re.sub(r"\bsudo (?=cloudgrpc (?!setup))", "", text) if has_no_systemd() else text
-
-
-def with_sudo(text: str) -> str:
-    """Add sudo to the commands in a message if this command needed it too (see setup/service_user.py)."""
-    needs_sudo = "SWITCHED_TO" in os.environ or STAYS_ROOT_VARIABLE in os.environ
-    return re.sub(_SUGGESTED_COMMAND, r"\1sudo ", text) if needs_sudo else text

@@ -18,6 +18,8 @@ class Remedy(NamedTuple):
     container: str | None = None
     # Defaults to the advice for systemd, because the manual installs the same services by hand.
     by_hand: str | None = None
+    # Defaults to the advice for `serve`. Set it if that names the `serve` command, which a cluster doesn't use.
+    cluster: str | None = None
 
     def get_text(self, kind: InstallationKind) -> str:
         return {
@@ -25,8 +27,26 @@ class Remedy(NamedTuple):
             InstallationKind.SERVE: self.serve,
             InstallationKind.CONTAINER: self.serve if self.container is None else self.container,
             InstallationKind.BY_HAND: self.systemd if self.by_hand is None else self.by_hand,
+            InstallationKind.CLUSTER: self.serve if self.cluster is None else self.cluster,
         }[kind]
 
+
+_REPLACE_DISK = Remedy(
+    systemd="Mount that disk or a replacement at the same path, then run: {cloudgrpc:setup}",
+    serve="Mount that disk again, or mount a replacement there and run: {cloudgrpc:serve --replace-disk $folder}",
+    container=(
+        "Mount that disk or a replacement on the host, then run `docker compose restart cloudgrpc`. "
+        "If it's a replacement, "
+        "also run: {cloudgrpc:serve --replace-disk $folder}"
+    ),
+    cluster="Mount that disk again, then restart the node's container.",
+)
+_CHECK_LOG = "To find out why, check the server's log."
+_CHECK_CONTAINER_LOG = "To find out why, run: docker compose logs"
+_RESTORE_BACKUP = (
+    "Stop the gateway, move the damaged database somewhere else and start the gateway again. Then restore "
+    "the backup from the nodes by running: {cloudgrpc:admin backups --restore newest}"
+)
 
 REMEDIES = {
     # A running container doesn't see a disk that the host mounts later.
@@ -35,13 +55,97 @@ REMEDIES = {
         serve="Mount it again.",
         container="Mount it again on the host, then run:  docker compose restart cloudgrpc",
     ),
-    "replace_disk": Remedy(
-        systemd="Mount that disk or a replacement at the same path, then run: {cloudgrpc:setup}",
-        serve="Mount that disk again, or mount a replacement there and run: {cloudgrpc:serve --replace-disk $folder}",
+    "replace_disk": _REPLACE_DISK,
+    "read_log": Remedy(
+        systemd="To find out why, run: sudo journalctl -u cloudgrpc-gateway",
+        serve=_CHECK_LOG,
+        container=_CHECK_CONTAINER_LOG,
+    ),
+    "restart_node": Remedy(
+        systemd="To start it, run: sudo systemctl restart cloudgrpc-node@{node_id}",
+        serve=_CHECK_LOG,
+        container=_CHECK_CONTAINER_LOG,
+    ),
+    "free_system_disk": Remedy(
+        systemd="To remove old logs and packages, run: sudo journalctl --vacuum-size=100M; sudo apt-get clean",
+        serve="",
+    ),
+    "fix_address": Remedy(
+        systemd=(
+            "Reserve {former} for this machine in your router settings, or keep the new address by running: "
+            "{cloudgrpc:setup}"
+        ),
+        serve=(
+            "Reserve {former} for this machine in your router settings, or keep the new address by changing the "
+            "server's URL."
+        ),
+    ),
+    "fix_hostname": Remedy(
+        systemd="To restore the old hostname, run: {cloudgrpc:setup}",
+        serve="Restore the old hostname, or change the server's URL.",
+    ),
+    "start_proxy": Remedy(
+        systemd="Start the proxy, for example: sudo systemctl restart caddy",
+        serve="Start the proxy.",
+    ),
+    "fix_export": Remedy(
+        systemd="Connect the export disk, or find the cause by running: sudo journalctl -u cloudgrpc-export",
+        serve="Connect the export disk, or find the cause in the server's log.",
         container=(
-            "Mount that disk or a replacement on the host, then run `docker compose restart cloudgrpc`. "
-            "If it's a replacement, "
-            "also run: {cloudgrpc:serve --replace-disk $folder}"
+            "Connect the export disk and run `docker compose restart cloudgrpc`, or find the cause by running: "
+            "docker compose logs"
+        ),
+    ),
+    "end_shared_space": Remedy(
+        systemd="To fix this, run: {cloudgrpc:setup --sells yes}",
+        serve="To fix this, turn off shared_space and set new_account_mb in the settings.",
+    ),
+    "restore_database": Remedy(
+        systemd=_RESTORE_BACKUP,
+        serve="To keep the damaged file and restore the backup from the disks, run: {cloudgrpc:serve --recover}",
+        cluster=_RESTORE_BACKUP,
+    ),
+    "mount_node_disk": Remedy(
+        systemd=(
+            "Mount the node's disk. If it's a new disk, also run: {cloudgrpc:setup} (on a remote node: "
+            "{cloudgrpc:setup node})"
+        ),
+        serve=_REPLACE_DISK.serve,
+        container=_REPLACE_DISK.container,
+        cluster=_REPLACE_DISK.cluster,
+    ),
+    "add_mail_server": Remedy(
+        systemd="Customers can't sign up without email. To add a mail server, run: {cloudgrpc:setup}",
+        serve="Customers can't sign up without email. Add a mail server in the [mail] settings.",
+    ),
+    "sync_clock": Remedy(
+        systemd="To synchronise the clock, run: sudo timedatectl set-ntp true",
+        serve="Synchronise the host's clock with a time server.",
+    ),
+    "start_server": Remedy(
+        systemd="Start it with: sudo systemctl start cloudgrpc-gateway",
+        serve="Start it with: {cloudgrpc:serve}",
+        container="Start it with: docker compose restart cloudgrpc",
+        by_hand="Start it with: {cloudgrpc:gateway}",
+        cluster=_CHECK_LOG,
+    ),
+    "start_web_app": Remedy(
+        systemd="Run {cloudgrpc:setup} to start the services and detect any change to this machine's address.",
+        serve=_CHECK_LOG,
+        container=_CHECK_CONTAINER_LOG,
+    ),
+    "connect_gateway": Remedy(
+        systemd="Open TCP port {port} for nodes, and check the logs: sudo journalctl -u 'cloudgrpc-gateway*'",
+        serve=_CHECK_LOG,
+        container=_CHECK_CONTAINER_LOG,
+    ),
+    "change_node_address": Remedy(
+        systemd=(
+            "If it needs a different hostname or VPN address, first run: {cloudgrpc:setup --address-for-boxes HOST}"
+        ),
+        serve=(
+            "If it needs a different hostname or VPN address, first change the [cluster] gateway_host setting and "
+            "restart the server."
         ),
     ),
 }

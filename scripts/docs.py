@@ -210,19 +210,22 @@ def render_exit_codes() -> str:
 
 
 def errors() -> str:
+    from cloudgrpc.deployment import BY_HAND
     from cloudgrpc.errors import CATALOGUE, CloudError, Limit
+    from cloudgrpc.languages import placeholders
 
     def hint_of(kind: type[CloudError]) -> str:
         # Quota advice depends on the server. The table shows the advice for a server that sells storage.
         return kind().advice if issubclass(kind, Limit) and kind.is_of_quota else kind.hint
 
-    def for_setup(template: str) -> str:
-        # The table shows the wording for a server that `setup` installed.
-        return re.sub(r"\[\{no_systemd:(?:if\}[^]]*|unless\}([^]]*))\]", r"\1", template)
+    def write_commands(template: str) -> str:
+        text = placeholders.include_remedies(template, installation=BY_HAND)
+        text = re.sub(r"\{cloudgrpc:([^}]+)\}", lambda command: BY_HAND.format_command(command[1]), text)
+        return re.sub(r"\$([a-z_]+)", r"{\1}", text)
 
     kinds = sorted(CATALOGUE.values(), key=lambda kind: (kind.status, kind.code))
     rows = [
-        (f"`{kind.code}`", kind.status, str(kind.exit_code), for_setup(kind.words), for_setup(hint_of(kind)))
+        (f"`{kind.code}`", kind.status, str(kind.exit_code), write_commands(kind.words), write_commands(hint_of(kind)))
         for kind in kinds
     ]
     return _format_table(("code", "status", "exit code", "message", "what to do"), rows)

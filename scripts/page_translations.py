@@ -21,8 +21,11 @@ from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
 from cloudgrpc.core.nodes.problems import NodeProblem
 from cloudgrpc.core.payments.reasons import PaymentFailureReason, PaymentReviewReason
 from cloudgrpc.core.units import SizeFact
+from cloudgrpc.deployment import InstallationKind
 from cloudgrpc.errors import CloudError
 from cloudgrpc.languages.folders import get_babel_locale
+from cloudgrpc.languages.placeholders import REMEDY
+from cloudgrpc.remedies import REMEDIES
 from messages import CUSTOMERS, MessageOccurrence, entry_translations
 
 if TYPE_CHECKING:
@@ -61,6 +64,7 @@ def write(folder: Path) -> None:
         parts = {part: _translate_messages(code, sources) for part, sources in messages_by_part.items()}
         parts["errors"] = _translate_entries(code, ERRORS, Shown.PAGE)
         parts["console"] |= _translate_entries(code, ERRORS | REPORTS, Shown.PAGE | Shown.CONSOLE)
+        parts["console"] |= _translate_remedies(code, str(parts["console"]))
         for part, translations in parts.items():
             content = json.dumps(translations, ensure_ascii=False, separators=(",", ":"))
             path = folder / f"messages-{code.replace('_', '-')}-{part}.js"
@@ -123,6 +127,16 @@ def _translate_entries(code: str, catalogues: Mapping[type[Entry], str], shown_i
             translated[f"words:{name}:{entry_code}"] = template
             if "hint" in texts:
                 translated[f"hint:{name}:{entry_code}"] = texts["hint"]
+    return translated
+
+
+def _translate_remedies(code: str, templates: str) -> dict[str, Translation]:
+    """Translate the remedies that these templates include, for every kind of installation."""
+    translated: dict[str, Translation] = {}
+    for name in REMEDY.findall(templates):
+        for kind in InstallationKind:
+            english = REMEDIES[name].get_text(kind)
+            translated[f"remedy:{name}:{kind}"] = english and languages.load(code).text(english)
     return translated
 
 

@@ -14,6 +14,7 @@ from babel.messages import Catalog, Message
 from babel.messages.pofile import read_po, write_po
 
 import translator_notes
+from cloudgrpc.deployment import SERVER_ROLES, SETUP_ROLES
 from cloudgrpc.languages import placeholders, translations
 from cloudgrpc.languages.translations import message_key, to_forms
 from messages import ADMINS, CUSTOMERS
@@ -29,6 +30,10 @@ Key = tuple[str, str]
 
 # The web app turns tags such as <link>...</link> into elements.
 TAG = re.compile(r"</?\w+>")
+
+# A command that isn't in a placeholder. A path to the program, such as ./cloudgrpc, is the same everywhere.
+LITERAL_COMMAND = re.compile(rf"(?<![\w/-])cloudgrpc (?:{'|'.join((*SERVER_ROLES, *SETUP_ROLES))})\b")
+COMMAND_OR_REMEDY = re.compile(r"\{(?:cloudgrpc|remedy):[^{}]+\}")
 
 HEADER = r"""# The texts that the {audience} of CloudGrpc read. See "Translating" in docs/CONTRIBUTING.md.
 msgid ""
@@ -94,6 +99,7 @@ class LanguageCatalogue:
                 problem := translations.find_problem(message)
                 or _check_placeholders(message, uses)
                 or _check_tags(message)
+                or _check_commands(message)
             ):
                 yield f"{self.folder.name}: {uses[0].english!r} of {uses[0].path} {problem}"
 
@@ -149,6 +155,16 @@ def _check_tags(message: Message) -> str:
     expected = sorted(TAG.findall(to_forms(message.id)[-1]))
     are_same = all(sorted(TAG.findall(form)) == expected for form in to_forms(message.string))
     return "" if are_same else "has other tags than the English"
+
+
+def _check_commands(message: Message) -> str:
+    english, translation = " ".join(to_forms(message.id)), " ".join(to_forms(message.string))
+    if literal := LITERAL_COMMAND.search(f"{english} {translation}"):
+        return f"contains the literal command {literal[0]!r}; write it as {{cloudgrpc:…}}"
+    for placeholder in COMMAND_OR_REMEDY.findall(placeholders.mask_metavariables(english)):
+        if placeholder not in placeholders.mask_metavariables(translation):
+            return f"lacks the placeholder {placeholder}"
+    return ""
 
 
 def _check_placeholders(message: Message, uses: list[MessageOccurrence]) -> str:

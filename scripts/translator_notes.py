@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.languages.placeholders import OPTIONAL_PART, PLACEHOLDER
+from cloudgrpc.languages.placeholders import COMMAND, OPTIONAL_PART, PLACEHOLDER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -28,7 +28,11 @@ def explain_syntax(english: str) -> Iterator[str]:
         yield "Keep each pair of square brackets around its words and placeholders."
     for placeholder in PLACEHOLDER.finditer(english):
         name, format_name = placeholder.groups("")
-        if format_name in EXAMPLES:
+        if name == COMMAND:
+            yield "Keep each {cloudgrpc:…} command. You may translate its words in capitals."
+        elif name == "remedy":
+            yield f"{placeholder[0]} is a sentence of advice, which is translated separately."
+        elif format_name in EXAMPLES:
             yield f"{placeholder[0]} is like “{EXAMPLES[format_name]}”."
         elif format_name in CONDITIONS:
             yield f"{placeholder[0]} is invisible. Its part appears if “{name}” {CONDITIONS[format_name]}."

@@ -8,6 +8,7 @@ from typing import Any
 from msgspec import inspect
 
 from cloudgrpc.config.settings import Url
+from cloudgrpc.deployment import format_command
 from cloudgrpc.languages import TranslatableText
 
 
@@ -45,7 +46,11 @@ def _describe_type(kind: inspect.Type) -> str:
             required = ", ".join(field.name for field in kind.fields if field.required)
             optional = ", ".join(field.name for field in kind.fields if not field.required)
             return f"a table with {required}, and optionally {optional}"
-    return _describe_string(kind) if isinstance(kind, inspect.StrType) else "in the format shown by `cloudgrpc config`"
+    return (
+        _describe_string(kind)
+        if isinstance(kind, inspect.StrType)
+        else f"in the format shown by `{format_command('config')}`"
+    )
 
 
 def _describe_number(kind: inspect.IntType | inspect.FloatType) -> str:

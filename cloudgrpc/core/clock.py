@@ -24,8 +24,6 @@ TOLERANCE_US = MINUTE_US
 # How long a cluster can be switched off (overnight, for example) before its time needs to be confirmed.
 MAX_PAUSE_US = DAY_US
 
-CONFIRM_COMMAND = "cloudgrpc admin clock --confirm"
-
 
 @dataclass(frozen=True)
 class ClockState:

@@ -6,9 +6,10 @@ import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.backups.key_check import KeyCheck
-from cloudgrpc.core.clock import CONFIRM_COMMAND, find_jump
+from cloudgrpc.core.clock import find_jump
 from cloudgrpc.core.encryption.sealing import Keyring
 from cloudgrpc.core.monitoring.admin_warnings import DatabaseExposed
+from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor.checks_machine import check_clock_skew
 from cloudgrpc.doctor.findings import DoctorFinding, failed, note, ok, wrong
 from cloudgrpc.errors import CloudError, DatabaseUnavailable, SchemaNewer, SqliteTooOld
@@ -58,9 +59,9 @@ def _advice(config: Config) -> str:
             "Start the database server, or check [database] host, port, name, user, password and sslmode (DB_HOST, …)."
         )
     return tr(
-        "If you use `serve` or the container, run `cloudgrpc serve --recover`. Otherwise, "
-        "stop the gateway, move the database somewhere else and start the gateway again. Then restore the backup from "
-        "the nodes by running: cloudgrpc admin backups --restore newest"
+        "If you use `serve` or the container, run `{cloudgrpc:serve --recover}`. Otherwise, stop the gateway, move "
+        "the database somewhere else and start the gateway again. Then restore the backup from the nodes by running: "
+        "{cloudgrpc:admin backups --restore newest}"
     )
 
 
@@ -173,7 +174,7 @@ def report_damaged_keys(check: str, count: int) -> DoctorFinding:
             "{n} encryption keys are damaged, so some files can't be read",
             count,
         ),
-        tr("To repair the live database from the backups on the nodes, run: cloudgrpc admin backups --now"),
+        tr("To repair the live database from the backups on the nodes, run: {cloudgrpc:admin backups --now}"),
     )
 
 
@@ -189,7 +190,7 @@ def _check_clock_jumps(config: Config, steps: list[str], now_s: float) -> Iterat
         return
     advice = tr(
         "Set the correct time. If it's already correct, run this while the gateway is running: {command}",
-        command=CONFIRM_COMMAND,
+        command=format_command("admin clock --confirm"),
     )
     if not state.is_confirmed:
         yield wrong(

@@ -12,7 +12,6 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
 from cloudgrpc.config import MIB
 from cloudgrpc.doctor.findings import CheckStatus, DoctorFinding, note, ok, wrong
 from cloudgrpc.servers.node import mount_check
@@ -275,12 +274,7 @@ def _check_node_folder(folder: Path) -> Iterator[DoctorFinding]:
         yield wrong(
             "node",
             tr("can't find {place}", place=path),
-            tr("Mount the node's disk. If it's a new disk, also run: cloudgrpc serve --replace-disk DIR")
-            if deployment.has_no_systemd()
-            else tr(
-                "Mount the node's disk. If it's a new disk, also run: sudo cloudgrpc setup (on a remote node: sudo "
-                "cloudgrpc setup node)"
-            ),
+            tr("{remedy:mount_node_disk}", folder=Path(path).parent),
             disk_path=Path(path),
         )
         return

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from cloudgrpc import deployment
 from cloudgrpc.doctor.checks_machine import check_clock_skew
 from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
 from cloudgrpc.errors import SettingsWrong
@@ -73,10 +72,7 @@ def _report_email_disabled(config: Config) -> DoctorFinding:
     message = tr("not used; users sign in with links from an admin")
     if not config.site.sells:
         return ok("mail", message)
-    advice = tr("Customers can't sign up without email. To add a mail server, run: sudo cloudgrpc setup")
-    if deployment.has_no_systemd():
-        advice = tr("Customers can't sign up without email. Add a mail server in the [mail] settings.")
-    return note("mail", message, advice)
+    return note("mail", message, tr("{remedy:add_mail_server}"))
 
 
 def is_relay_login(address: str) -> bool:
@@ -94,7 +90,7 @@ def email_advice(fault: str) -> str:
         return tr("Correct [mail] user and password. For Gmail, turn on 2-Step Verification and use an app password.")
     if fault.startswith(CONNECTING) and TIMED_OUT in fault:
         return tr(
-            "Your hosting provider may be blocking this port. Try port 587, 2525 or 2465 instead (cloudgrpc setup "
+            "Your hosting provider may be blocking this port. Try port 587, 2525 or 2465 instead ({cloudgrpc:setup} "
             "tries these automatically)."
         )
     return tr("Check [mail] host, port, security and ca_file, and make sure this machine can reach the mail server.")
@@ -115,7 +111,7 @@ def check_campay(config: Config) -> Iterator[DoctorFinding]:
             tr("not configured; customers can't buy storage through Campay"),
             tr(
                 "To use Campay, set [campay] username, password and base_url (CAMPAY_APP_USERNAME, …). To sell "
-                "storage without it, see: cloudgrpc admin places"
+                "storage without it, see: {cloudgrpc:admin places}"
             ),
         )
         return

@@ -10,7 +10,6 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
 from cloudgrpc.config import MIB
 from cloudgrpc.doctor.checks_build import check_build
 from cloudgrpc.doctor.findings import note, ok, wrong
@@ -68,7 +67,7 @@ def check_clock_skew(ahead_s: float, service: str) -> DoctorFinding:
     return wrong(
         "clock",
         message,
-        _clock_advice(tr("Synchronise both clocks with a time server, for example: sudo timedatectl set-ntp true")),
+        tr("Synchronise both clocks. {remedy:sync_clock}"),
     )
 
 
@@ -143,19 +142,13 @@ def _check_clock(config: Config) -> Iterator[DoctorFinding]:
                         seconds=f"{ahead_s:.0f}",
                         file=path.name,
                     ),
-                    _clock_advice(
-                        tr("Synchronise the clock with a time server, for example: sudo timedatectl set-ntp true")
-                    ),
+                    tr("{remedy:sync_clock}"),
                 )
     if (state := kernel_clock()[0]) == TIME_ERROR:
         yield note(
             "clock",
             tr("not synchronised, according to the kernel"),
-            _clock_advice(tr("To synchronise the clock, run: sudo timedatectl set-ntp true")),
+            tr("{remedy:sync_clock}"),
         )
     elif state is not None:
         yield ok("clock", tr("synchronised, according to the kernel"))
-
-
-def _clock_advice(with_systemd: str) -> str:
-    return tr("Synchronise the host's clock with a time server.") if deployment.has_no_systemd() else with_systemd

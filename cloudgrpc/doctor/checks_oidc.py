@@ -56,7 +56,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
         yield note(
             CHECK,
             tr("with open sign-up, anyone who can sign in to {name} can create an account", name=settings.display_name),
-            tr("If you haven't restricted sign-up yet, run: cloudgrpc admin site set --join invitation"),
+            tr("If you haven't restricted sign-up yet, run: {cloudgrpc:admin site set --join invitation}"),
         )
 
 

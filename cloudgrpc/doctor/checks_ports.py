@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from cloudgrpc import deployment
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.client.trusted_gateways import connect
@@ -86,11 +85,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
         yield port_finding
         is_ours = False
         if (config.data_folder / "gateway.lock").exists() and port_finding.status == "ok":
-            advice = (
-                tr("Start it with: cloudgrpc serve")
-                if deployment.served_folder()
-                else tr("Start it with: cloudgrpc gateway")
-            )
+            advice = tr("{remedy:start_server}")
             yield note(GATEWAY, tr("not running on this machine"), advice)
     yield from _check_other_ports(config, is_ours=is_ours)
     if is_ours:
@@ -263,7 +258,7 @@ def _check_gateway_health(config: Config, address: str) -> DoctorFinding:
             "hasn't been reconciled",
             address=address,
         ),
-        tr("Check the status with: cloudgrpc admin --status"),
+        tr("Check the status with: {cloudgrpc:admin --status}"),
     )
 
 

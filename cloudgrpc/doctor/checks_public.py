@@ -72,7 +72,7 @@ def check_tls(config: Config) -> Iterator[DoctorFinding]:
             tr("Check that cloudgrpc shell can connect with --tls."),
         )
     elif not has_certificates:
-        yield wrong("tls", tr("users can't connect over TLS"), tr("Create certificates with: cloudgrpc certs init"))
+        yield wrong("tls", tr("users can't connect over TLS"), tr("Create certificates with: {cloudgrpc:certs init}"))
 
 
 def _check_web_app(config: Config, *, has_own_tls: bool) -> Iterator[DoctorFinding]:
@@ -133,9 +133,7 @@ def check_home_web_app(config: Config) -> Iterator[DoctorFinding]:
     # A container often can't reach the address that its port is published on.
     checked_url = f"http://127.0.0.1:{config.web.port}" if deployment.is_container() else url
     if error := diagnose_web_app(config, checked_url):
-        advice = tr("Run sudo cloudgrpc setup to start the services and detect any change to this machine's address.")
-        if deployment.has_no_systemd():
-            advice = tr("To find out why, check the server's log.")
+        advice = tr("{remedy:start_web_app}")
         yield wrong("page", error, advice)
     else:
         yield ok("page", tr("{url} is responding on the home network (unencrypted)", url=url))
@@ -165,9 +163,7 @@ def check_gateways(config: Config) -> Iterator[DoctorFinding]:
         return
     for number in (idle := idle_gateways(config)):
         port = config.cluster_endpoint[1] + number - 1
-        advice = tr("Open TCP port {port} for nodes, and check the logs: journalctl -u 'cloudgrpc-gateway*'", port=port)
-        if deployment.has_no_systemd():
-            advice = tr("To find out why, check the server's log.")
+        advice = tr("{remedy:connect_gateway}", port=port)
         yield wrong(
             "gateway", tr("gateway {number} isn't running, or hasn't connected to all nodes", number=number), advice
         )

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.client import AdminClient, EventSelection, EventStreamStart
 from cloudgrpc.admin.key import load_admin_key
-from cloudgrpc.core.monitoring.admin_warnings import SAVE_SECRETS_COMMAND, MasterKeyNotBackedUp
+from cloudgrpc.core.monitoring.admin_warnings import MasterKeyNotBackedUp
 from cloudgrpc.core.units import format_day
+from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor import checks_terms
 from cloudgrpc.doctor.checks_ports import connect_to_gateway
 from cloudgrpc.doctor.findings import DoctorFinding, decode_warning, note, ok, wrong
@@ -46,7 +47,7 @@ def check_keys(config: Config) -> Iterator[DoctorFinding]:
         yield wrong(
             "keys",
             tr("not backed up: {names}", names=", ".join(unsaved_names)),
-            tr("Get a recovery code: {command}", command=SAVE_SECRETS_COMMAND),
+            tr("Get a recovery code: {command}", command=format_command("secrets code")),
         )
     elif sealed_fingerprints(config):
         yield ok("keys", tr("backed up on the nodes and protected by your recovery code"))
@@ -116,7 +117,7 @@ def _check_health(status: pb.SystemStatusResponse) -> DoctorFinding:
     message = "; ".join(
         _format_warning(warning) for warning in status.concerns if warning.kind != MasterKeyNotBackedUp.code
     )
-    advice = tr("Resolve the warnings shown by: cloudgrpc admin --status")
+    advice = tr("Resolve the warnings shown by: {cloudgrpc:admin --status}")
     if status.chunks.lost or status.chunks.unreachable or not status.can_write or status.mode != "open":
         return wrong("cluster", message, advice)
     if message:
@@ -233,7 +234,7 @@ def _check_backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s:
         return wrong(
             "backup",
             tr("no backups in the last {hours} hours", hours=f"{limit / hour:.3g}"),
-            tr("Create a backup: cloudgrpc admin backups --now"),
+            tr("Create a backup: {cloudgrpc:admin backups --now}"),
         )
     message = tr(
         "the latest backup is {hours} hours old, but could be lost if this machine fails",

@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor.findings import wrong
 from cloudgrpc.system.fstab_check import FSTAB, find_invalid_lines
 from cloudgrpc.terminal.language import tr
@@ -37,10 +38,7 @@ def check_fstab(path: Path) -> Iterator[DoctorFinding]:
                 fstab=path,
                 line=line,
             ),
-            tr(
-                "Before you reboot, run sudo cloudgrpc setup to repair the lines it added. Fix any other lines "
-                "manually."
-            ),
+            tr("Before you reboot, run {cloudgrpc:setup} to repair the lines it added. Fix any other lines manually."),
         )
 
 
@@ -51,7 +49,7 @@ def _check_unfinished_runs() -> Iterator[DoctorFinding]:
                 "setup",
                 tr("the last setup run hasn't finished"),
                 tr(
-                    "Run setup again with the same options (your progress will be kept): sudo cloudgrpc {command}",
-                    command=command,
+                    "Run setup again with the same options (your progress will be kept): {command}",
+                    command=format_command(command),
                 ),
             )

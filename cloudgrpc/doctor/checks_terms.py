@@ -42,4 +42,4 @@ def run_checks(site: pb.SiteSettings, *, is_selling: bool) -> Iterator[DoctorFin
     )
     options = " ".join(f"--{name.replace('_', '-')} …" for name in missing)
     make_finding = wrong if is_selling else note
-    yield make_finding("terms", problem, tr("Run: cloudgrpc admin site set {options}", options=options))
+    yield make_finding("terms", problem, tr("Run: {cloudgrpc:admin site set} {options}", options=options))

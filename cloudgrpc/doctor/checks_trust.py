@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.monitoring import placeholders
-from cloudgrpc.core.monitoring.admin_warnings import SAVE_SECRETS_COMMAND
 from cloudgrpc.core.units import format_day
+from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor.findings import DoctorFinding, failed, note, ok, wrong
 from cloudgrpc.errors import CloudError
 from cloudgrpc.network import rpc
@@ -73,7 +73,7 @@ def check_secrets(config: Config) -> Iterator[DoctorFinding]:
     }
     if is_generated(config, MASTER) and master - saved:
         message = tr("the only copy of the master key is on this machine; if it's lost, no files can be read")
-        yield note(SECRETS, message, tr("Get a recovery code: {command}", command=SAVE_SECRETS_COMMAND))
+        yield note(SECRETS, message, tr("Get a recovery code: {command}", command=format_command("secrets code")))
 
 
 def _check_placeholders(config: Config) -> Iterator[DoctorFinding]:
@@ -143,7 +143,7 @@ def _check_plaintext(config: Config) -> Iterator[DoctorFinding]:
                     "[tls] certificate_file is only used for client connections; the machines in the cluster have no "
                     "certificates"
                 ),
-                tr("Create the cluster's certificates first: cloudgrpc certs init"),
+                tr("Create the cluster's certificates first: {cloudgrpc:certs init}"),
             )
         rpc.check_listen(config.gateway.host, config.cluster.allow_plaintext)
     except CloudError as error:
@@ -160,7 +160,7 @@ def _check_plaintext(config: Config) -> Iterator[DoctorFinding]:
         yield note(
             CERTIFICATES,
             tr("none; sign-in codes and files are sent over the network unencrypted"),
-            tr("Create certificates with: cloudgrpc certs init"),
+            tr("Create certificates with: {cloudgrpc:certs init}"),
         )
 
 
@@ -183,15 +183,15 @@ def _check_authorities(config: Config) -> Iterator[DoctorFinding]:
             yield wrong(
                 CERTIFICATES,
                 message,
-                tr("Replace the CA now. Run cloudgrpc certs ca add, then certs ca use, then certs ca remove."),
+                tr("Replace the CA now. Run {cloudgrpc:certs ca add}, then certs ca use, then certs ca remove."),
             )
         elif days < CA_WARNING_DAYS:
             yield note(
                 CERTIFICATES,
                 message,
                 tr(
-                    "Replace the CA before it expires. Run cloudgrpc certs ca add, then certs ca use, then certs ca "
-                    "remove."
+                    "Replace the CA before it expires. Run {cloudgrpc:certs ca add}, then certs ca use, then certs "
+                    "ca remove."
                 ),
             )
         elif ca.signs:
@@ -225,8 +225,8 @@ def _check_certificate(config: Config, credentials: Credentials) -> DoctorFindin
             advice = tr("Start the gateway to create a new certificate.")
         elif not is_gateway:
             advice = tr(
-                "Start the gateway and the node to renew the certificate. If the renewal is rejected, run: cloudgrpc "
-                "certs invite {holder}",
+                "Start the gateway and the node to renew the certificate. If the renewal is rejected, run: "
+                "{cloudgrpc:certs invite $holder}",
                 holder=holder,
             )
         else:
@@ -247,7 +247,7 @@ def _check_certificate(config: Config, credentials: Credentials) -> DoctorFindin
             names=", ".join(credentials.names),
             host=host,
         )
-        return wrong(CERTIFICATES, message, f"cloudgrpc certs init --name {host}")
+        return wrong(CERTIFICATES, message, format_command("certs init --name", host))
     return ok(CERTIFICATES, tr("the certificate for {holder} is valid until {day}", holder=holder, day=until))
 
 
@@ -273,10 +273,10 @@ def _distrust_reason(credentials: Credentials, now: float) -> str:
 
 def _replacement_advice(credentials: Credentials) -> str:
     if credentials.identity == GATEWAY_IDENTITY:
-        return tr("To create a new certificate, run this on the gateway's machine: cloudgrpc certs init")
+        return tr("To create a new certificate, run this on the gateway's machine: {cloudgrpc:certs init}")
     return tr(
-        "Rejoin the cluster with a new code. To get one, run this on the gateway's machine: cloudgrpc certs invite "
-        "{name}",
+        "Rejoin the cluster with a new code. To get one, run this on the gateway's machine: "
+        "{cloudgrpc:certs invite $name}",
         name=credentials.identity.name,
     )
 

@@ -39,7 +39,7 @@ VALID_DAYS = 90
 
 
 def run_checks(config: Config) -> Iterator[DoctorFinding]:
-    advice = tr("Fetch one of your saved backups, then run: cloudgrpc doctor --try-restore FILE")
+    advice = tr("Fetch one of your saved backups, then run: {cloudgrpc:doctor --try-restore FILE}")
     marker = config.data_folder / MARKER_FILE
     if not marker.exists():
         yield wrong(CHECK, tr("never tested on this machine"), advice)

@@ -248,7 +248,9 @@ def _load_settings(load: Callable[[list[str]], Config], args: argparse.Namespace
 
         config = Config()
         errors.append(f"{type(error).__name__}: {error}")
-    advice = tr("Nothing will start until you fix the settings. To see what each setting means, run: cloudgrpc config")
+    advice = tr(
+        "Nothing will start until you fix the settings. To see what each setting means, run: {cloudgrpc:config}"
+    )
     results = [wrong("settings", translate(problem), advice if problem == errors[-1] else "") for problem in errors]
     if not errors:
         default_path = (deployment.served_folder() or Path()) / "config.toml"
@@ -272,7 +274,7 @@ def _print_findings(findings: Iterable[DoctorFinding]) -> None:
 
 def _wrap(text: str, extra_indent: int = 0) -> str:
     """Wrap text to the terminal width. Words are never split, so that commands can be copied."""
-    printable_text = deployment.with_sudo(render.printable(text))
+    printable_text = render.printable(text)
     if not sys.stdout.isatty():
         return printable_text
     columns = max(MARGIN + 20, terminal_width()) - MARGIN - extra_indent

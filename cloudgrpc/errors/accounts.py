@@ -34,7 +34,7 @@ class AccountUnknown(Missing):
 class UserUnknown(Missing):
     code = "user_unknown"
     words = "Account {user} doesn't exist."
-    hint = "To search by part of an email address or name, run: cloudgrpc admin --users --search TEXT"
+    hint = "To search by part of an email address or name, run: {cloudgrpc:admin --users --search TEXT}"
     shown_in = Shown.CONSOLE | Shown.TERMINAL
     user: str
 
@@ -62,7 +62,7 @@ class DeviceLinkEnded(Missing):
 class AdminKeyUnknown(Missing):
     code = "admin_key_unknown"
     words = "There's no admin key named {name}."
-    hint = "To list admin keys, run: cloudgrpc admin key list"
+    hint = "To list admin keys, run: {cloudgrpc:admin key list}"
     shown_in = Shown.CONSOLE
     name: str
 
@@ -251,7 +251,7 @@ class AccessKeyFolderGone(NotNow):
 class JoiningClosed(NotNow):
     code = "joining_closed"
     words = "This server isn't accepting new accounts, so an invitation wouldn't work."
-    hint = "To allow invitations, run: cloudgrpc admin site set --join invitation"
+    hint = "To allow invitations, run: {cloudgrpc:admin site set --join invitation}"
 
 
 class TermsChanged(NotNow):

@@ -7,6 +7,7 @@ from os import PathLike
 from typing import Any, ClassVar, Self
 
 from cloudgrpc.catalogue import Entry, Shown
+from cloudgrpc.deployment import BY_HAND
 
 Place = str | PathLike[str]
 Cause = str | Exception
@@ -82,6 +83,11 @@ class CloudError(Entry, Exception):
         values = {name.rstrip("_"): fact for name in self.fact_names if (fact := vars(self).get(name)) is not None}
         coded = {f"{name}_coded": fact.coded() for name, fact in values.items() if isinstance(fact, Entry)}
         return {name: fact if isinstance(fact, int | float) else str(fact) for name, fact in values.items()} | coded
+
+    @property
+    def public_advice(self) -> str:
+        """The advice for HTTP clients, whose commands mustn't reveal the server's folders."""
+        return self.fill(self.fitting_hint, installation=BY_HAND)
 
     @classmethod
     def with_message(cls, message: str, facts: dict[str, object] | None = None) -> Self:

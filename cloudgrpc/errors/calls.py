@@ -55,7 +55,7 @@ class TooManyCalls(TooMany):
 class TooManyFollowers(Limit):
     code = "too_many_followers"
     words = "This gateway has reached the limit of {most} clients following its events."
-    hint = "Stop one of those clients, or list events without following them: cloudgrpc admin --events"
+    hint = "Stop one of those clients, or list events without following them: {cloudgrpc:admin --events}"
     shown_in = Shown.CONSOLE
     most: int
 
@@ -112,9 +112,9 @@ class GatewayUnreachable(Unavailable):
             disk = os.statvfs(home)
             if disk.f_bavail * disk.f_frsize < _FULL_DISK_BYTES:
                 return Phrase(
-                    "The disk containing {home} is full. Free up some space, then run: sudo cloudgrpc setup", home=home
+                    "The disk containing {home} is full. Free up some space, then run: {cloudgrpc:setup}", home=home
                 )
-        return Phrase("To find out why, run: sudo cloudgrpc doctor")
+        return Phrase("To find out why, run: {cloudgrpc:doctor}")
 
 
 class NotOffered(CloudError):

@@ -7,7 +7,7 @@ from cloudgrpc.errors.base import Cause, CloudError, Exit, Missing, NotNow, Plac
 class NoBackupFound(Missing):
     code = "no_backup_found"
     words = "That backup wasn't found on any online node."
-    hint = "Start the nodes, then list their backups: cloudgrpc admin backups"
+    hint = "Start the nodes, then list their backups: {cloudgrpc:admin backups}"
     shown_in = Shown.IN_ENGLISH
 
 
@@ -17,7 +17,7 @@ class GatewayNotEmpty(NotNow):
     page_words = ("You can only restore a backup to an empty gateway.",)
     hint = (
         "Use a gateway with an empty folder or database. If you've just restored this one, continue by running: "
-        "cloudgrpc admin reconcile"
+        "{cloudgrpc:admin reconcile}"
     )
     shown_in = Shown.CONSOLE
     what: str
@@ -35,9 +35,9 @@ class BackupAwaited(NotNow):
     code = "backup_awaited"
     words = "The database is empty, but the nodes contain files from an existing cluster."
     hint = (
-        "Don't delete the nodes' folders. Check the [database] settings and the data folder. To set up a new cluster, "
-        "use a different database and different folders. If the database was lost, run: cloudgrpc admin backups "
-        "--restore newest"
+        "Don't delete the nodes' folders. Check the [database] settings and the data folder. To set up a new "
+        "cluster, use a different database and different folders. If the database was lost, run: "
+        "{cloudgrpc:admin backups --restore newest}"
     )
     shown_in = Shown.CONSOLE
 
@@ -47,8 +47,8 @@ class DriveReplaced(NotNow):
     words = "Another server has taken over from this one, so this server will stay read-only."
     hint = (
         "If the other server is in use, shut this one down. If that recovery was only a test, shut the other server "
-        "down and run: cloudgrpc admin move --cancel --force. Then bring back any files that were saved on it with: "
-        "cloudgrpc admin recover-files"
+        "down and run: {cloudgrpc:admin move --cancel --force}. Then bring back any files that were saved on it "
+        "with: {cloudgrpc:admin recover-files}"
     )
     shown_in = Shown.CONSOLE
 
@@ -56,7 +56,7 @@ class DriveReplaced(NotNow):
 class MoveOutdated(NotNow):
     code = "move_outdated"
     words = "{name} isn't the final backup of a move in progress."
-    hint = "To get the name of the final backup, run this on the old server: cloudgrpc move"
+    hint = "To get the name of the final backup, run this on the old server: {cloudgrpc:move}"
     shown_in = Shown.IN_ENGLISH
     name: str
 
@@ -64,21 +64,21 @@ class MoveOutdated(NotNow):
 class NotRestored(NotNow):
     code = "not_restored"
     words = "This gateway wasn't restored from a backup, so there's nothing to reconcile."
-    hint = "To check the metadata against the nodes, run: cloudgrpc admin check"
+    hint = "To check the metadata against the nodes, run: {cloudgrpc:admin check}"
     shown_in = Shown.CONSOLE
 
 
 class NoNewerState(NotNow):
     code = "no_newer_state"
     words = "There's no newer data waiting to be restored from any online node."
-    hint = "To list restore points, run: cloudgrpc admin backups"
+    hint = "To list restore points, run: {cloudgrpc:admin backups}"
     shown_in = Shown.CONSOLE
 
 
 class NodesAwaited(NotNow):
     code = "nodes_awaited"
     words = "These nodes aren't responding and may have later changes: {nodes}. Nothing was changed."
-    hint = "Bring them online. If a node is permanently lost, run: cloudgrpc admin reconcile --use-nodes --lost NODE"
+    hint = "Bring them online. If a node is permanently lost, run: {cloudgrpc:admin reconcile --use-nodes --lost NODE}"
     shown_in = Shown.CONSOLE
     nodes: str
 
@@ -86,7 +86,7 @@ class NodesAwaited(NotNow):
 class NotReconciled(NotNow):
     code = "not_reconciled"
     words = "The gateway is still read-only: {waiting}."
-    hint = "Wait for this to finish, or allow changes anyway by running: cloudgrpc admin reconcile --open --force"
+    hint = "Wait for this to finish, or allow changes anyway by running: {cloudgrpc:admin reconcile --open --force}"
     shown_in = Shown.CONSOLE
     waiting: str
 
@@ -121,7 +121,7 @@ class DatabaseUnfit(NotNow):
 class DatabasePrecious(NotNow):
     code = "database_precious"
     words = "{database} appears to be a production database: {reason}. Nothing was changed."
-    hint = "To delete all of its data anyway, add --force. To undo an upgrade, run: cloudgrpc upgrade --back"
+    hint = "To delete all of its data anyway, add --force. To undo an upgrade, run: {cloudgrpc:upgrade --back}"
     shown_in = Shown.IN_ENGLISH
     database: str
     reason: Cause
@@ -129,7 +129,7 @@ class DatabasePrecious(NotNow):
 
 class CopyUnfinished(NotNow):
     code = "copy_unfinished"
-    words = "This database is an incomplete copy: cloudgrpc admin migrate-database is still running or was interrupted."
+    words = "This database is an incomplete copy: `admin migrate-database` is still running or was interrupted."
     hint = "Wait for the migration to finish, or run the same command again to resume it."
     shown_in = Shown.IN_ENGLISH
 
@@ -149,7 +149,7 @@ class SchemaNewer(NotNow):
     words = "This database is from a newer version of CloudGrpc (unknown schema migrations: {steps})."
     hint = (
         "Start the newer version again. Or, to go back to this version and lose the changes made since the upgrade, "
-        "stop the server and run: cloudgrpc admin rollback-database"
+        "stop the server and run: {cloudgrpc:admin rollback-database}"
     )
     shown_in = Shown.TERMINAL
     steps: str
@@ -191,14 +191,22 @@ class DriveRestored(Unavailable):
     code = "drive_restored"
     words = "The server was restored from a backup and will be read-only until an admin has checked it."
     hint = (
-        "You can still view files. Try again later to make changes. If you're an admin, run: cloudgrpc admin reconcile"
+        "You can still view files. Try again later to make changes. If you're an admin, run: "
+        "{cloudgrpc:admin reconcile}"
     )
 
 
 class DriveMoving(Unavailable):
     code = "drive_moving"
-    words = "This server is read-only because it's being moved to another machine."
-    hint = "You can still view files. Try again later to make changes."
+    words = (
+        "This server is read-only because [{is_replaced:unless}it's being moved to another machine]"
+        "[{is_replaced:if}another server has taken over from it]."
+    )
+    hint = (
+        "You can still view files. Try again later to make changes.[{is_replaced:if} If this continues, ask the admin.]"
+    )
+    # A replaced server uses this code too, because released clients recognise it and keep their changes for later.
+    is_replaced: bool | None = None
 
 
 class DatabaseUnchecked(Unavailable):
@@ -219,11 +227,7 @@ class DatabaseUnavailable(Unavailable):
 class DatabaseDamaged(DatabaseUnavailable):
     code = "database_damaged"
     words = "The database is damaged: {reason}."
-    hint = (
-        "If you're the admin and use `serve` or the container, run `cloudgrpc serve --recover`. "
-        "Otherwise, stop the gateway, move the damaged database somewhere else and start the gateway again. "
-        "Then restore the backup from the nodes: cloudgrpc admin backups --restore newest"
-    )
+    hint = "Only the admin can fix this. {remedy:restore_database}"
     page_words = ("The server's database is damaged. The admin needs to restore it.",)
 
 
@@ -233,8 +237,8 @@ class RowDiffers(CloudError):
     exit_code = Exit.DATA_LOSS
     words = "Row {key} in table {table} {reason}. The copy is incomplete, so gateways won't start with it."
     hint = (
-        "The SQLite database wasn't changed. To start the copy again, run: cloudgrpc admin migrate-database --restart "
-        "--to URL"
+        "The SQLite database wasn't changed. To start the copy again, run: "
+        "{cloudgrpc:admin migrate-database --restart --to URL}"
     )
     shown_in = Shown.IN_ENGLISH
     key: str

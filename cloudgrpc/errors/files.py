@@ -182,7 +182,7 @@ class DecoderUnavailable(Unavailable):
     code = "decoder_unavailable"
     words = "Previews can't be generated right now: {reason}."
     page_words = ("Previews can't be generated right now.",)
-    hint = "Try again later. If you're an admin, run: cloudgrpc doctor"
+    hint = "Try again later. If you're an admin, run: {cloudgrpc:doctor}"
     reason: Cause
 
 

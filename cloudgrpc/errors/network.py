@@ -8,7 +8,7 @@ class PlaintextRefused(NotNow):
     code = "plaintext_refused"
     words = "Listening on {host} without TLS would expose files and codes to the network."
     hint = (
-        "Run cloudgrpc certs init to create certificates. Or, if you trust the network, set allow_plaintext = true "
+        "Run {cloudgrpc:certs init} to create certificates. Or, if you trust the network, set allow_plaintext = true "
         "under [cluster]."
     )
     shown_in = Shown.TERMINAL
@@ -21,8 +21,8 @@ class PlaintextCall(NotNow):
         "{address} is a remote machine. Without TLS, codes, files and keys would be sent over the network in plaintext."
     )
     hint = (
-        "Specify the CA certificate with --ca FILE (the admin can get it with cloudgrpc certs ca show), or use --tls "
-        "for a public CA. If you trust the network, you can set allow_plaintext = true under [cluster] instead."
+        "Specify the CA certificate with --ca FILE (the admin can get it with {cloudgrpc:certs ca show}), or use "
+        "--tls for a public CA. If you trust the network, you can set allow_plaintext = true under [cluster] instead."
     )
     shown_in = Shown.IN_ENGLISH
     address: str
@@ -57,8 +57,8 @@ class TlsExpected(Disagreed):
     code = "tls_expected"
     words = "{address} requires TLS, but the connection was made in plaintext."
     hint = (
-        "Specify the CA certificate with --ca FILE (the admin can get it with cloudgrpc certs ca show), or use --tls "
-        "for a public CA. A node must join the cluster first: cloudgrpc node ID PORT CAPACITY_GB --join -"
+        "Specify the CA certificate with --ca FILE (the admin can get it with {cloudgrpc:certs ca show}), or use "
+        "--tls for a public CA. A node must join the cluster first: cloudgrpc node ID PORT CAPACITY_GB --join -"
     )
     shown_in = Shown.IN_ENGLISH
 
@@ -66,7 +66,7 @@ class TlsExpected(Disagreed):
 class PlaintextExpected(Disagreed):
     code = "plaintext_expected"
     words = "{address} isn't using TLS. Nothing was sent to it."
-    hint = "Turn on TLS on that machine (cloudgrpc certs init). Or, if you meant to use plaintext, {way_out}"
+    hint = "Turn on TLS on that machine ({cloudgrpc:certs init}). Or, if you meant to use plaintext, {way_out}"
     shown_in = Shown.IN_ENGLISH
     way_out: str
 
@@ -79,7 +79,7 @@ class CertificateUntrusted(Disagreed):
     )
     hint = (
         "Check that the address is correct, then specify the CA certificate with --ca FILE. The admin can get this "
-        "file by running cloudgrpc certs ca show. If you're connecting a node, rejoin the cluster with --join."
+        "file by running {cloudgrpc:certs ca show}. If you're connecting a node, rejoin the cluster with --join."
     )
     shown_in = Shown.TERMINAL
     reason: Cause
@@ -99,8 +99,8 @@ class CertificateElsewhere(Disagreed):
     code = "certificate_elsewhere"
     words = "{address} presented a certificate for {names}, not for {wanted}. Nothing was sent to it."
     hint = (
-        "Use a hostname listed in the certificate, or ask the admin to add the one you're using: cloudgrpc certs init "
-        "--name HOST"
+        "Use a hostname listed in the certificate, or ask the admin to add the one you're using: "
+        "{cloudgrpc:certs init --name HOST}"
     )
     shown_in = Shown.TERMINAL
     names: str
@@ -111,8 +111,8 @@ class CertificateRefused(Disagreed):
     code = "certificate_refused"
     words = "{address} rejected this machine's certificate: {reason}."
     hint = (
-        "Check the log on the other machine. To get a new certificate for a node, run cloudgrpc certs invite ID, then "
-        "rejoin the cluster with --join."
+        "Check the log on the other machine. To get a new certificate for a node, run {cloudgrpc:certs invite ID}, "
+        "then rejoin the cluster with --join."
     )
     shown_in = Shown.TERMINAL
     reason: Cause

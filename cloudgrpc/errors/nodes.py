@@ -22,7 +22,7 @@ class ChunkMissing(Missing):
 class NodeUnknown(Missing):
     code = "node_unknown"
     words = "Node {node_id} isn't registered."
-    hint = "List the registered nodes with: cloudgrpc admin --nodes"
+    hint = "List the registered nodes with: {cloudgrpc:admin --nodes}"
     shown_in = Shown.CONSOLE
     node_id: str
 
@@ -59,7 +59,7 @@ class NodeRemoved(NotNow):
     words = "An admin removed node {node_id} and this data folder from the cluster."
     hint = (
         "To add it back as a new, empty node, move its folder elsewhere and start it again. If you use certificates, "
-        "it also needs a new join code: cloudgrpc certs invite ID"
+        "it also needs a new join code: {cloudgrpc:certs invite ID}"
     )
     shown_in = Shown.IN_ENGLISH
     node_id: str
@@ -69,8 +69,8 @@ class NodeNotEmpty(NotNow):
     code = "node_not_empty"
     words = "Node {node_id} still stores {copies} chunk copies."
     hint = (
-        "Drain it first with: cloudgrpc admin node drain {node_id}   or, if it's lost, run: cloudgrpc admin node "
-        "remove --lost {node_id}"
+        "Drain it first with: {cloudgrpc:admin node drain $node_id}   or, if it's lost, run: "
+        "{cloudgrpc:admin node remove --lost $node_id}"
     )
     shown_in = Shown.CONSOLE
     node_id: str
@@ -88,7 +88,7 @@ class LastNode(NotNow):
 class NodeNotOffline(NotNow):
     code = "node_not_offline"
     words = "Node {node_id} is online, so it can't be removed as a lost node."
-    hint = "Drain it with: cloudgrpc admin node drain {node_id}   or stop it first."
+    hint = "Drain it with: {cloudgrpc:admin node drain $node_id}   or stop it first."
     shown_in = Shown.CONSOLE
     node_id: str
 
@@ -153,6 +153,6 @@ class CareLeft(CloudError):
     words = "Interrupted, but {what} will continue."
     status = Status.ABORTED
     exit_code = Exit.INTERRUPTED
-    hint = "Check its progress with: cloudgrpc admin --nodes"
+    hint = "Check its progress with: {cloudgrpc:admin --nodes}"
     shown_in = Shown.IN_ENGLISH
     what: str

@@ -91,21 +91,21 @@ class TierUnknown(Missing):
 class PaymentUnknown(Missing):
     code = "payment_unknown"
     words = "This payment doesn't exist."
-    hint = "List payments with: cloudgrpc pay history (yours) or cloudgrpc admin --payments (all)"
+    hint = "List payments with: cloudgrpc pay history (yours) or {cloudgrpc:admin --payments} (all)"
 
 
 class TransactionUnknown(Missing):
     code = "transaction_unknown"
     shown_in = Shown.CONSOLE
     words = "There is no incoming transaction with this ID."
-    hint = "List them with: cloudgrpc admin transactions"
+    hint = "List them with: {cloudgrpc:admin transactions}"
 
 
 class SmsLayoutUnknown(Missing):
     code = "sms_layout_unknown"
     shown_in = Shown.IN_ENGLISH
     words = "This SMS format doesn't exist or has already been removed."
-    hint = "List the learned formats with: cloudgrpc admin forwarder"
+    hint = "List the learned formats with: {cloudgrpc:admin forwarder}"
 
 
 class PlaceUnknown(Missing):
@@ -170,14 +170,14 @@ class TooManyDeliveries(TooMany):
     code = "too_many_deliveries"
     shown_in = Shown.IN_ENGLISH
     words = "Too many SMS messages were forwarded. Try again in {seconds} s."
-    hint = "If your phone didn't send them, replace its key with: cloudgrpc admin forwarder connect"
+    hint = "If your phone didn't send them, replace its key with: {cloudgrpc:admin forwarder connect}"
 
 
 class ForwarderKeyWrong(NotSignedIn):
     code = "forwarder_key_wrong"
     shown_in = Shown.IN_ENGLISH
     words = "This SMS forwarding URL is incorrect or has been replaced."
-    hint = "Get a new one with: cloudgrpc admin forwarder connect"
+    hint = "Get a new one with: {cloudgrpc:admin forwarder connect}"
 
 
 class ForwarderNeedsPage(NotNow):
@@ -207,7 +207,7 @@ class NotRefundable(NotNow):
     code = "not_refundable"
     words = "This payment is {status_}. Only completed payments can be marked as refunded."
     page_words = ("Only completed payments can be marked as refunded.",)
-    hint = "To close a payment that was never completed, run: cloudgrpc admin payment close ID --reason TEXT"
+    hint = "To close a payment that was never completed, run: {cloudgrpc:admin payment close ID --reason TEXT}"
     shown_in = Shown.CONSOLE
     status_: str
 
@@ -216,7 +216,7 @@ class NotClosable(NotNow):
     code = "not_closable"
     words = "This payment is {status_} and can't be closed."
     page_words = ("This payment can't be closed.",)
-    hint = "Check its status with: cloudgrpc admin --payments"
+    hint = "Check its status with: {cloudgrpc:admin --payments}"
     shown_in = Shown.CONSOLE
     status_: str
 
@@ -233,7 +233,7 @@ class NotClaimable(NotNow):
 class NotClaimed(NotNow):
     code = "not_claimed"
     words = "The customer hasn't submitted this transaction ID for this payment."
-    hint = "List open claims with: cloudgrpc admin payment claims"
+    hint = "List open claims with: {cloudgrpc:admin payment claims}"
     shown_in = Shown.CONSOLE
 
 
@@ -243,7 +243,7 @@ class PaymentIsTransfer(NotNow):
         "This payment is a direct transfer to your payment number. Check your statement to see whether the money "
         "arrived."
     )
-    hint = "Confirm or reject the payment. See: cloudgrpc admin payment claims"
+    hint = "Confirm or reject the payment. See: {cloudgrpc:admin payment claims}"
     shown_in = Shown.CONSOLE
 
 
@@ -294,7 +294,7 @@ class ReferenceWrong(NotNow):
 class ReferenceKnown(NotNow):
     code = "reference_known"
     words = "This payment already has the reference {reference}."
-    hint = "Get its status from Campay with: cloudgrpc admin payment reconcile ID"
+    hint = "Get its status from Campay with: {cloudgrpc:admin payment reconcile ID}"
     shown_in = Shown.CONSOLE
     reference: str
 
@@ -303,7 +303,7 @@ class PaymentOpen(NotNow):
     code = "payment_open"
     words = "{user} has a payment in progress, so money may still arrive."
     hint = (
-        "Wait for the payment to finish, or close it with: cloudgrpc admin payment close ID --reason TEXT (for a "
+        "Wait for the payment to finish, or close it with: {cloudgrpc:admin payment close ID --reason TEXT} (for a "
         "transfer, use refuse instead of close)"
     )
     user: str
@@ -377,22 +377,18 @@ class PaymentUnclear(TooSlow):
 class NotSelling(NotNow):
     code = "not_selling"
     words = "This server doesn't sell storage."
-    hint = "Ask the admin for more storage. Admins can turn on sales with: cloudgrpc admin site set --sells yes"
+    hint = "Ask the admin for more storage. Admins can turn on sales with: {cloudgrpc:admin site set --sells yes}"
 
 
 class QuotasShared(NotNow):
     code = "quotas_shared"
     # The admin console doesn't show hints, so the message includes the fix.
     words = (
-        "You can't sell storage yet because every new account can use all of the server's storage for free. To start "
-        "selling, [{no_systemd:unless}run this command on the server: sudo cloudgrpc setup --sells yes]"
-        "[{no_systemd:if}turn off shared_space and set new_account_mb in the settings.]"
+        "You can't sell storage yet because every new account can use all of the server's storage for free. "
+        "{remedy:end_shared_space}"
     )
-    hint = (
-        "[{no_systemd:unless}Setup will also ask for][{no_systemd:if}Also set up] the mail server and the public "
-        "hostname that customers need."
-    )
-    # Whether the server is run by `serve` or in a container.
+    hint = "To sell storage, you also need a mail server and a public hostname."
+    # Whether the server is run by `serve` or in a container. Only released clients read it.
     no_systemd: bool | None = None
 
 

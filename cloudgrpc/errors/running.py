@@ -32,7 +32,8 @@ class ClockDiffers(NotNow):
     code = "clock_differs"
     words = "Couldn't confirm the time as {other} because the cluster's clock shows {cluster}."
     hint = (
-        "Fix whichever clock is wrong. If the cluster's clock is correct, run: cloudgrpc admin clock --confirm --force"
+        "Fix whichever clock is wrong. If the cluster's clock is correct, run: "
+        "{cloudgrpc:admin clock --confirm --force}"
     )
     shown_in = Shown.CONSOLE
     cluster: str
@@ -70,7 +71,7 @@ class SettingsWrong(CloudError):
     words = "{faults}"
     status = Status.FAILED_PRECONDITION
     exit_code = Exit.USAGE
-    hint = "For a description of each setting, run: cloudgrpc config"
+    hint = "For a description of each setting, run: {cloudgrpc:config}"
     shown_in = Shown.TERMINAL
     # One error per line.
     faults: str

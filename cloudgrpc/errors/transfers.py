@@ -176,7 +176,7 @@ class KeyDamaged(CloudError):
     status = Status.DATA_LOSS
     exit_code = Exit.DATA_LOSS
     hint = (
-        "Contact the admin. They can run cloudgrpc admin check to see what's damaged, and recover the keys from a "
+        "Contact the admin. They can run {cloudgrpc:admin check} to see what's damaged, and recover the keys from a "
         "backup."
     )
     what: str

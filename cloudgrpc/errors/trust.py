@@ -7,7 +7,7 @@ from cloudgrpc.errors.base import BadInput, Cause, Missing, NotNow, NotSignedIn,
 class JoinCodeUnreadable(BadInput):
     code = "join_code_unreadable"
     words = "Can't read the join code: {reason}."
-    hint = "Copy the whole line printed by: cloudgrpc certs invite NODE_ID"
+    hint = "Copy the whole line printed by: {cloudgrpc:certs invite NODE_ID}"
     shown_in = Shown.TERMINAL
     reason: Cause
 
@@ -15,7 +15,7 @@ class JoinCodeUnreadable(BadInput):
 class SecretUnknown(Missing):
     code = "secret_unknown"
     words = "Secret {fingerprint} doesn't exist. Available secrets: {known}."
-    hint = "List all secrets with: cloudgrpc secrets list"
+    hint = "List all secrets with: {cloudgrpc:secrets list}"
     shown_in = Shown.IN_ENGLISH
     fingerprint: str
     known: str
@@ -24,7 +24,7 @@ class SecretUnknown(Missing):
 class AuthorityUnknown(Missing):
     code = "authority_unknown"
     words = "Certificate authority {authority_id} wasn't found here."
-    hint = "List certificate authorities with: cloudgrpc certs ca list"
+    hint = "List certificate authorities with: {cloudgrpc:certs ca list}"
     shown_in = Shown.IN_ENGLISH
     authority_id: str
 
@@ -32,7 +32,7 @@ class AuthorityUnknown(Missing):
 class CertificateUnknown(Missing):
     code = "certificate_unknown"
     words = "Node {node_id} doesn't have a valid certificate or a pending join code."
-    hint = "List certificates with: cloudgrpc certs list"
+    hint = "List certificates with: {cloudgrpc:certs list}"
     shown_in = Shown.CONSOLE
     node_id: str
 
@@ -40,7 +40,7 @@ class CertificateUnknown(Missing):
 class TooManyCertificates(TooMany):
     code = "too_many_certificates"
     words = "{node_id} has requested too many certificates. It can request another in {seconds} s."
-    hint = "If these requests aren't coming from your machine, run: cloudgrpc certs revoke NODE_ID"
+    hint = "If these requests aren't coming from your machine, run: {cloudgrpc:certs revoke NODE_ID}"
     shown_in = Shown.IN_ENGLISH
     node_id: str
 
@@ -48,7 +48,7 @@ class TooManyCertificates(TooMany):
 class SecretInUse(NotNow):
     code = "secret_in_use"
     words = "Can't remove secret {fingerprint}: {reason}."
-    hint = "List all secrets with: cloudgrpc secrets list"
+    hint = "List all secrets with: {cloudgrpc:secrets list}"
     shown_in = Shown.IN_ENGLISH
     fingerprint: str
     reason: Cause
@@ -76,7 +76,7 @@ class SecretsThere(NotNow):
 class SecretsBackupWrong(NotNow):
     code = "secrets_backup_wrong"
     words = "{path} isn't a complete secrets backup: {reason}."
-    hint = "Use a file created with: cloudgrpc secrets backup FILE"
+    hint = "Use a file created with: {cloudgrpc:secrets backup FILE}"
     shown_in = Shown.IN_ENGLISH
     path: Place
     reason: Cause
@@ -119,7 +119,7 @@ class RecoveryCodeWrong(BadInput):
 
 class RecoveryCodeExists(NotNow):
     code = "recovery_code_exists"
-    words = "This server already has a recovery code. To replace it, run this on the server: cloudgrpc secrets code"
+    words = "This server already has a recovery code. To replace it, run this on the server: {cloudgrpc:secrets code}"
     hint = "The admin console can only create the first code."
     shown_in = Shown.CONSOLE
 
@@ -127,7 +127,10 @@ class RecoveryCodeExists(NotNow):
 class AuthorityInUse(NotNow):
     code = "authority_in_use"
     words = "Certificate authority {authority_id} is being used to sign certificates, so it must remain trusted."
-    hint = "Switch to another certificate authority first. Run: cloudgrpc certs ca add, then: cloudgrpc certs ca use ID"
+    hint = (
+        "Switch to another certificate authority first. Run: {cloudgrpc:certs ca add}, then: "
+        "{cloudgrpc:certs ca use ID}"
+    )
     shown_in = Shown.IN_ENGLISH
     authority_id: str
 
@@ -135,7 +138,7 @@ class AuthorityInUse(NotNow):
 class AuthorityMissing(NotNow):
     code = "authority_missing"
     words = "This gateway doesn't have a certificate authority that can sign certificates."
-    hint = "Run cloudgrpc certs init on the gateway's machine, then restart the gateway."
+    hint = "Run {cloudgrpc:certs init} on the gateway's machine, then restart the gateway."
     shown_in = Shown.CONSOLE
 
 
@@ -151,7 +154,7 @@ class PapersRefused(NotNow):
 class JoinCodeElsewhere(NotNow):
     code = "join_code_elsewhere"
     words = "{address} isn't the gateway that issued this join code: {reason}. The code wasn't sent."
-    hint = "Ask the gateway's admin for a new code: cloudgrpc certs invite NODE_ID --address HOST:PORT"
+    hint = "Ask the gateway's admin for a new code: {cloudgrpc:certs invite NODE_ID --address HOST:PORT}"
     shown_in = Shown.IN_ENGLISH
     address: str
     reason: Cause
@@ -160,7 +163,7 @@ class JoinCodeElsewhere(NotNow):
 class PapersExpired(NotNow):
     code = "papers_expired"
     words = "The certificate for {node_id} expired on {when}, so the gateway won't accept it."
-    hint = "Ask an admin for a join code (cloudgrpc certs invite NODE_ID), then start the node with --join -"
+    hint = "Ask an admin for a join code ({cloudgrpc:certs invite NODE_ID}), then start the node with --join -"
     shown_in = Shown.IN_ENGLISH
     node_id: str
     when: str
@@ -170,8 +173,8 @@ class MasterKeyMissing(NotNow):
     code = "master_key_missing"
     words = "Master key {key_id} is missing. Stored files can't be read without it."
     hint = (
-        "Add it with cloudgrpc secrets add master --from FILE, or restore a secrets backup with: cloudgrpc secrets "
-        "restore FILE"
+        "Add it with {cloudgrpc:secrets add master --from FILE}, or restore a secrets backup with: "
+        "{cloudgrpc:secrets restore FILE}"
     )
     key_id: str
 
@@ -183,8 +186,8 @@ class MasterKeyElsewhere(NotNow):
         "that key."
     )
     hint = (
-        "Copy the secrets from a running gateway: run cloudgrpc secrets backup FILE there, and cloudgrpc secrets"
-        " restore FILE here."
+        "Copy the secrets from a running gateway: run {cloudgrpc:secrets backup FILE} there, and "
+        "{cloudgrpc:secrets restore FILE} here."
     )
     shown_in = Shown.IN_ENGLISH
     key_id: str
@@ -210,7 +213,7 @@ class IdentityWrong(NotSignedIn):
 class CertificateRevoked(NotSignedIn):
     code = "certificate_revoked"
     words = "The certificate for {name} (serial {serial}) has been revoked."
-    hint = "To let it rejoin, run cloudgrpc certs invite ID on the gateway, then start the node with --join."
+    hint = "To let it rejoin, run {cloudgrpc:certs invite ID} on the gateway, then start the node with --join."
     shown_in = Shown.IN_ENGLISH
     name: str
     serial: str
@@ -228,14 +231,14 @@ class CertificateOver(NotSignedIn):
 class JoinCodeUnknown(NotSignedIn):
     code = "join_code_unknown"
     words = "This join code isn't recognised. It was revoked or belongs to another cluster."
-    hint = "Ask an admin for a new code: cloudgrpc certs invite NODE_ID"
+    hint = "Ask an admin for a new code: {cloudgrpc:certs invite NODE_ID}"
     shown_in = Shown.IN_ENGLISH
 
 
 class JoinCodeExpired(NotSignedIn):
     code = "join_code_expired"
     words = "The join code for {node_id} has expired. Join codes are valid for 15 minutes."
-    hint = "Ask an admin for a new code: cloudgrpc certs invite NODE_ID"
+    hint = "Ask an admin for a new code: {cloudgrpc:certs invite NODE_ID}"
     shown_in = Shown.IN_ENGLISH
     node_id: str
 
@@ -244,8 +247,8 @@ class JoinCodeUsed(NotSignedIn):
     code = "join_code_used"
     words = "The join code for {node_id} has already been used by another machine or with a different key."
     hint = (
-        "If that wasn't you, revoke that machine's access with cloudgrpc certs revoke NODE_ID, then get a new code: "
-        "cloudgrpc certs invite NODE_ID"
+        "If that wasn't you, revoke that machine's access with {cloudgrpc:certs revoke NODE_ID}, then get a new "
+        "code: {cloudgrpc:certs invite NODE_ID}"
     )
     shown_in = Shown.IN_ENGLISH
     node_id: str
@@ -254,6 +257,6 @@ class JoinCodeUsed(NotSignedIn):
 class JoinCodeForOther(NotSignedIn):
     code = "join_code_for_other"
     words = "This join code is for a different node, not {node_id}."
-    hint = "Start the node with the ID the code was issued for, or ask for a new code: cloudgrpc certs invite NODE_ID"
+    hint = "Start the node with the ID the code was issued for, or ask for a new code: {cloudgrpc:certs invite NODE_ID}"
     shown_in = Shown.IN_ENGLISH
     node_id: str

@@ -17,6 +17,9 @@ PLACEHOLDER = re.compile(r"\{(\w+)(?::([^{}]+))?\}")
 COMMAND = "cloudgrpc"
 COMMAND_FACT = re.compile(r"\$(\w+)")
 
+# A word such as FILE, which the reader replaces. It's the only part of a command that may be translated.
+METAVARIABLE = re.compile(r"\b[A-ZÀ-ÝŒ_]+\b")
+
 # `{remedy:NAME}` includes this installation's advice from `remedies.py`.
 REMEDY = re.compile(r"\{remedy:(\w+)\}")
 
@@ -42,14 +45,19 @@ def fill_command(words: str, facts: Mapping[str, object], installation: Installa
     return (installation or detect_installation()).format_command(quoted)
 
 
-def include_remedies(text: str, translate: Callable[[str], str] = str) -> str:
+def include_remedies(text: str, translate: Callable[[str], str] = str, installation: Installation | None = None) -> str:
     """Replace each remedy placeholder with its template for this installation."""
-    return REMEDY.sub(lambda place: translate(REMEDIES[place[1]].get_text(detect_installation().kind)), text)
+
+    def include(place: re.Match[str]) -> str:
+        template = REMEDIES[place[1]].get_text((installation or detect_installation()).kind)
+        return template and translate(template)
+
+    return REMEDY.sub(include, text)
 
 
 def find_facts(text: str) -> list[tuple[str, str]]:
     """Return the name and format of each fact that a template uses, including those in its commands."""
-    facts = []
+    facts: list[tuple[str, str]] = []
     for name, format_name in PLACEHOLDER.findall(REMEDY.sub("", text)):
         facts += (
             [(fact, "") for fact in COMMAND_FACT.findall(format_name)] if name == COMMAND else [(name, format_name)]
@@ -69,6 +77,11 @@ def find_names(text: str) -> set[str]:
     return {name for name, _ in find_facts(text)}
 
 
+def mask_metavariables(text: str) -> str:
+    """Make a text's commands comparable with those of its translation."""
+    return PLACEHOLDER.sub(lambda place: METAVARIABLE.sub("…", place[0]) if place[1] == COMMAND else place[0], text)
+
+
 def find_problem(translation: str, english: str) -> str:
     """Return why a translation cannot be used, or "" if it can."""
     if not translation.strip():
@@ -78,6 +91,7 @@ def find_problem(translation: str, english: str) -> str:
         if character not in english:
             return f"contains the control character {character!r}"
 
+    translation, english = mask_metavariables(translation), mask_metavariables(english)
     for placeholder in PLACEHOLDER.finditer(translation):
         name, format_name = placeholder.groups("")
         is_known = name in find_names(english) if is_condition(format_name) else placeholder[0] in english

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 3a33d180d80ca0ee6d4cfecdcd85bf94cbe4211aeff58eba76098ff1e4f65140
+# sha256 of the proto: 819ecab858177f4959f7ac542f2aaedc405d77f75954fc4629448caf9b745136

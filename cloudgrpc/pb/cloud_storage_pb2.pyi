@@ -17379,6 +17379,26 @@ class SystemStatusResponse(_message.Message):
         def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
         def WhichOneof(self, oneof_group: _Never) -> None: ...
 
+    @_typing.final
+    class CommandPrefixesEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     SUCCESS_FIELD_NUMBER: _builtins.int
     GLOBAL_CAPACITY_BYTES_FIELD_NUMBER: _builtins.int
     GLOBAL_ALLOCATED_BYTES_FIELD_NUMBER: _builtins.int
@@ -17425,6 +17445,8 @@ class SystemStatusResponse(_message.Message):
     ACCEPTED_RISK_FIELD_NUMBER: _builtins.int
     HAS_SHARED_SPACE_FIELD_NUMBER: _builtins.int
     TASK_ERRORS_FIELD_NUMBER: _builtins.int
+    INSTALLATION_FIELD_NUMBER: _builtins.int
+    COMMAND_PREFIXES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     global_capacity_bytes: _builtins.int
     """total across all nodes"""
@@ -17498,6 +17520,8 @@ class SystemStatusResponse(_message.Message):
     """Whether all accounts share promisable_bytes, the amount that the disks can store. If so, there is no limit on the
     sum of their quotas.
     """
+    installation: _builtins.str
+    """"systemd", "serve", "container", "cluster" or "by_hand" """
     @_builtins.property
     def chunks(self) -> Global___ChunkCounts: ...
     @_builtins.property
@@ -17525,6 +17549,10 @@ class SystemStatusResponse(_message.Message):
     @_builtins.property
     def task_errors(self) -> _containers.RepeatedCompositeFieldContainer[Global___TaskErrors]:
         """maintenance tasks that are failing, or recovered in the last 24 hours"""
+
+    @_builtins.property
+    def command_prefixes(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
+        """what to type on the server to run each role, such as "admin" """
 
     def __init__(
         self,
@@ -17575,10 +17603,12 @@ class SystemStatusResponse(_message.Message):
         accepted_risk: _builtins.str = ...,
         has_shared_space: _builtins.bool = ...,
         task_errors: _abc.Iterable[Global___TaskErrors] | None = ...,
+        installation: _builtins.str = ...,
+        command_prefixes: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes", "chunks", b"chunks", "disk", b"disk", "zone_safe_bytes", b"zone_safe_bytes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes", "accepted_risk", b"accepted_risk", "asked_at", b"asked_at", "backup_lag_s", b"backup_lag_s", "backup_made_at", b"backup_made_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "concerns", b"concerns", "currency", b"currency", "database", b"database", "day", b"day", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "has_no_sales", b"has_no_sales", "has_shared_space", b"has_shared_space", "is_backup_elsewhere", b"is_backup_elsewhere", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today", b"revenue_today", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "task_errors", b"task_errors", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings", "zone_safe_bytes", b"zone_safe_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes", "accepted_risk", b"accepted_risk", "asked_at", b"asked_at", "backup_lag_s", b"backup_lag_s", "backup_made_at", b"backup_made_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "command_prefixes", b"command_prefixes", "concerns", b"concerns", "currency", b"currency", "database", b"database", "day", b"day", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "has_no_sales", b"has_no_sales", "has_shared_space", b"has_shared_space", "installation", b"installation", "is_backup_elsewhere", b"is_backup_elsewhere", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today", b"revenue_today", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "task_errors", b"task_errors", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings", "zone_safe_bytes", b"zone_safe_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__zone_safe_bytes: _TypeAlias = _typing.Literal["zone_safe_bytes"]  # noqa: Y015
     _WhichOneofArgType__zone_safe_bytes: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes"]  # noqa: Y015

@@ -10,9 +10,9 @@ import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.backups.corruption_monitor import DAMAGE_FILE
+from cloudgrpc.deployment import format_command
 from cloudgrpc.meta.backups import inspection
 from cloudgrpc.meta.db import SQLITE_FILE
-from cloudgrpc.serve.options import format_command
 from cloudgrpc.serve.state import edit_state
 from cloudgrpc.servers.data_folder import lock_data_folder
 from cloudgrpc.terminal.language import tr

@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc import deployment
 from cloudgrpc.chunks.folder_reader import FolderReader
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import ServeFailed, SetupFailed
-from cloudgrpc.serve.options import check_persistent, format_command, report
+from cloudgrpc.serve.options import check_persistent, report
 from cloudgrpc.serve.state import STORE_PREFIX, KnownDisk
 from cloudgrpc.servers.node import mount_check
 from cloudgrpc.setup import disks, local_nodes

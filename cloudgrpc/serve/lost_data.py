@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.folder_reader import FolderReader
+from cloudgrpc.deployment import format_command
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.serve import disks, settings
-from cloudgrpc.serve.options import format_command
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust.secrets import MASTER, is_generated, secrets_folder
 

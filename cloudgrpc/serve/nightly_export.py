@@ -9,9 +9,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.export import schedule
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import ServeFailed
 from cloudgrpc.serve.disks import check_writable
-from cloudgrpc.serve.options import format_command, report
+from cloudgrpc.serve.options import report
 from cloudgrpc.servers.child_process import ChildProcess
 from cloudgrpc.setup import disks
 from cloudgrpc.system import clock

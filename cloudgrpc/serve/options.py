@@ -85,11 +85,6 @@ def check_persistent(folder: Path) -> None:
         )
 
 
-def format_command(role: str, *words: object) -> str:
-    """Return the command that the admin has to type to run a role against this server."""
-    return deployment.format_command(role, *words)
-
-
 def report(message: str) -> None:
     # A single write, so that lines from other threads and processes don't end up in the middle.
     print("".join(f"{render.printable(line)}\n" for line in message.split("\n")), end="", flush=True)

@@ -10,10 +10,11 @@ from __future__ import annotations
 from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import CloudError, ServeFailed
 from cloudgrpc.serve import damaged_database, disks, lost_data, settings
 from cloudgrpc.serve.health import open_admin_client
-from cloudgrpc.serve.options import format_command, report
+from cloudgrpc.serve.options import report
 from cloudgrpc.serve.server import Server
 from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, KnownDisk, edit_state, read_state
 from cloudgrpc.setup import machine, recovery

@@ -11,11 +11,12 @@ import time
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import CloudError, FolderInUse, ServeFailed, SetupFailed
 from cloudgrpc.network import home_address, rpc
 from cloudgrpc.serve import damaged_database, disks, health, lost_data, nightly_export, settings, welcome
 from cloudgrpc.serve.nodes import LocalNodes, needs_admin
-from cloudgrpc.serve.options import format_command, report
+from cloudgrpc.serve.options import report
 from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, edit_state, read_state
 from cloudgrpc.servers.child_process import ChildProcess
 from cloudgrpc.servers.data_folder import LOCK_FILE

@@ -5,9 +5,10 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc.deployment import format_command
 from cloudgrpc.serve import disks
 from cloudgrpc.serve.health import open_admin_client
-from cloudgrpc.serve.options import format_command, report
+from cloudgrpc.serve.options import report
 from cloudgrpc.serve.state import edit_state, read_state
 from cloudgrpc.terminal import qr_code
 from cloudgrpc.terminal.language import tr

@@ -7,6 +7,7 @@ import sys
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor.checks_public import diagnose_web_app
 from cloudgrpc.network import home_address
 from cloudgrpc.setup import address, gateways, local_nodes, machine, nightly_export, recovery_sheet
@@ -53,7 +54,7 @@ def show(config: Config, outcome: SetupOutcome) -> None:
     if outcome.is_recovery and not config.mail.is_enabled:
         print(tr("To get a new sign-in link, run:  {command}", command=_sign_in_command(config)))
     if not listing:
-        print(tr("Warning: couldn't list the storage nodes. To find out why, run:  sudo cloudgrpc doctor"))
+        print(tr("Warning: couldn't list the storage nodes. To find out why, run:  {cloudgrpc:doctor}"))
     elif not statuses:
         print(tr("The server can't store files yet because it has no storage nodes."))
     has_one_copy = bool(listing and config.cluster.accepted_copies) and _count_working(statuses) == 1
@@ -133,7 +134,7 @@ def _show_public(config: Config, *, is_new: bool) -> None:
     if config.database.host and config.gateway.processes < count:
         print(
             tr(
-                "To use more of this server's CPU cores, run:  sudo cloudgrpc setup --set gateway.processes={count}",
+                "To use more of this server's CPU cores, run:  {cloudgrpc:setup --set gateway.processes=$count}",
                 count=count,
             )
         )
@@ -149,10 +150,10 @@ The server is also still available at {former_address}. Keep that address pointi
 to this server, because it's still used by:
   - links, apps and shells set up before the change
   - the webhook, until you update its URL in Campay
-  - offline nodes and older nodes; to list them, run:  sudo cloudgrpc admin --status
+  - offline nodes and older nodes; to list them, run:  {cloudgrpc:admin --status}
   - recovery kits created before the change (your recovery code is still valid)
 Passkeys created before the change no longer work. Users can sign in with an emailed code and add new passkeys.
-Once the old domain has expired, run:  sudo cloudgrpc setup --set 'web.former_hosts=[]'""",
+Once the old domain has expired, run:  {cloudgrpc:setup --set 'web.former_hosts=[]'}""",
             former_address=former,
         )
     )
@@ -171,7 +172,7 @@ def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> 
     """Return the most urgent next step after this run, or "" if there isn't one."""
     if outcome.damaged_folders:
         return tr(
-            "Next: replace the damaged disk. Unmount {folder}, mount a new disk there, and run:  sudo cloudgrpc setup",
+            "Next: replace the damaged disk. Unmount {folder}, mount a new disk there, and run:  {cloudgrpc:setup}",
             folder=outcome.damaged_folders[0],
         )
     destination = nightly_export.read_installed()
@@ -181,7 +182,7 @@ def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> 
         return "\n".join(
             [
                 _describe_remote_node_ports(config),
-                tr("Next: invite a remote node by running:  sudo cloudgrpc certs invite NAME"),
+                tr("Next: invite a remote node by running:  {cloudgrpc:certs invite NAME}"),
             ]
         )
     if has_one_copy:
@@ -193,8 +194,8 @@ def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> 
 
 def _suggest_second_disk() -> str:
     if missing := local_nodes.missing_disks():
-        return tr("Next: reconnect or replace the disk at {folder}, and run:  sudo cloudgrpc setup", folder=missing[0])
-    return tr("Next: mount another disk, and run:  sudo cloudgrpc setup")
+        return tr("Next: reconnect or replace the disk at {folder}, and run:  {cloudgrpc:setup}", folder=missing[0])
+    return tr("Next: mount another disk, and run:  {cloudgrpc:setup}")
 
 
 def _describe_remote_node_ports(config: Config) -> str:
@@ -223,11 +224,11 @@ def _show_next_node(config: Config, used_ids: set[str]) -> None:
         print(tr("Warning: couldn't create the command for adding a node."))
     if config.cluster.gateway_host:
         print(_describe_remote_node_ports(config))
-    print(tr("To get a command for each additional node, run:  sudo cloudgrpc certs invite NAME"))
+    print(tr("To get a command for each additional node, run:  {cloudgrpc:certs invite NAME}"))
 
 
 def _sign_in_command(config: Config) -> str:
-    return f"sudo cloudgrpc admin sign-in-link {config.alerts.emails[0]}"
+    return format_command("admin sign-in-link", config.alerts.emails[0])
 
 
 def _show_first_account(config: Config) -> None:

@@ -169,7 +169,7 @@ and never replaces a secret.
     drive.add_argument(
         "--moved",
         metavar="BACKUP",
-        help=tr("with --recover: take over from the old server using the backup made by cloudgrpc move"),
+        help=tr("with --recover: take over from the old server using the backup made by `move`"),
     )
     drive.add_argument(
         "--lost", metavar="NODE,…", help=tr("with --recover: continue without these permanently lost nodes")
@@ -178,7 +178,7 @@ and never replaces a secret.
     node.add_argument(
         "--join",
         metavar="-|FILE",
-        help=tr("read the join code (created by cloudgrpc certs invite) from standard input or FILE"),
+        help=tr("read the join code (created by `certs invite`) from standard input or FILE"),
     )
     node.add_argument(
         "--upgrades",

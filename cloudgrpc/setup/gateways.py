@@ -97,7 +97,7 @@ def _wait_in_service(config: Config, number: int) -> None:
     ):
         print(
             tr(
-                "Gateway {number} isn't receiving requests yet. To find out why, run: sudo cloudgrpc doctor",
+                "Gateway {number} isn't receiving requests yet. To find out why, run: {cloudgrpc:doctor}",
                 number=number,
             )
         )

@@ -41,7 +41,7 @@ def upgrade_before_setup(args: argparse.Namespace) -> bool:
     if not is_upgrade_due(revives_gateway=revives_gateway):
         return True
     if args.dry_run:
-        print(tr("Setup would first run: cloudgrpc upgrade"))
+        print(tr("Setup would first run: {cloudgrpc:upgrade}"))
         return True
     exit_code = hand_over(machine.running_release(), args, revives_gateway=revives_gateway)
     if exit_code:

@@ -431,9 +431,7 @@ class SetupWizard:
         is_other_database = (now.host, now.name) != (before.host, before.name)
         if has_database and is_other_database and not self._flags["recover"]:
             raise SetupFailed(
-                reason=tr(
-                    "this server already has a database; to migrate it, run: sudo cloudgrpc admin migrate-database"
-                )
+                reason=tr("this server already has a database; to migrate it, run: {cloudgrpc:admin migrate-database}")
             )
         if answer not in {"", LOCAL}:
             _check_findings(checks_database.run_checks(self._check("[database]")))
@@ -454,8 +452,8 @@ class SetupWizard:
             print(
                 render.printable(
                     tr(
-                        "Warning: {reason}. Continuing anyway. To fix the {section} settings later, run: sudo "
-                        "cloudgrpc setup",
+                        "Warning: {reason}. Continuing anyway. To fix the {section} settings later, run: "
+                        "{cloudgrpc:setup}",
                         reason=error.reason,
                         section=section,
                     )

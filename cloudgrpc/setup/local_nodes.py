@@ -318,9 +318,7 @@ def run_smoke_test(config: Config, *, is_recovery: bool) -> bool:
         is_working = False
     if not is_working:
         raise SetupFailed(
-            reason=tr(
-                "the server couldn't store and read back a test file; to find out why, run: sudo cloudgrpc doctor"
-            )
+            reason=tr("the server couldn't store and read back a test file; to find out why, run: {cloudgrpc:doctor}")
         )
     return True
 
@@ -478,7 +476,7 @@ def _describe_replacement(folder: Path, *, has_other_disk: bool) -> str:
         )
     return tr(
         "The new disk at {folder} is working, but no other disk in this machine has your existing files. To see "
-        "what's missing, run:  sudo cloudgrpc admin check",
+        "what's missing, run:  {cloudgrpc:admin check}",
         folder=folder,
     )
 

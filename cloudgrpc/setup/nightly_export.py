@@ -17,11 +17,12 @@ from dotenv import dotenv_values
 
 from cloudgrpc.actions.export import schedule
 from cloudgrpc.config import env_file
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup import disks, fstab, local_nodes, machine, node
 from cloudgrpc.setup.service_user import HOME, RECORDS, as_user
 from cloudgrpc.system.fstab_check import FSTAB
-from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal import render
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -64,7 +65,7 @@ def mount_point() -> Path | None:
 
 
 def command(destination: ExportDestination) -> str:
-    return f"sudo cloudgrpc export {terminal.shell_quote(str(destination.folder))}"
+    return format_command("export", str(destination.folder))
 
 
 def with_folder(dotenv: str, destination: ExportDestination | None) -> str:
@@ -95,10 +96,10 @@ def warn_if_disabled() -> None:
     if folder and not read_installed():
         warning = tr(
             "Warning: the nightly export to {folder} has been off since the recovery. To turn it back on, mount its "
-            "disk and run:\n  sudo cloudgrpc setup --export-to {quoted_folder}\n"
-            "If you no longer need it, run:  sudo cloudgrpc setup --export-to -",
+            "disk and run:\n"
+            "  {cloudgrpc:setup --export-to $folder}\n"
+            "If you no longer need it, run:  {cloudgrpc:setup --export-to -}",
             folder=render.printable(folder),
-            quoted_folder=render.printable(terminal.shell_quote(folder)),
         )
         print(warning)
 

@@ -97,8 +97,8 @@ def set_up(args: argparse.Namespace) -> None:
     if upgrades == "yes":
         print(
             tr(
-                "The server can upgrade this node remotely, without root access. To opt out, run:  sudo cloudgrpc "
-                "setup node --upgrades no"
+                "The server can upgrade this node remotely, without root access. To opt out, run:  "
+                "{cloudgrpc:setup node --upgrades no}"
             )
         )
     if errors and (not code or node_id in errors):
@@ -330,9 +330,7 @@ def _report_started(config: Config, node_id: str, values: dict[str, str]) -> Non
         return
     print(
         tr(
-            "\n"
-            "Warning: {node} can't reach its gateway, but will keep trying. To find out why, run: sudo cloudgrpc "
-            "doctor",
+            "\nWarning: {node} can't reach its gateway, but will keep trying. To find out why, run: {cloudgrpc:doctor}",
             node=node_id,
         )
     )

@@ -74,7 +74,7 @@ class MissingNodes:
 def describe_takeover() -> str:
     return tr(
         "A recovery takes over the disks, and the original server will stop accepting changes when it sees them. To "
-        "test your backup without changing the disks, press Ctrl+C and run: cloudgrpc export FOLDER --from DISK"
+        "test your backup without changing the disks, press Ctrl+C and run: {cloudgrpc:export FOLDER --from DISK}"
     )
 
 
@@ -122,7 +122,7 @@ def restore_server(move_backup: str | None, missing: MissingNodes) -> None:
         print(
             tr(
                 "This server is using the old server's database. Stop the gateways on the old server, then run this "
-                "command on the new server: sudo cloudgrpc move --cancel"
+                "command on the new server: {cloudgrpc:move --cancel}"
             )
         )
     elif mode == "restored":
@@ -188,7 +188,7 @@ def _allow_writes(move_backup: str | None, missing: MissingNodes) -> None:
             )
         )
         advice = tr(
-            "If the old server is still running, point the domain back to it and run sudo cloudgrpc move on it. Then "
+            "If the old server is still running, point the domain back to it and run {cloudgrpc:move} on it. Then "
             "start the recovery again on an empty server."
         )
         print(advice, flush=True)
@@ -205,20 +205,18 @@ def _allow_writes(move_backup: str | None, missing: MissingNodes) -> None:
         else:
             print(
                 tr(
-                    "The server was restored to its state on {time}. Later changes aren't included, and everyone will "
-                    "need to sign in again. See also: sudo cloudgrpc admin restored-access",
+                    "The server was restored to its state on {time}. Later changes aren't included, and everyone "
+                    "will need to sign in again. See also: {cloudgrpc:admin restored-access}",
                     time=made_at,
                 )
             )
         if _run_admin("--payments", "--attention").get("payments"):
-            print(
-                tr("Some payments need your decision. To review them, run: sudo cloudgrpc admin --payments --attention")
-            )
+            print(tr("Some payments need your decision. To review them, run: {cloudgrpc:admin --payments --attention}"))
     else:
         print(
             tr(
-                "The server was restored, but it's read-only. To find out why and allow changes, run: sudo cloudgrpc "
-                "admin reconcile"
+                "The server was restored, but it's read-only. To find out why and allow changes, run: "
+                "{cloudgrpc:admin reconcile}"
             )
         )
 

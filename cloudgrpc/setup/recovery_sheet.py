@@ -42,9 +42,8 @@ def warn_if_no_code(config: Config) -> None:
     if not (has_code(config) or is_key_saved(config)):
         print(
             tr(
-                "\n"
-                "You haven't confirmed a recovery code. If the system disk fails now, ALL files will be lost.\n"
-                "Get a code and write it down:  sudo cloudgrpc secrets code"
+                "\nYou haven't confirmed a recovery code. If the system disk fails now, ALL files will be lost.\n"
+                "Get a code and write it down:  {cloudgrpc:secrets code}"
             )
         )
 

@@ -33,8 +33,8 @@ def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:
         _check_prices_are_new(settings)
         print(
             tr(
-                "Set your prices in {currency} later, in the admin console or by running: sudo cloudgrpc admin price "
-                "set",
+                "Set your prices in {currency} later, in the admin console or by running: "
+                "{cloudgrpc:admin price set TIER --price N}",
                 currency=currency,
             )
         )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import LocalFile, UsageWrong
 from cloudgrpc.setup import handover, machine, node, server_setup, takeover, uninstall, upgrade
 from cloudgrpc.terminal import language, terminal
@@ -31,7 +32,7 @@ def run(_load: object, args: argparse.Namespace) -> int | None:
             command = "setup node" if flag in NODE_FLAGS else "setup"
             option = "--" + flag.replace("_", "-")
             raise UsageWrong(
-                reason=tr("{option} can only be used with: cloudgrpc {command}", option=option, command=command)
+                reason=tr("{option} can only be used with: {command}", option=option, command=format_command(command))
             )
     if not args.dry_run:
         terminal.check_can_ask(args)

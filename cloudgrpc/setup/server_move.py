@@ -10,6 +10,7 @@ import json
 import os
 from typing import TYPE_CHECKING
 
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.servers.node import disk_readme
 from cloudgrpc.setup import gateways, local_nodes, machine, node, server_setup, settings_file
@@ -30,8 +31,8 @@ def run(_load: object, args: argparse.Namespace) -> None:
     if not gateways.has_run():
         raise SetupFailed(
             reason=tr(
-                "this machine has no server installed by cloudgrpc setup; to move a manually configured gateway, run: "
-                "cloudgrpc admin move"
+                "this machine has no server installed by `setup`; to move a manually configured gateway, "
+                "run: {cloudgrpc:admin move}"
             )
         )
     if args.cancel:
@@ -66,7 +67,7 @@ def _steps_with_disks(config: Config, backup: str) -> list[str]:
     lines = [
         tr("The server is now read-only, and its final backup is on its disks. Next steps:"),
         tr("  1. Copy the recovery kit to the new machine:  {kit}", kit=KIT),
-        tr("  2. On this machine, run:  sudo cloudgrpc uninstall"),
+        tr("  2. On this machine, run:  {cloudgrpc:uninstall}"),
         tr("  3. Move the disks to the new machine and mount them under /mnt."),
     ]
     for node_id in local_nodes.read_installed():
@@ -87,7 +88,7 @@ def _steps_with_disks(config: Config, backup: str) -> list[str]:
             host=host,
         ),
         tr("  5. On the new machine, run:  {command}", command=command),
-        tr("To cancel the move, run:  sudo cloudgrpc move --cancel"),
+        tr("To cancel the move, run:  {cloudgrpc:move --cancel}"),
     ]
 
 
@@ -96,18 +97,18 @@ def _next_steps(names: str, backup: str) -> list[str]:
     if machine.node_ports():
         last = tr(
             "  4. KEEP the old server until its nodes are drained, because they still store files. Once the new "
-            "server is accepting changes, drain each of those nodes:  sudo cloudgrpc admin node drain ID"
+            "server is accepting changes, drain each of those nodes:  {cloudgrpc:admin node drain ID}"
         )
     else:
-        last = tr("  4. Once the new server is accepting changes, run this on the old one:  sudo cloudgrpc uninstall")
-    command = f"sudo cloudgrpc setup --recover {KIT.name} --moved {backup}"
+        last = tr("  4. Once the new server is accepting changes, run this on the old one:  {cloudgrpc:uninstall}")
+    command = format_command("setup --recover", KIT.name, "--moved", backup)
     return [
         tr("The server is now read-only, and its final backup is on the nodes. Next steps:"),
         tr("  1. Copy the recovery kit to the new server:  {kit}", kit=KIT),
         tr("  2. At your domain registrar, point these hostnames to the new server:  {names}", names=names),
         tr("  3. On the new server, run:  {command}", command=command),
         last,
-        tr("To cancel the move, run:  sudo cloudgrpc move --cancel"),
+        tr("To cancel the move, run:  {cloudgrpc:move --cancel}"),
     ]
 
 

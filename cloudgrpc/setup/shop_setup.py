@@ -67,6 +67,6 @@ def _disable_shared_quotas(settings: SettingsFile) -> None:
         tr(
             "Existing accounts will keep their quotas. If there isn't enough storage left to sell, lower the quotas "
             "in the admin console.\n"
-            "When you're ready to let anyone sign up, run:  sudo cloudgrpc admin site set --join open"
+            "When you're ready to let anyone sign up, run:  {cloudgrpc:admin site set --join open}"
         )
     )

@@ -27,7 +27,7 @@ def run(args: argparse.Namespace) -> None:
         print(
             tr(
                 "The files on the disks are encrypted, and only CloudGrpc can open them.\n"
-                "To keep them as regular files, first run: sudo cloudgrpc export FOLDER"
+                "To keep them as regular files, first run: {cloudgrpc:export FOLDER}"
             )
         )
     plan = _build_plan()
@@ -47,7 +47,7 @@ def run(args: argparse.Namespace) -> None:
     print(
         tr(
             "To use your data again, run setup with this release or a later one.\n"
-            "You can also export the files with your recovery code: sudo cloudgrpc export FOLDER --from DISK"
+            "You can also export the files with your recovery code: {cloudgrpc:export FOLDER --from DISK}"
         )
     )
 

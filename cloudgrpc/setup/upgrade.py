@@ -47,7 +47,7 @@ def run(args: argparse.Namespace) -> int | None:
     revives_gateway = args.revive_gateway
     if not (release_switch.has_server(revives_gateway=revives_gateway) or machine.node_ports()):
         raise SetupFailed(
-            reason=tr("no CloudGrpc services are installed on this machine; to get started, run: sudo cloudgrpc setup")
+            reason=tr("no CloudGrpc services are installed on this machine; to get started, run: {cloudgrpc:setup}")
         )
 
     if args.back or args.resume:
@@ -117,7 +117,7 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Release
     config = settings_file.load_installed()
     if not (config.data_folder / "certs").is_dir():
         raise SetupFailed(
-            reason=tr("this server's nodes don't have certificates yet; first run: sudo cloudgrpc certs init")
+            reason=tr("this server's nodes don't have certificates yet; first run: {cloudgrpc:certs init}")
         )
 
     step = facts["here"] or ""
@@ -126,9 +126,7 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Release
 
     if not is_back:
         raise SetupFailed(
-            reason=tr(
-                "the database is too new for the selected release; to roll back, run: sudo cloudgrpc upgrade --back"
-            )
+            reason=tr("the database is too new for the selected release; to roll back, run: {cloudgrpc:upgrade --back}")
         )
     backup = release_switch.backup_path(facts["known"])
     if not backup.exists():
@@ -147,8 +145,8 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Release
     if recovery.status().get("mode") == "moving":
         raise SetupFailed(
             reason=tr(
-                "this installation is moving or has moved to another server; to keep it on this machine, run: sudo "
-                "cloudgrpc move --cancel"
+                "this installation is moving or has moved to another server; to keep it on this machine, run: "
+                "{cloudgrpc:move --cancel}"
             )
         )
     return ReleaseSwitch(earlier, target, is_back=True, has_gateway=True, schema_step=step, backup_to_restore=backup)
@@ -168,7 +166,7 @@ def _finish(switch: ReleaseSwitch) -> None:
         _allow_writes_after_restore()
     # Only the target release's own `setup` can write its version of the Caddy site.
     if server_setup.SITE.exists() and machine.try_run(str(PROGRAM), "setup", "--yes").returncode:
-        print(tr("The proxy may still be using its previous settings. Run: sudo cloudgrpc setup"))
+        print(tr("The proxy may still be using its previous settings. Run: {cloudgrpc:setup}"))
     # A release can't read backups that a newer release stored on the nodes, so it needs its own backup.
     if switch.has_gateway:
         machine.try_run_cli("admin", "backups", "--now")
@@ -194,6 +192,4 @@ def _offer_recovery_code(*, is_asking: bool) -> None:
 def _allow_writes_after_restore() -> None:
     allow_writes = partial(machine.try_run_cli, "admin", "reconcile", "--open", "--yes", "--json")
     if not machine.wait_for(tr("Comparing the nodes with the backup…"), allow_writes, recovery.NODES_TIMEOUT_S):
-        print(
-            tr("The server is still read-only. To find out why and allow changes, run: sudo cloudgrpc admin reconcile")
-        )
+        print(tr("The server is still read-only. To find out why and allow changes, run: {cloudgrpc:admin reconcile}"))

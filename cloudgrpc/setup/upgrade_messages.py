@@ -115,7 +115,7 @@ def _describe_lost_sales(backup_step: str) -> list[str]:
 def next_steps(switch: ReleaseSwitch) -> list[str]:
     """Return the hints shown after a switch: how to roll back, or recover changes discarded by a restore."""
     if not switch.has_gateway:
-        return [] if switch.is_back else [tr("To roll back:  sudo cloudgrpc upgrade --back")]
+        return [] if switch.is_back else [tr("To roll back:  {cloudgrpc:upgrade --back}")]
     config = settings_file.load_installed()
     if switch.backup_to_restore:
         return [
@@ -135,11 +135,11 @@ def next_steps(switch: ReleaseSwitch) -> list[str]:
         return []
     return [
         trn(
-            "To roll back within {n} day:  sudo cloudgrpc upgrade --back",
-            "To roll back within {n} days:  sudo cloudgrpc upgrade --back",
+            "To roll back within {n} day:  {cloudgrpc:upgrade --back}",
+            "To roll back within {n} days:  {cloudgrpc:upgrade --back}",
             retention_days(config),
         ),
-        tr("To upgrade the nodes on other machines:  sudo cloudgrpc admin node upgrade"),
+        tr("To upgrade the nodes on other machines:  {cloudgrpc:admin node upgrade}"),
     ]
 
 

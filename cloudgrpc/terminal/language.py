@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment, languages
+from cloudgrpc import languages
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.units import format_size
 from cloudgrpc.languages import ENGLISH
@@ -41,7 +41,7 @@ _current_locale = Locale(ENGLISH)
 
 def tr(english: str, /, *, context: str = "", **facts: object) -> str:
     """Translate a message into the selected language. Call this at the point of use, never at import time."""
-    return deployment.without_sudo(_current_locale.tr(english, context=context, **facts))
+    return _current_locale.tr(english, context=context, **facts)
 
 
 def trn(singular: str, plural: str, n: int, /, *, context: str = "", **facts: object) -> str:

@@ -67,7 +67,7 @@ def confirm_copied(code: str, address: str) -> bool:
 
     Return False if the admin chooses to do this later.
     """
-    footer = tr("To print this recovery sheet instead, run:  sudo cloudgrpc secrets code --sheet FILE")
+    footer = tr("To print this recovery sheet instead, run:  {cloudgrpc:secrets code --sheet FILE}")
     while True:
         _show(f"{text(code, address)}{footer}")
         for number in sorted(secrets.SystemRandom().sample(_group_numbers(), GROUPS_TO_VERIFY)):

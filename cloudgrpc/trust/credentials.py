@@ -13,6 +13,7 @@ import logging
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import CloudError, PapersRefused, SettingsWrong
 from cloudgrpc.network.rpc import Tls
 from cloudgrpc.trust import private_files
@@ -297,10 +298,10 @@ class Credentials:
     @property
     def _recovery_hint(self) -> str:
         if self.identity == GATEWAY_IDENTITY:
-            return "to recreate it, run: cloudgrpc certs init"
+            return f"to recreate it, run: {format_command('certs init')}"
         return (
-            f"delete {self._certificate} and rejoin the cluster with a new invitation: cloudgrpc certs invite "
-            f"{self.identity.name}"
+            f"delete {self._certificate} and rejoin the cluster with a new invitation: "
+            f"{format_command('certs invite', self.identity.name)}"
         )
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import string
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
@@ -13,6 +12,7 @@ import pytest
 from cloudgrpc import errors
 from cloudgrpc.core import field_errors
 from cloudgrpc.errors import CATALOGUE, CloudError, Exit, Status
+from cloudgrpc.languages.placeholders import find_names, include_remedies
 from cloudgrpc.network import rpc
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def leaf_classes(base: type[CloudError] = CloudError) -> Iterator[type[CloudErro
 
 
 def placeholders(words: str) -> list[str]:
-    return [name for _, name, _, _ in string.Formatter().parse(words) if name is not None]
+    return sorted(find_names(include_remedies(words)))
 
 
 def make_error(error: type[CloudError]) -> CloudError:

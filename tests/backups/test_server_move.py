@@ -186,7 +186,7 @@ def test_cancelled_move_allows_writes_again_and_blocks_takeover(make_cluster, st
     alice = old.enroll("alice@example.org")
     backup = admin_json(old, "move", "--yes")["backup"]
     assert admin_json(old, "--status")["state"] == "moving"
-    admin(old, "move", "--cancel", "--yes")
+    assert "move was cancelled" in admin(old, "move", "--cancel", "--yes")
     alice.upload("later", b"later")
 
     servers.switch_to_new()
@@ -216,7 +216,8 @@ def test_gateway_replaced_by_recovery_finds_out_from_nodes_and_stops(make_cluste
     old.wait(lambda: warning_codes(old) == {"replaced"}, what="the old gateway to know")
     with rejected("UNAVAILABLE", "drive_moving"):
         alice.delete(file_id, permanent=True)
-    admin(old, "user", "add", "bob@example.org", "Bob", "--yes", exit_code=Exit.UNAVAILABLE)
+    rejection = admin(old, "user", "add", "bob@example.org", "Bob", "--yes", exit_code=Exit.UNAVAILABLE)
+    assert "another server has taken over" in rejection
 
     # A mark is a signed file on a node that names a server generation; a server stops if it finds a later one. Forge
     # marks of a later generation on node2 by copying the real mark. Wait for that first: the old gateway may have read
@@ -228,11 +229,11 @@ def test_gateway_replaced_by_recovery_finds_out_from_nodes_and_stops(make_cluste
     ((cluster_id,),) = new.rows("SELECT cluster_id FROM cluster")
     for forged in (f"{MARK_PREFIX}e{mark[13:]}", mark_id(0xE000_0000, cluster_id, b"a guess")):
         shutil.copy(path, path.with_name(path.name.replace(mark, forged)))
-    admin(new, "move", "--cancel", "--yes")  # makes the gateway check the nodes
+    assert "No move is in progress" in admin(new, "move", "--cancel", "--yes")  # makes the gateway check the nodes
     assert new.login(alice.email).download(file_id) == b"kept"
     assert admin_json(new, "--status")["mode"] == "open"
 
-    admin(old, "move", "--cancel", "--force", "--yes")
+    assert "accepting changes again" in admin(old, "move", "--cancel", "--force", "--yes")
     new.wait(lambda: warning_codes(new) == {"replaced"}, what="the new gateway to give way")
 
 

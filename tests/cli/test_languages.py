@@ -54,8 +54,7 @@ PROSE = re.compile(r"(?<![-\w])[A-Za-z][a-z]+,? [a-z]{2,}\b|^[A-Za-z][a-z]+ \{\}
 # Commands and lines in machine-readable files are the same in every language.
 MACHINE_READABLE = re.compile(r"\s*(sudo |cloudgrpc |import |CREATE |GRANT |#|\[Unit\]|\[Service\])")
 UNTRANSLATED = {
-    "cat {} > cloudgrpc-report.json",
-    "docker compose exec cloudgrpc cloudgrpc {}",
+    "{}cat {} > cloudgrpc-report.json",
     "{} joined",
     "OTP code for ",
     # Check names. Their labels are translated instead.
@@ -90,7 +89,8 @@ def is_translation_call(node: ast.AST) -> bool:
 def unmarked_texts(node: ast.AST) -> Iterator[str]:
     """Yield the strings that aren't docstrings or marked with `tr`, with {} for each placeholder."""
     is_docstring = isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
-    if is_docstring or (isinstance(node, ast.keyword) and node.arg == "context"):
+    is_command = isinstance(node, ast.Call) and ast.unparse(node.func) == "format_command"
+    if is_docstring or is_command or (isinstance(node, ast.keyword) and node.arg == "context"):
         return
     if isinstance(node, ast.Call) and is_translation_call(node):
         # Only string literals are extracted to the catalogue; f-strings and placeholder values aren't.
@@ -226,7 +226,7 @@ def test_french_prompt_accepts_french_answer(
 def test_french_error_has_translated_message_and_hint_and_same_exit_code(capsys: pytest.CaptureFixture[str]) -> None:
     assert cli.run(["setup", "--folder", "/mnt/disk", "--language", "fr"]) == 2
     lines = capsys.readouterr().err.splitlines()
-    assert lines == ["--folder est une option de : cloudgrpc setup node.", "Voyez le mode d’emploi avec --help."]
+    assert lines == ["--folder est une option de : sudo cloudgrpc setup node.", "Voyez le mode d’emploi avec --help."]
 
 
 def error_message(action: Callable[..., object], *arguments: object) -> str:

@@ -645,7 +645,7 @@ def test_node_exits_on_permanent_registration_error(tmp_path: Path, refusal: Clo
     with running_gateway(gateway) as gateway_port, node_process(tmp_path, gateway_port) as process:
         _, err = process.communicate(timeout=PATIENCE_S)
     assert process.returncode == refusal.exit_code
-    assert f"{refusal}\n{refusal.hint}" in err
+    assert f"{refusal}\n{refusal.advice}" in err
 
 
 def test_node_of_other_cluster_exits_and_keeps_its_cluster_id(tmp_path: Path) -> None:

@@ -17,13 +17,8 @@ import pytest
 import bench.main
 from cloudgrpc import cli
 from cloudgrpc.about.command_tree import build_tree
-from cloudgrpc.admin import role as admin_role
-from cloudgrpc.admin.certs import role as certs_role
-from cloudgrpc.admin.secrets import role as secrets_role
-from cloudgrpc.admin.views import selection
-from cloudgrpc.client.session import Gateway, SessionStore
 from cloudgrpc.errors import CATALOGUE, CloudError, UsageWrong
-from cloudgrpc.shell.shell import Shell
+from support.command_parsing import parse_program
 from support.manual import PAGES, ROOT, anchors, code_spans, strip_code_blocks
 from support.manual_commands import PROGRAM, CommandLine, command_lines
 
@@ -43,28 +38,6 @@ SCRIPTS = [
     for path in sorted((ROOT / "scripts").glob("*.py"))
     if '__name__ == "__main__"' in path.read_text(encoding="utf-8") and path.name != "run.py"
 ]
-
-
-def parse_program(words: Sequence[str], home: Path) -> None:
-    """Parse a command with the role's parser, and then with the subcommand's parser."""
-    args = cli.parse_arguments(words)
-    subcommand = list(getattr(args, "words", None) or [])
-    if args.module == cli.SANDBOX:
-        return
-    if args.role in {"shell", "pay"} and subcommand:
-        with Gateway("127.0.0.1:1") as gateway:
-            commands = Shell(gateway, SessionStore(home)).commands
-            if subcommand[0] not in commands:
-                raise UsageWrong(reason=f"the shell has no command {subcommand[0]}")
-            commands[subcommand[0]].parser.parse_args(subcommand[1:])
-    elif args.role == "admin" and subcommand and subcommand[0] not in cli.DATABASE_SUBCOMMANDS:
-        admin_role.parse_subcommand(subcommand)
-    elif args.role == "admin" and selection.get_passed_flags(args):
-        selection.choose_view(args)
-    elif args.role == "certs" and subcommand:
-        certs_role.build_parser().parse_args(subcommand)
-    elif args.role == "secrets" and subcommand:
-        secrets_role.build_parser().parse_args(subcommand)
 
 
 def parser_of(script: str) -> argparse.ArgumentParser:

@@ -83,6 +83,33 @@ def test_server_survives_killed_processes_and_a_replaced_disk(server: ServedServ
     server.stop()
 
 
+def test_lost_disk_is_replaced_by_pasting_the_warnings_command(tmp_path: Path) -> None:
+    folder = tmp_path / "Anna's 100% server"
+    folder.mkdir()
+    with (
+        tempfile.TemporaryDirectory(dir="/dev/shm") as memory,
+        served_server(folder, [folder / "a", Path(memory, "My $Passport")]) as server,
+    ):
+        server.start()
+        key = server.sign_in(server.wait_for(LINK))
+        assert server.request_file("PUT", "notes.txt", key, b"notes").ok
+
+        def find_advice() -> list[str]:
+            warnings = server.admin("--status")["warnings"]
+            return [warning for warning in warnings if "is missing or has failed" in warning]
+
+        disk = server.disks[1]
+        disk.rename(Path(memory, "failed"))
+        disk.mkdir()
+        (advice,) = wait_until(find_advice, "the warning", PATIENCE_S, lambda: server.output)
+        server.paste(advice.partition("run: ")[2], answer="yes")
+
+        wait_until(lambda: any(disk.glob("node_storage_*/??/*")), "repair", PATIENCE_S, lambda: server.output)
+        wait_until(lambda: not find_advice(), "the warning to clear", PATIENCE_S)
+        wait_until_healthy(server)
+        assert server.request_file("GET", "notes.txt", key).content == b"notes"
+
+
 def test_recovery_waits_for_an_answer_about_missing_nodes(server: ServedServer, tmp_path: Path) -> None:
     server.start()
     key = server.sign_in(server.wait_for(LINK))

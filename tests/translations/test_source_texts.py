@@ -10,6 +10,7 @@ import messages
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors import CloudError, InvalidField
 from cloudgrpc.languages import placeholders
+from cloudgrpc.remedies import REMEDIES
 
 pytestmark = pytest.mark.quick
 
@@ -25,6 +26,7 @@ def find_mismatched_placeholders(call):
     english = " ".join(text.value for text in call.args[: messages.KEYWORDS[name]])
     passed = {keyword.arg for keyword in call.keywords} - {"context"}
     automatic = {"n"} if name == "trn" else set()
+    english = placeholders.REMEDY.sub(lambda place: " ".join(filter(None, REMEDIES[place[1]])), english)
     return (placeholders.find_names(english) ^ passed) - automatic
 
 

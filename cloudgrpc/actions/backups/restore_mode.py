@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.read_cache import ReadCache
-from cloudgrpc.errors import DriveMoving, DriveRestored
+from cloudgrpc.errors import DriveRestored
 from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.db import PRECONDITION
 
@@ -37,7 +37,8 @@ class RestoreMode:
     async def check(self) -> None:
         """Check that user data can be modified. Raises: DriveRestored, DriveMoving."""
         if await self._is_read_only.get():
-            raise DriveMoving if await self.is_stopped() else DriveRestored
+            await self._db.quick_read(restore_mode.check_not_stopped)
+            raise DriveRestored
 
     async def is_stopped(self) -> bool:
         return await self._is_read_only.get() and await self._db.quick_read(restore_mode.is_stopped)

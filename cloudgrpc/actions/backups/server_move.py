@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from cloudgrpc.actions.read_cache import ReadCache
 from cloudgrpc.chunks.base import ChunkData
@@ -93,14 +93,17 @@ class ServerMove:
                 await self._db.run(server_move.record_last_backup, name)
             return name
 
-    async def cancel(self, operator: AdminIdentity, *, force: bool) -> None:
-        """Accept changes again. Raises, unless `force` is set: DriveReplaced; as `NodeBackups.create`."""
+    async def cancel(self, operator: AdminIdentity, *, force: bool) -> Literal["open", "moving", "replaced"]:
+        """Accept changes again, and return the state that the server was in.
+
+        Raises, unless `force` is set: DriveReplaced; as `NodeBackups.create`.
+        """
         async with self._lock:
             self._last_checks.clear()
             await self.check_marks(self._nodes.settings.node_timeout_s)
             state = await self._db.read(restore_mode.get_state)
             if not state.is_stopped:
-                return
+                return "open"
             if state.is_replaced and not force:
                 raise DriveReplaced
 
@@ -113,6 +116,7 @@ class ServerMove:
                     raise
             await self._db.run(rollback.resume, operator.name, self._mode.grace_us, force=force)
             self._mode.invalidate()
+            return "replaced" if state.is_replaced else "moving"
 
     async def is_paused(self) -> bool:
         """Return `RestoreMode.is_paused`, after making sure there was a recent check for a takeover."""

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.admin.role import connect_to_gateway
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import AuthorityInUse, AuthorityMissing, AuthorityUnknown, CloudError
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -69,9 +70,15 @@ def add(config: Config, _args: argparse.Namespace, _role_args: argparse.Namespac
     for line in [
         f"Created certificate authority (CA) {added}. It's trusted, but doesn't sign certificates yet.",
         f"Running nodes will receive it within about {PROPAGATION_S} s. Start any stopped nodes before you continue.",
-        f"Anyone who uses --ca also needs the new file before you continue: {PROG} ca show > ca.crt",
-        f"Once `{PROG} list` shows that all nodes trust the new CA, run: {PROG} ca use {added}",
-        "Back up the new CA key with: cloudgrpc secrets backup FILE",
+        (
+            f"Anyone who uses --ca also needs the new file before you continue: {format_command('certs ca show')} > "
+            "ca.crt"
+        ),
+        (
+            f"Once `{format_command('certs list')}` shows that all nodes trust the new CA, run: "
+            f"{format_command('certs ca use', added)}"
+        ),
+        f"Back up the new CA key with: {format_command('secrets backup FILE')}",
     ]:
         common.print_status(line)
 
@@ -105,12 +112,13 @@ def use(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
     common.print_status(f"CA {chosen.authority_id} is now signing certificates.")
     common.print_status(
         f"The gateway and running nodes will renew their certificates within {RENEWAL_S} s. Check progress with: "
-        f"{PROG} list"
+        f"{format_command('certs list')}"
     )
     # The signing CA is first in `trusted_cas`, so the others can be removed later.
     for old_ca in authority.trusted_cas[1:]:
         common.print_status(
-            f"Once no certificates are signed by {old_ca.authority_id}, run: {PROG} ca remove {old_ca.authority_id}"
+            f"Once no certificates are signed by {old_ca.authority_id}, run: "
+            f"{format_command('certs ca remove', old_ca.authority_id)}"
         )
 
 
@@ -159,7 +167,8 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     )
     print(f"Existing connections that use it will close within {rpc.CONNECTION_S / 60:.0f} minutes.")
     common.print_status(
-        f"Users can keep their current --ca file, or switch to the shorter one from: {PROG} ca show > ca.crt"
+        "Users can keep their current --ca file, or switch to the shorter one from: "
+        f"{format_command('certs ca show')} > ca.crt"
     )
 
 

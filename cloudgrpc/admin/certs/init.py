@@ -8,7 +8,9 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import CloudError, LocalFile, UsageWrong
+from cloudgrpc.languages import placeholders
 from cloudgrpc.network import rpc
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.trust import secrets_backup
@@ -26,7 +28,7 @@ if TYPE_CHECKING:
 MASTER_KEY_WARNING = """Stored files are encrypted with the master key (secrets/master.key in this data folder).
 If you lose this key, you'll lose all files, even if you still have the nodes and a metadata backup.
 Back it up now, along with the other secrets and the CA key, preferably to removable media."""
-BACKUP_REMINDER = "Back up the secrets soon with: cloudgrpc secrets backup FILE"
+BACKUP_REMINDER = "Back up the secrets soon with: {cloudgrpc:secrets backup FILE}"
 DATABASE = "metadata.sqlite3"
 
 
@@ -47,7 +49,7 @@ def init(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
     if args.backup and not _make_secrets(config):
         reason = "the gateway creates the secrets when it first starts; omit --backup and run this afterwards"
         raise LocalFile(
-            path=args.backup, reason=f"can't be written yet because {reason}: cloudgrpc secrets backup FILE"
+            path=args.backup, reason=f"can't be written yet because {reason}: {format_command('secrets backup FILE')}"
         )
     folder = config.data_folder / CERTS_FOLDER
     is_new = open_authority(config) is None
@@ -96,7 +98,8 @@ def _offer_backup(config: Config, args: argparse.Namespace, *, is_due: bool) -> 
     if not _make_secrets(config):
         _print_line("")
         _print_line(
-            "After you start the gateway for the first time, back up its secrets with: cloudgrpc secrets backup FILE"
+            "After you start the gateway for the first time, back up its secrets with: "
+            f"{format_command('secrets backup FILE')}"
         )
         return
     if is_generated(config, MASTER) and config.encryption.at_rest:
@@ -106,7 +109,7 @@ def _offer_backup(config: Config, args: argparse.Namespace, *, is_due: bool) -> 
     if args.backup is not None:
         _back_up(config, args.backup)
     elif args.yes:
-        _print_line(BACKUP_REMINDER)
+        _print_line(placeholders.fill(BACKUP_REMINDER, {}))
     else:
         _ask_and_back_up(config)
 
@@ -119,7 +122,7 @@ def _ask_and_back_up(config: Config) -> None:
             render.print_failure(error)
         else:
             return
-    _print_line(BACKUP_REMINDER)
+    _print_line(placeholders.fill(BACKUP_REMINDER, {}))
 
 
 def _back_up(config: Config, file: Path) -> None:
@@ -155,10 +158,10 @@ def _print_next_steps(config: Config, *, is_running: bool) -> None:
         _print_line(
             f"on {rpc.address(config.gateway.host, config.gateway.port)} and from nodes on {rpc.address(host, port)}."
         )
-    _print_line("Every node, including existing ones, needs a join code:   cloudgrpc certs invite NODE_ID")
+    _print_line(f"Every node, including existing ones, needs a join code:   {format_command('certs invite NODE_ID')}")
     _print_line(
-        "Each client needs the CA certificate once:   cloudgrpc shell --ca ca.crt   (get it with: cloudgrpc certs ca "
-        "show > ca.crt)"
+        "Each client needs the CA certificate once:   cloudgrpc shell --ca ca.crt   (get it with: "
+        f"{format_command('certs ca show')} > ca.crt)"
     )
 
 

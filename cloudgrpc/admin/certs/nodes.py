@@ -6,16 +6,17 @@ import ipaddress
 import sys
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.admin.role import connect_to_gateway
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.offered_release import SCRIPT
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import CertificateUnknown, NameTaken
 from cloudgrpc.network import home_address
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
@@ -48,7 +49,7 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
             admin_key=key, node_id=args.node_id, address=args.address or "", limit_bytes=args.capacity
         )
         reply = gateway.call(gateway.admin.InviteNode, request)
-    setup_line = reply.line or "sudo cloudgrpc setup node --join -"
+    setup_line = reply.line or format_command("setup node --join -")
     if args.to:
         # With --to, don't show the code on screen.
         setup_line = setup_line.replace(f"echo {reply.code} | ", "")
@@ -61,7 +62,7 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         f"  {setup_line}",
         f"On systems other than Debian or Ubuntu, run this and enter the code ({join_code.PREFIX}...) when asked:",
         f"  cloudgrpc node {args.node_id} PORT CAPACITY_GB --host NODE_ADDRESS --join -",
-        deployment.with_sudo(f"Keep the code private. If you lose it, revoke it with: {PROG} revoke {args.node_id}"),
+        f"Keep the code private. If you lose it, revoke it with: {format_command('certs revoke', args.node_id)}",
         *([] if SCRIPT in setup_line else [NO_DOWNLOAD_WARNING]),
         *_get_loopback_warnings(reply.address),
         *_describe_direct_access(config),
@@ -117,12 +118,9 @@ def _describe_direct_access(config: Config) -> list[str]:
     if not host:
         return []
     ports = f"{config.program_port}, {config.gateway.port}, {config.cluster_endpoint[1]}"
-    remedy = "run: sudo cloudgrpc setup --address-for-boxes HOST"
-    if deployment.has_no_systemd():
-        remedy = "change the [cluster] gateway_host setting and restart the server."
     return [
         f"The new machine must be able to reach TCP ports {ports} on {host}.",
-        f"If it needs a different hostname or VPN address, first {remedy}",
+        tr("{remedy:change_node_address}"),
     ]
 
 
@@ -152,7 +150,8 @@ def revoke(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     if reply.invites:
         common.print_status(f"{render.count(reply.invites, 'join code')} can no longer be used.")
     common.print_status(
-        f"To let the node rejoin: {PROG} invite {node_id}   To remove it: cloudgrpc admin node remove --lost {node_id}"
+        f"To let the node rejoin: {format_command('certs invite', node_id)}   To remove it: "
+        f"{format_command('admin node remove --lost', node_id)}"
     )
 
 
@@ -174,7 +173,7 @@ def show(config: Config, args: argparse.Namespace, role_args: argparse.Namespace
         render.print_table(COLUMN_TITLES, [_format_row(item) for item in shown])
     elif listing.authorities:
         print("No nodes have certificates yet.")
-        common.print_status(f"Invite a node with: {PROG} invite NODE_ID")
+        common.print_status(f"Invite a node with: {format_command('certs invite NODE_ID')}")
     for item in listing.invites:
         common.print_status(
             f"A join code for {item.node_id}, created by {item.created_by}, is valid until "
@@ -187,7 +186,7 @@ def show(config: Config, args: argparse.Namespace, role_args: argparse.Namespace
         print(
             "The gateway has no certificate authority (CA). Either it doesn't use TLS, or the CA is on another machine."
         )
-        common.print_status(f"Create one on the gateway's machine with: {PROG} init")
+        common.print_status(f"Create one on the gateway's machine with: {format_command('certs init')}")
     if listing.nodes_behind:
         common.print_status(f"These nodes may not trust every CA yet: {', '.join(listing.nodes_behind)}.")
 

@@ -9,13 +9,14 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common, sign_in_links
 from cloudgrpc.core.units import format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import UsageWrong
+from cloudgrpc.languages import placeholders
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
 from cloudgrpc.terminal.sizes import MAX_SIZE_BYTES, parse_size
 from cloudgrpc.terminal.subcommands import SubcommandSet
-from cloudgrpc.terminal.terminal import shell_quote
 from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
@@ -217,7 +218,7 @@ def _disable(client: AdminClient, args: argparse.Namespace) -> None:
         return
     user = client.set_disabled(before.user_id, True, args.reason).user
     common.print_status(f"Disabled {user.email} and signed them out everywhere. Their files have been kept.")
-    common.print_status(f"Re-enable the account with: cloudgrpc admin user enable {shell_quote(user.email)}")
+    common.print_status(f"Re-enable the account with: {format_command('admin user enable', user.email)}")
 
 
 def disable_preview(user: pb.UserInfo) -> list[str]:
@@ -251,7 +252,7 @@ def _create(client: AdminClient, args: argparse.Namespace) -> None:
         user = client.create_user(args.email, name, args.quota, notify=not args.no_mail)
         common.print_status(f"Created {_format_user(user)} with {format_size(user.storage_allocated)} of storage.")
         if client.site().has_no_codes:
-            common.print_status(sign_in_links.NO_EMAIL_HINT)
+            common.print_status(placeholders.fill(sign_in_links.NO_EMAIL_HINT, {}))
 
 
 def _rename(client: AdminClient, args: argparse.Namespace) -> None:
@@ -298,4 +299,4 @@ def _format_usage(user: pb.UserInfo) -> str:
 
 
 def _view_command(user: pb.UserInfo) -> str:
-    return render.printable(f"cloudgrpc admin --user {shell_quote(user.email)}")
+    return render.printable(format_command("admin --user", user.email))

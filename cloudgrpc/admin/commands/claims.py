@@ -19,6 +19,7 @@ from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.payments.statements import amounts
 from cloudgrpc.core.payments.transfers import AmountDifferenceAction
 from cloudgrpc.core.units import format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import PaymentUnknown, RivalClaims, UsageWrong
 from cloudgrpc.terminal import receipt, render
 from cloudgrpc.terminal.flags import add_yes
@@ -109,7 +110,9 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         render.print_table(titles, [_row(claim) for claim in claims], right=["Amount"])
         print(f"\n{STATEMENT_WARNING}")
         if any(claim.proposals for claim in claims):
-            common.print_status(f"To accept a possible match, run: {PROG} attach ID TRANSACTION --amount N")
+            common.print_status(
+                f"To accept a possible match, run: {format_command('admin payment attach ID TRANSACTION --amount N')}"
+            )
         if any(claim.transaction.balance_gap for claim in claims):
             print(
                 "An SMS may be missing. Confirm the oldest payment that is on hold for its balance to release the rest."

@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.core.clock import CONFIRM_COMMAND, TOLERANCE_US
+from cloudgrpc.core.clock import TOLERANCE_US
 from cloudgrpc.core.units import format_minute, parse_timestamp_us
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import ClockDiffers, UsageWrong
 from cloudgrpc.system.machine_clocks import MachineClocks
 from cloudgrpc.terminal import render
@@ -63,7 +64,10 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     if not status.clock_unconfirmed:
         return
     if not args.confirm:
-        print(f"Deletion of expired data is paused. Fix the clock or, if the time is correct, run: {CONFIRM_COMMAND}")
+        print(
+            "Deletion of expired data is paused. Fix the clock or, if the time is correct, run: "
+            f"{format_command('admin clock --confirm')}"
+        )
         return
     if abs(cluster_us - local_us) > TOLERANCE_US and not args.force:
         raise ClockDiffers(cluster=format_minute(cluster_us), other=format_minute(local_us))

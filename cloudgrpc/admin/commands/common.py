@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
 from cloudgrpc.errors import CareLeft, TooMany, TooSlow, Unavailable
 from cloudgrpc.terminal import render, terminal
 
@@ -45,8 +44,8 @@ def confirm_unless_yes(args: argparse.Namespace, lines: Sequence[str], question:
 
 
 def print_status(line: str) -> None:
-    """Print a line that may contain other users' input, without its control characters. Add sudo where needed."""
-    print(deployment.with_sudo(render.printable(line)))
+    """Print a line that may contain other users' input, without its control characters."""
+    print(render.printable(line))
 
 
 def watch(get_progress: Callable[[], str], what: str) -> None:

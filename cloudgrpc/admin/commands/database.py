@@ -12,7 +12,9 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file, common, restored_access
 from cloudgrpc.core.units import format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import DriveReplaced, Exit, Unexpected, UsageWrong
+from cloudgrpc.languages import placeholders
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
@@ -35,8 +37,8 @@ MAX_LISTED_CHUNKS = {"note": 0, "missing": 10}
 LABEL_WIDTH = 14
 SECRETS_REMINDER = """The backup doesn't include secrets. Without master.key, files can't be read, and
 without cluster.key, nodes can't join. Keep one of these away from the server:
-  a recovery code: cloudgrpc secrets code
-  a recovery kit:  cloudgrpc secrets backup FILE
+  a recovery code: {cloudgrpc:secrets code}
+  a recovery kit:  {cloudgrpc:secrets backup FILE}
 Neither includes files that your settings refer to, such as a password_file."""
 
 KEYS_WARNING = (
@@ -72,7 +74,9 @@ def _backup_parser() -> CommandParser:
         "Save a snapshot of the metadata to a file, without downtime. The chunks on the nodes aren't included."
     )
     parser = CommandParser(
-        prog, f"{description}\n\n{SECRETS_REMINDER}", f"{prog} drive-2026-12-31.backup\n{prog} --force newest.backup"
+        prog,
+        f"{description}\n\n{placeholders.fill(SECRETS_REMINDER, {})}",
+        f"{prog} drive-2026-12-31.backup\n{prog} --force newest.backup",
     )
     parser.set_defaults(handler=_backup)
     parser.add_argument(
@@ -163,7 +167,7 @@ def _check(client: AdminClient, args: argparse.Namespace) -> int:
     else:
         _show_summary(summary)
         if routine - Counter(MAX_LISTED_CHUNKS):
-            common.print_status("To list every chunk, run: cloudgrpc admin check --verbose")
+            common.print_status(f"To list every chunk, run: {format_command('admin check --verbose')}")
     return check_exit_code(summary)
 
 
@@ -226,7 +230,7 @@ def _backup(client: AdminClient, args: argparse.Namespace) -> None:
         f"Saved and verified {args.file} ({format_size(content.size)}). It contains the metadata as of "
         f"{render.local_time(content.made_at)}."
     )
-    for reminder in SECRETS_REMINDER.splitlines():
+    for reminder in placeholders.fill(SECRETS_REMINDER, {}).splitlines():
         common.print_status(reminder)
 
 
@@ -262,7 +266,7 @@ def show_restored(client: AdminClient, reply: pb.RestoreMetadataResponse) -> Non
         print(KEYS_REVOKED)
     print("\n".join(restored_access.warning_lines(client)))
     print("The gateway needs the original nodes, and the original secrets in secrets/ in its data folder.")
-    common.print_status("Then, to check progress and allow writes again, run: cloudgrpc admin reconcile")
+    common.print_status(f"Then, to check progress and allow writes again, run: {format_command('admin reconcile')}")
 
 
 def _format_row_counts(rows: dict[str, int]) -> list[str]:
@@ -317,7 +321,10 @@ def _get_progress(client: AdminClient, args: argparse.Namespace) -> pb.Reconcile
         return client.reconcile_cluster()
     except DriveReplaced:
         if not args.json and (sides := _compare_sides(client)):
-            switch = "If this server was reverted to a snapshot, you can run: cloudgrpc admin reconcile --use-nodes"
+            switch = (
+                "If this server was reverted to a snapshot, you can run: "
+                f"{format_command('admin reconcile --use-nodes')}"
+            )
             for line in (*sides, switch):
                 common.print_status(line)
         raise
@@ -343,18 +350,21 @@ def _compare_sides(client: AdminClient) -> list[str]:
 def _print_next_step(reply: pb.ReconcileClusterResponse) -> None:
     if reply.is_open:
         if reply.newer_state_at or reply.later_chunks:
-            common.print_status("To bring back files that this database lacks, run: cloudgrpc admin recover-files")
-        common.print_status("To compare the metadata with the nodes, run: cloudgrpc admin check")
+            common.print_status(
+                f"To bring back files that this database lacks, run: {format_command('admin recover-files')}"
+            )
+        common.print_status(f"To compare the metadata with the nodes, run: {format_command('admin check')}")
     elif reply.newer_state_at:
-        common.print_status("To continue with the state on the nodes: cloudgrpc admin reconcile --use-nodes")
+        common.print_status(f"To continue with the state on the nodes: {format_command('admin reconcile --use-nodes')}")
         common.print_status(
-            "To continue with this database instead: cloudgrpc admin reconcile --open   (add --force to skip waiting)"
+            f"To continue with this database instead: {format_command('admin reconcile --open')}   (add --force "
+            "to skip waiting)"
         )
         common.print_status(_data_loss_warning(reply))
     else:
         common.print_status(
-            "To allow writes once the checks finish, run: cloudgrpc admin reconcile --open   (add --force to skip "
-            "waiting)"
+            f"To allow writes once the checks finish, run: {format_command('admin reconcile --open')}   (add "
+            "--force to skip waiting)"
         )
 
 
@@ -374,15 +384,19 @@ def _use_nodes(client: AdminClient, args: argparse.Namespace) -> None:
         render.print_json(_reconcile_to_json(client.reconcile_cluster()))
         return
     common.print_status(f"Recovered the data as of {render.local_time(reply.made_at)}. The server is still read-only.")
-    common.print_status("To allow writes once the nodes have been checked, run: cloudgrpc admin reconcile --open")
-    common.print_status("Then, to bring back files that only the replaced database had: cloudgrpc admin recover-files")
+    common.print_status(
+        f"To allow writes once the nodes have been checked, run: {format_command('admin reconcile --open')}"
+    )
+    common.print_status(
+        f"Then, to bring back files that only the replaced database had: {format_command('admin recover-files')}"
+    )
 
 
 def _data_loss_warning(reply: pb.ReconcileClusterResponse) -> str:
     hours = render.count(round(reply.grace_s / 3600), "hour")
     return (
-        f"Payments and revocations from both sides will be kept. Once you allow writes, you'll have {hours} to bring "
-        "back the other side's files with: cloudgrpc admin recover-files"
+        f"Payments and revocations from both sides will be kept. Once you allow writes, you'll have {hours} to "
+        f"bring back the other side's files with: {format_command('admin recover-files')}"
     )
 
 
@@ -413,7 +427,7 @@ def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
 def _payment_summary(reply: pb.ReconcileClusterResponse) -> str:
     counts = {
         "still to be checked with Campay": reply.payments_waiting,
-        "waiting for your review: cloudgrpc admin --payments --attention": reply.payments_attention,
+        f"waiting for your review: {format_command('admin --payments --attention')}": reply.payments_attention,
     }
     summary = "; ".join(f"{count:,} {label}" for label, count in counts.items() if count)
     return summary or ("not checked with Campay yet" if reply.are_payments_unchecked else "settled")

@@ -6,6 +6,7 @@ import shlex
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import BackupUnreadable, Exit, UsageWrong
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
@@ -43,7 +44,12 @@ def _run(client: AdminClient, args: argparse.Namespace) -> int:
     listing = client.node_backups(compare_files=True)
     timelines = [timeline for timeline in listing.timelines if args.name in {None, timeline.name}]
     if args.name and not timelines:
-        raise UsageWrong(reason=f"no online node has the timeline {args.name}; to list them, run: {PROG} --dry-run")
+        raise UsageWrong(
+            reason=(
+                f"no online node has the timeline {args.name}; to list them, run: "
+                f"{format_command('admin recover-files --dry-run')}"
+            )
+        )
     lines = [line for timeline in timelines for line in _describe_plan(timeline)]
     lines = lines or ["No abandoned timelines were found on the nodes that are online."]
 
@@ -117,7 +123,7 @@ def _describe_doubts(timeline: pb.TimelineInfo) -> Iterator[str]:
 
 
 def _export_command(timeline: pb.TimelineInfo) -> str:
-    return f"cloudgrpc export FOLDER --restore-point {timeline.name}"
+    return format_command("export FOLDER --restore-point", timeline.name)
 
 
 def _to_json(timeline: pb.TimelineInfo, drives: Sequence[pb.RecoveredDrive]) -> dict[str, object]:

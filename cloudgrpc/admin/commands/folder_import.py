@@ -8,7 +8,6 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
 from cloudgrpc.admin.folder_import import file_upload, planning, report, source, space
 from cloudgrpc.admin.folder_import.imported_metadata import MetadataImporter
 from cloudgrpc.client.outages import OutageWaiter
@@ -119,9 +118,7 @@ def _print_lines(args: argparse.Namespace, lines: Iterable[str]) -> None:
     """Print the lines. With --json, print them to stderr, and only if the terminal is interactive."""
     if not args.json or terminal.can_ask():
         for line in lines:
-            print(
-                deployment.with_sudo(render.printable(line)), file=sys.stderr if args.json else sys.stdout, flush=True
-            )
+            print(render.printable(line), file=sys.stderr if args.json else sys.stdout, flush=True)
 
 
 def _warn(line: str) -> None:

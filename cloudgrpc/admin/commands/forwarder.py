@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.commands.claims import parse_amount
 from cloudgrpc.core.payments.money import format_money
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import SmsLayoutUnknown, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render
@@ -174,7 +175,10 @@ def _print_rules(forwarder: pb.Forwarder) -> None:
             excess = format_money(forwarder.max_overpayment, forwarder.currency)
             print(f"Overpayments of up to {excess} are also confirmed.")
     else:
-        common.print_status(f"You confirm each payment manually. To change this, run: {PROG} set --confirm yes")
+        common.print_status(
+            "You confirm each payment manually. To change this, run: "
+            f"{format_command('admin forwarder set --confirm yes')}"
+        )
 
 
 def _to_json(forwarder: pb.Forwarder) -> dict[str, object]:

@@ -8,7 +8,9 @@ from cloudgrpc.admin.commands import common, sign_in_links
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.core.accounts.site import MAX_INVITATIONS_PER_REQUEST, OPEN
 from cloudgrpc.core.sharing import email_lists
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import InvalidField
+from cloudgrpc.languages import placeholders
 from cloudgrpc.terminal import render, typed_text
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
@@ -59,7 +61,9 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         ]
         render.print_table(("address", "invited", "by"), rows)
     else:
-        common.print_status(f"No pending invitations. To invite someone, run: {PROG} add EMAIL")
+        common.print_status(
+            f"No pending invitations. To invite someone, run: {format_command('admin invite add EMAIL')}"
+        )
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
@@ -101,10 +105,11 @@ def _invite(client: AdminClient, args: argparse.Namespace, emails: list[str]) ->
         common.print_status(f"{email} already has an account.")
     site = client.site()
     if site.has_no_codes:
-        common.print_status(sign_in_links.NO_EMAIL_HINT)
+        common.print_status(placeholders.fill(sign_in_links.NO_EMAIL_HINT, {}))
     elif site.settings.join == OPEN:
         common.print_status(
-            "Anyone can sign up without an invitation. To change this, run: cloudgrpc admin site set --join invitation"
+            "Anyone can sign up without an invitation. To change this, run: "
+            f"{format_command('admin site set --join invitation')}"
         )
 
 

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
 from cloudgrpc.core.accounts.admin_roles import GATEWAY_KEY_NAME, AdminRole
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import AdminKeyUnknown
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
 from cloudgrpc.terminal.subcommands import SubcommandSet
-from cloudgrpc.terminal.terminal import shell_quote
 
 if TYPE_CHECKING:
     import argparse
@@ -75,7 +75,7 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
             "Set it as ADMIN_KEY, or save it in a file with mode 0600 and set CLOUDGRPC_ADMIN_KEY_FILE or [admin] "
             "key_file."
         ),
-        f"To revoke it, run: {PROG} revoke {shell_quote(args.name)}",
+        f"To revoke it, run: {format_command('admin key revoke', args.name)}",
     ]:
         print(render.printable(line), file=sys.stderr)
     print(key)
@@ -90,7 +90,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         render.print_table(COLUMNS, [_row(key) for key in keys])
     else:
         print(f"The only key is {GATEWAY_KEY_NAME}.")
-        common.print_status(f"To create another, run: {PROG} add NAME --role operate")
+        common.print_status(f"To create another, run: {format_command('admin key add NAME --role operate')}")
 
 
 def _row(key: pb.AdminKeyInfo) -> list[str]:
@@ -130,4 +130,4 @@ def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
         return
     client.revoke_key(args.name)
     common.print_status(f"Revoked the key {args.name}. Its name can't be reused, because events refer to it.")
-    common.print_status(f"To create a new key, run: {PROG} add NAME --role {info.role}")
+    common.print_status(f"To create a new key, run: {format_command('admin key add NAME --role', info.role)}")

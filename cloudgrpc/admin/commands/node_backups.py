@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common, database
 from cloudgrpc.core.monitoring.admin_warnings import BackupForged
 from cloudgrpc.core.units import format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import NoBackupFound, NodesTooFew, UsageWrong
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
@@ -84,10 +85,11 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
 
 def _print_timeline_advice(listing: pb.ListNodeBackupsResponse) -> None:
     if any(item.is_undecided for item in listing.backups):
-        common.print_status("To choose which timeline to continue with, run: cloudgrpc admin reconcile")
+        common.print_status(f"To choose which timeline to continue with, run: {format_command('admin reconcile')}")
     if any(item.is_abandoned for item in listing.backups):
         common.print_status(
-            "To bring back another timeline's files once writes are allowed, run: cloudgrpc admin recover-files"
+            "To bring back another timeline's files once writes are allowed, run: "
+            f"{format_command('admin recover-files')}"
         )
 
 
@@ -129,7 +131,10 @@ def _check_is_newest(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[s
         raise NoBackupFound
     first = listing.backups[0]
     if warnings := _newer_backup_warnings(listing, lost_ids):
-        hint = f"To restore to {render.local_time(first.made_at)}, run: cloudgrpc admin backups --restore {first.name}"
+        hint = (
+            f"To restore to {render.local_time(first.made_at)}, run: "
+            f"{format_command('admin backups --restore', first.name)}"
+        )
         raise NodesTooFew.with_message(" ".join([*warnings, hint]))
 
 

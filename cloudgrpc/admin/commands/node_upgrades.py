@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.views import node_text
 from cloudgrpc.core.nodes.upgrades import ALLOWED, FAILED, RUNNING
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import Exit, UsageWrong
 from cloudgrpc.terminal.flags import add_yes
 
@@ -49,7 +50,9 @@ def _upgrade(client: AdminClient, args: argparse.Namespace) -> int:
     listing = client.node_listing()
     target = listing.offered_version
     if not target:
-        raise UsageWrong(reason="this server has no release for nodes; to install one, run: cloudgrpc upgrade RELEASE")
+        raise UsageWrong(
+            reason=f"this server has no release for nodes; to install one, run: {format_command('upgrade RELEASE')}"
+        )
     nodes = [client.node(node_id) for node_id in args.node_ids] or listing.nodes
     node_ids = {node.node_id for node in nodes}
 
@@ -78,7 +81,7 @@ def _print_outdated(nodes: list[pb.NodeInfo], upgrade_command: str) -> None:
             f"{node.node_id} ({node_text.format_version(node)}, {node.status}): {node_text.describe_upgrade(node)}"
         )
     if any(node.upgrade in RUNNING for node in nodes):
-        common.print_status("To check progress, run: cloudgrpc admin --nodes")
+        common.print_status(f"To check progress, run: {format_command('admin --nodes')}")
     print("To upgrade a machine manually, run this command on it:")
     common.print_status(f"  {upgrade_command}")
 

@@ -8,7 +8,9 @@ from cloudgrpc.admin.commands import common, node_upgrades
 from cloudgrpc.admin.commands.accounts import parse_absolute_size
 from cloudgrpc.admin.views import node_text
 from cloudgrpc.core.units import format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import NodeNotEmpty
+from cloudgrpc.languages import placeholders
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
@@ -24,7 +26,7 @@ if TYPE_CHECKING:
 NODE = "node"
 REPAIR = "repair"
 SCRUB = "scrub"
-LIST_NODES_HINT = "To list the nodes, run: cloudgrpc admin --nodes"
+LIST_NODES_HINT = "To list the nodes, run: {cloudgrpc:admin --nodes}"
 
 
 def parser_of(subcommand: str) -> CommandParser:
@@ -133,7 +135,8 @@ def _drain(client: AdminClient, args: argparse.Namespace) -> None:
         _print_drained(node.node_id, client.nodes())
     else:
         common.print_status(
-            f"To check progress, run: cloudgrpc admin node drain {node.node_id} --wait   or: cloudgrpc admin --nodes"
+            f"To check progress, run: {format_command('admin node drain', node.node_id, '--wait')}   or: "
+            f"{format_command('admin --nodes')}"
         )
 
 
@@ -165,7 +168,7 @@ def _print_drained(node_id: str, nodes: Sequence[pb.NodeInfo]) -> None:
         common.print_status(f"Draining was cancelled while you were waiting. {node_id} is accepting chunks again.")
     else:
         common.print_status(f"{node_id} is empty.")
-        common.print_status(f"To remove it, run: cloudgrpc admin node remove {node_id}")
+        common.print_status(f"To remove it, run: {format_command('admin node remove', node_id)}")
 
 
 def _undrain(client: AdminClient, args: argparse.Namespace) -> None:
@@ -182,7 +185,7 @@ def _undrain(client: AdminClient, args: argparse.Namespace) -> None:
         return
     client.drain(node.node_id, undrain=True)
     common.print_status(f"{node.node_id} is accepting chunks again. Chunks will be moved back to it in the background.")
-    common.print_status(LIST_NODES_HINT)
+    common.print_status(placeholders.fill(LIST_NODES_HINT, {}))
 
 
 def _limit(client: AdminClient, args: argparse.Namespace) -> None:
@@ -226,7 +229,9 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
         return
     for line in loss_lines(result):
         common.print_status(line)
-    common.print_status("Its copies will be restored on other nodes. To check progress, run: cloudgrpc admin --status")
+    common.print_status(
+        f"Its copies will be restored on other nodes. To check progress, run: {format_command('admin --status')}"
+    )
 
 
 def loss_lines(reply: pb.RemoveNodeResponse) -> list[str]:
@@ -253,9 +258,9 @@ def _repair(client: AdminClient, args: argparse.Namespace) -> None:
     missing = render.count(reply.chunks_missing, "chunk")
     print(f"Repair started: {missing} with too few copies, {reply.chunks_lost:,} with none.")
     if reply.chunks_lost:
-        common.print_status("To see which files are lost, run: cloudgrpc admin check")
+        common.print_status(f"To see which files are lost, run: {format_command('admin check')}")
     else:
-        common.print_status("To check progress, run: cloudgrpc admin --status")
+        common.print_status(f"To check progress, run: {format_command('admin --status')}")
 
 
 def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
@@ -274,7 +279,7 @@ def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
         return
     common.print_status(f"Started scrubbing {', '.join(started)}. Damaged copies will be restored automatically.")
     if not args.wait:
-        common.print_status(f"To see progress and results, run: {LIST_NODES_HINT.partition(': ')[2]}")
+        common.print_status(f"To see progress and results, run: {format_command('admin --nodes')}")
         return
     online_ids = [name for name in started if name not in before or before[name].status != node_text.OFFLINE]
     for node_id in [name for name in started if name not in online_ids]:
@@ -288,7 +293,9 @@ def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
         f"Scrub finished. Damaged copies: {damaged}." if damaged else "Scrub finished. All copies are intact."
     )
     common.print_status(
-        "To list the damaged copies, run: cloudgrpc admin --events --type copy.bad" if damaged else LIST_NODES_HINT
+        f"To list the damaged copies, run: {format_command('admin --events --type copy.bad')}"
+        if damaged
+        else placeholders.fill(LIST_NODES_HINT, {})
     )
 
 

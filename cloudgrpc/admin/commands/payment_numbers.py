@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import PlaceUnknown
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render
@@ -83,7 +84,9 @@ def _has_name(number: pb.PaymentPlace, name: str) -> bool:
 
 def _show(reply: pb.GetPaymentPlacesResponse) -> None:
     if not reply.places:
-        common.print_status(f"No payment numbers. To add one, run: {PROG} add NAME NUMBER --holder NAME")
+        common.print_status(
+            f"No payment numbers. To add one, run: {format_command('admin places add NAME NUMBER --holder NAME')}"
+        )
         return
     rows = [[render.printable(text) for text in payment_number_to_json(number).values()] for number in reply.places]
     render.print_table(("Name", "Number", "Holder", "Instructions"), rows)

@@ -10,6 +10,7 @@ from cloudgrpc.config import MIB, Tier
 from cloudgrpc.core.accounts.site import EXAMPLE_TIERS
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
 from cloudgrpc.core.units import format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import TierUnknown, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render
@@ -93,7 +94,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
 def _add_example(client: AdminClient, args: argparse.Namespace) -> None:
     currency = _currency(client.site())
     if currency != DEFAULT_CURRENCY:
-        command = f"{PROG} set monthly --size 10GB --price N --days 30"
+        command = format_command("admin price set monthly --size 10GB --price N --days 30")
         raise UsageWrong(
             reason=f"the example prices are in {DEFAULT_CURRENCY}; to set your own in {currency}, run: {command}"
         )
@@ -147,4 +148,6 @@ def _print_tiers(site: pb.SiteResponse) -> None:
     for line in lines or ["No tiers are for sale."]:
         common.print_status(line)
     if "tiers" in site.overridden:
-        common.print_status(f"These tiers override [payments] tiers. To undo this, run: {PROG} reset")
+        common.print_status(
+            f"These tiers override [payments] tiers. To undo this, run: {format_command('admin price reset')}"
+        )

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
 from cloudgrpc.core.units import format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
@@ -60,7 +61,7 @@ def _reclaim(client: AdminClient, args: argparse.Namespace) -> None:
     if result.waiting_bytes:
         print(f"Another {format_size(result.waiting_bytes)} will be freed when the nodes that store it respond again.")
     if result.backups:
-        common.print_status("To create a new backup, run: cloudgrpc admin backup FILE")
+        common.print_status(f"To create a new backup, run: {format_command('admin backup FILE')}")
 
 
 def _format_sizes(reply: pb.ReclaimSpaceResponse, waiting_bytes: int = 0) -> str:

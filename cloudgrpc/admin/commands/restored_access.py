@@ -9,7 +9,9 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file, common
 from cloudgrpc.core.backups.revocations import RevocationKind
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import NotOffered, UsageWrong
+from cloudgrpc.languages import placeholders
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
@@ -29,7 +31,9 @@ REVOCATION_WARNING = (
 REVOCATIONS_LABEL = "Revocations recovered from the nodes"
 LINKS_SUSPENDED = "Links that would show a removed file again are suspended, and their owners are asked to review them."
 SHARED_AGAIN = "Members can see the removed shared files again. The owners are asked to remove them once more."
-RESUME_HINT = f"Owners can resume their own under Shared > By me. To resume all, run: {PROG} --resume"
+RESUME_HINT = (
+    "Owners can resume their own under Shared > By me. To resume all, run: {cloudgrpc:admin restored-access --resume}"
+)
 
 
 def parser_of(_subcommand: str) -> CommandParser:
@@ -71,8 +75,17 @@ def warning_lines(client: AdminClient) -> list[str]:
         f"Restored from the backup: {_format_counts(working)}.",
     ]
     if working.links or working.shares:
-        lines += [f"To list the links and shares, run: {PROG}", f"To suspend them, run: {PROG} --suspend"]
-    return [*lines, f"If you have a newer backup, apply its revocations by running: {PROG} --later FILE"]
+        lines += [
+            f"To list the links and shares, run: {format_command('admin restored-access')}",
+            f"To suspend them, run: {format_command('admin restored-access --suspend')}",
+        ]
+    return [
+        *lines,
+        (
+            "If you have a newer backup, apply its revocations by running: "
+            f"{format_command('admin restored-access --later FILE')}"
+        ),
+    ]
 
 
 def format_revocations(counts: Mapping[str, int]) -> str:
@@ -122,7 +135,7 @@ def _suspend_or_resume(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     before = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
     if args.action == "suspend":
-        lines = [RESUME_HINT]
+        lines = [placeholders.fill(RESUME_HINT, {})]
         question = f"Suspend {_format_counts(before.working)}?"
         verb = "Suspended"
     else:
@@ -137,7 +150,7 @@ def _suspend_or_resume(client: AdminClient, args: argparse.Namespace) -> None:
         return
     print(f"{verb} {_format_counts(changed)}.")
     if args.action == "suspend":
-        common.print_status(RESUME_HINT + (" --accounts" if args.accounts else ""))
+        common.print_status(placeholders.fill(RESUME_HINT, {}) + (" --accounts" if args.accounts else ""))
 
 
 def _apply_newer_backup(client: AdminClient, args: argparse.Namespace) -> None:

@@ -15,7 +15,10 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
 
 PROG = "cloudgrpc admin sign-in-link"
-NO_EMAIL_HINT = f"This server doesn't send email. To create a sign-in link for each user, run: {PROG} ADDRESS"
+NO_EMAIL_HINT = (
+    "This server doesn't send email. To create a sign-in link for each user, run: "
+    "{cloudgrpc:admin sign-in-link ADDRESS}"
+)
 
 
 def parser_of(_subcommand: str) -> CommandParser:

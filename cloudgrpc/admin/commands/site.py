@@ -17,7 +17,9 @@ from cloudgrpc.core.accounts.site import (
     SELLER_FIELDS,
     detect_logo_type,
 )
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import LocalFile, UsageWrong
+from cloudgrpc.languages import placeholders
 from cloudgrpc.terminal import render, typed_text
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
@@ -44,7 +46,9 @@ TRANSLATIONS = {
 }
 RESETTABLE = (*SETTINGS, "text_translations", "terms_translations")
 LONG_TEXTS = ("text", *CUSTOM_TERMS_FIELDS, *TRANSLATIONS)
-CURRENCY_WARNING = "Prices aren't converted to the new currency. Set new prices with: cloudgrpc admin price set"
+CURRENCY_WARNING = (
+    "Prices aren't converted to the new currency. Set new prices with: {cloudgrpc:admin price set TIER --price N}"
+)
 
 
 def parser_of(_subcommand: str) -> CommandParser:
@@ -171,7 +175,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
     before = _to_dict(site)
     lines = [f"{name}: {_format_value(before[name])} -> {_format_value(value)}" for name, value in values.items()]
     if values.get("currency", site.settings.currency).upper() != site.settings.currency:
-        lines.append(CURRENCY_WARNING)
+        lines.append(placeholders.fill(CURRENCY_WARNING, {}))
     for name in values.keys() & LIST_SETTINGS:
         values[name] = values[name].replace(",", " ").split()
     for name in values.keys() & TRANSLATIONS:
@@ -252,5 +256,6 @@ def _print_settings(site: pb.SiteResponse) -> None:
         )
     if is_selling(site.settings) and site.settings.currency and not site.settings.tiers:
         common.print_status(
-            f"No plans are for sale. Set prices in {site.settings.currency} with: cloudgrpc admin price set"
+            f"No plans are for sale. Set prices in {site.settings.currency} with: "
+            f"{format_command('admin price set TIER --price N')}"
         )

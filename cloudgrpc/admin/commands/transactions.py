@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.commands.claims import describe_hold
 from cloudgrpc.client.payments import short
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import LocalFile, StatementLocked
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.parser import CommandParser
@@ -136,7 +137,8 @@ def _print_unverified(listing: pb.ListTransactionsResponse) -> None:
         print("\nThese confirmed payments were reversed or are missing from your statement, or are disputed:")
         _print_table(listing.alarms)
         common.print_status(
-            f"Resolve each one with: cloudgrpc admin payment refund ID --reason TEXT   or: {PROG} keep ID"
+            f"Resolve each one with: {format_command('admin payment refund ID --reason TEXT')}   or: "
+            f"{format_command('admin transactions keep ID')}"
         )
 
 

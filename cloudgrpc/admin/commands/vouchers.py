@@ -8,6 +8,7 @@ from cloudgrpc.admin.commands import common
 from cloudgrpc.client.payments import SHORT_ID_DIGITS
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
 from cloudgrpc.core.units import format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.money import format_validity
@@ -59,7 +60,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
     elif vouchers:
         render.print_table(("ID", "Created", "Value", "Payment", "Note"), [_row(voucher) for voucher in vouchers])
     else:
-        common.print_status(f"No vouchers yet. Create some with: {PROG} add TIER")
+        common.print_status(f"No vouchers yet. Create some with: {format_command('admin voucher add TIER')}")
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:

@@ -111,8 +111,8 @@ def _describe_space(space: ImportSpace, email: str) -> str:
             "There isn't enough space on the nodes, so nothing will be copied. Add a disk or import a smaller folder."
         )
     return tr(
-        "This import exceeds the account's quota, so nothing will be copied. Increase the quota with: cloudgrpc admin "
-        "quota {email} SIZE",
+        "This import exceeds the account's quota, so nothing will be copied. Increase the quota with: "
+        "{cloudgrpc:admin quota $email SIZE}",
         email=email,
     )
 

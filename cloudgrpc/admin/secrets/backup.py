@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
+from cloudgrpc.deployment import format_command
 from cloudgrpc.terminal import recovery_kit, render
 from cloudgrpc.trust import secrets_backup
 from cloudgrpc.trust.secrets import MASTER, describe_secret_source, secret_path
@@ -35,8 +35,8 @@ def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     _print_line(f"Saved to {file}: {', '.join(kit.files)}.")
     if invocation.service_home and file.stat().st_dev == config.data_folder.stat().st_dev:
         _print_line(
-            "This file is on the server's own disk, so it won't clear the backup warning. To clear it, get a recovery "
-            "code: cloudgrpc secrets code"
+            "This file is on the server's own disk, so it won't clear the backup warning. To clear it, get a "
+            f"recovery code: {format_command('secrets code')}"
         )
     else:
         with invocation.as_service():
@@ -46,7 +46,7 @@ def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     for line in [
         STORAGE_ADVICE,
         "Stored files can't be read without the master key, even if you have a metadata backup.",
-        f"To restore to a data folder that has no secrets, run:   cloudgrpc secrets restore {file.name}",
+        f"To restore to a data folder that has no secrets, run:   {format_command('secrets restore', file.name)}",
     ]:
         _print_line(line)
 
@@ -66,7 +66,9 @@ def restore(config: Config, args: argparse.Namespace, role_args: argparse.Namesp
         )
     if args.file.is_file() and args.file.stat().st_mode & NON_OWNER_PERMISSIONS:
         _print_line(f"Other users can read {args.file}. Restrict access with: chmod 600 {args.file}")
-    _print_line("If you also lost the database, start the gateway and nodes, then run: cloudgrpc admin backups")
+    _print_line(
+        f"If you also lost the database, start the gateway and nodes, then run: {format_command('admin backups')}"
+    )
 
 
 def write_for_admin(path: Path, content: bytes, invocation: Invocation) -> None:
@@ -76,4 +78,4 @@ def write_for_admin(path: Path, content: bytes, invocation: Invocation) -> None:
 
 
 def _print_line(line: str) -> None:
-    print(deployment.with_sudo(render.printable(line)))
+    print(render.printable(line))

@@ -5,8 +5,8 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
 from cloudgrpc.admin.secrets.backup import write_for_admin
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import Exit, NameTaken, UsageWrong
 from cloudgrpc.terminal import recovery_kit, recovery_sheet, render, terminal
 from cloudgrpc.terminal.language import tr
@@ -70,8 +70,8 @@ def offer_replacement(config: Config, invocation: Invocation) -> None:
     if SealingKeys(secrets_folder(config)).active_key() is None:
         return
     _print_stderr(
-        "Your recovery code will also unlock the new secret. If the code has been leaked, replace it first: cloudgrpc "
-        "secrets code"
+        "Your recovery code will also unlock the new secret. If the code has been leaked, replace it first: "
+        f"{format_command('secrets code')}"
     )
     if (
         terminal.can_ask()
@@ -93,15 +93,15 @@ def _confirm(config: Config, invocation: Invocation, code: str) -> None:
             tr(
                 "Online nodes will switch to the new code within seconds. Offline nodes will need the old code until "
                 "they're back online.\n"
-                "If someone had access to both the old code and a node's disk, replace the secrets too:  sudo "
-                "cloudgrpc secrets add master"
+                "If someone had access to both the old code and a node's disk, replace the secrets too:  "
+                "{cloudgrpc:secrets add master}"
             )
         )
 
 
 def _remind_to_confirm() -> None:
     _print_stderr(
-        tr("The new code isn't confirmed yet. Store it somewhere safe, then run:  sudo cloudgrpc secrets confirm")
+        tr("The new code isn't confirmed yet. Store it somewhere safe, then run:  {cloudgrpc:secrets confirm}")
     )
 
 
@@ -112,4 +112,4 @@ def _warn_about_configured_master_key(config: Config) -> None:
 
 
 def _print_stderr(line: str) -> None:
-    print(deployment.with_sudo(render.printable(line)), file=sys.stderr)
+    print(render.printable(line), file=sys.stderr)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.views import charts
 from cloudgrpc.core.units import rfc3339
+from cloudgrpc.deployment import format_command
 from cloudgrpc.terminal import render
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secret_files import list_statuses
@@ -42,7 +43,7 @@ def show(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
             "upgrade a node."
         )
     else:
-        common.print_status("You don't have a confirmed recovery code. Get one with: cloudgrpc secrets code")
+        common.print_status(f"You don't have a confirmed recovery code. Get one with: {format_command('secrets code')}")
     if backup.made_at:
         age = charts.format_time_ago(_format_utc_time(backup.made_at), now)
         print(f"The last backup was created {age}: {render.printable(backup.file)}")

@@ -15,6 +15,7 @@ from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.admin.role import connect_to_gateway
 from cloudgrpc.admin.secrets.code import offer_replacement
 from cloudgrpc.core.encryption import rotation
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import CloudError, LocalFile, NotOffered, NotSignedIn, SecretInUse, Unavailable, UsageWrong
 from cloudgrpc.terminal import render
 from cloudgrpc.text import text_files
@@ -53,8 +54,11 @@ def add(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
             f"{added} is now accepted. {in_use} is still in use.",
             "",
             f"Next, add it on {OTHER_MACHINES[args.name]}:",
-            f"  {PROG} add {args.name} --from -     (the secret is the last line of {file.path})",
-            f"Once they all accept it, run this on each one:   {PROG} use {args.name} {added}",
+            (
+                f"  {format_command('secrets add', args.name, '--from', '-')}     (the secret is the last line of "
+                f"{file.path})"
+            ),
+            f"Once they all accept it, run this on each one:   {format_command('secrets use', args.name, added)}",
         ]
     )
 
@@ -73,11 +77,11 @@ def use(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace
     if args.name == MASTER:
         lines += [
             (
-                f"A recovery code covers the new key, but existing recovery kit files don't. Save a new kit:   {PROG} "
-                "backup FILE"
+                "A recovery code covers the new key, but existing recovery kit files don't. Save a new kit:   "
+                f"{format_command('secrets backup FILE')}"
             ),
             "The gateway is rewrapping all account keys in the background. Files won't change. When it finishes, run:",
-            f"  {PROG} remove {MASTER} {previous[0]}",
+            f"  {format_command('secrets remove', MASTER, previous[0])}",
             (
                 "After that, the recovery code won't unlock earlier backups. To keep access to them, save a recovery "
                 "kit file first."
@@ -85,8 +89,14 @@ def use(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace
         ]
     else:
         lines += [
-            f"Next, run this on {OTHER_MACHINES[args.name]}:   {PROG} use {args.name} {args.fingerprint}",
-            f"Once they've all switched, run this on each one:   {PROG} remove {args.name} {previous[0]}",
+            (
+                f"Next, run this on {OTHER_MACHINES[args.name]}:   "
+                f"{format_command('secrets use', args.name, args.fingerprint)}"
+            ),
+            (
+                "Once they've all switched, run this on each one:   "
+                f"{format_command('secrets remove', args.name, previous[0])}"
+            ),
         ]
     _print_lines(lines)
 

@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
 from cloudgrpc.admin.client import PaymentFilter
 from cloudgrpc.client.payments import short
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.units import format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.terminal import dates, receipt, render
 from cloudgrpc.terminal.money import TEST_MODE_LABELS
@@ -142,7 +142,7 @@ def _show_totals(totals: pb.PaymentTotalsResponse) -> None:
         ("Storage sold", format_size(totals.bytes_sold)),
     ]
     if totals.other_currencies:
-        hint = deployment.with_sudo("see: cloudgrpc admin sales")
+        hint = f"see: {format_command('admin sales')}"
         lines.append(("Not included", f"amounts in {', '.join(totals.other_currencies)}; {hint}"))
     if totals.mode:
         balance = (

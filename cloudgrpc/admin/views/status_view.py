@@ -8,10 +8,9 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
 from cloudgrpc.admin.views import charts, status_text
 from cloudgrpc.admin.views.status_text import ClusterState
-from cloudgrpc.core.monitoring.admin_warnings import DatabaseBehind
+from cloudgrpc.core.monitoring.admin_warnings import DatabaseBehind, ServerReplaced
 from cloudgrpc.core.monitoring.cluster_health import RISK_MESSAGES
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
 from cloudgrpc.core.units import format_percent, format_size
@@ -57,7 +56,7 @@ def show(client: AdminClient, is_json: bool) -> int:
         render.print_json(to_json(status))
         return status_text.get_exit_code(status)
     for warning in status.warnings:
-        print(render.styled(render.printable(f"! {deployment.with_sudo(warning)}"), YELLOW))
+        print(render.styled(render.printable(f"! {warning}"), YELLOW))
     if status.warnings:
         print()
     for label, text, style in _format_lines(status, client.address, datetime.fromisoformat(status.asked_at)):
@@ -77,7 +76,9 @@ def _format_lines(status: pb.SystemStatusResponse, address: str, now: datetime) 
         # Not a `ClusterState`, because scripts rely on the released values of "state" in the JSON.
         yield "Cluster", f"a disk is missing or has failed (health {health})", YELLOW
     else:
-        yield "Cluster", f"{state.value} (health {health})", STYLES.get(state, YELLOW)
+        is_replaced = any(warning.coded.code == ServerReplaced.code for warning in status.concerns)
+        label = "replaced by another server, read-only" if is_replaced and not status.chunks.lost else state.value
+        yield "Cluster", f"{label} (health {health})", STYLES.get(state, YELLOW)
     uptime = charts.format_time_ago(status.started_at, now).removesuffix(" ago")
     yield "Gateway", f"{address}, version {render.printable(status.version)}, up for {uptime}", ""
     if status.database:

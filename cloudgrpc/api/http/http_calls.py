@@ -183,7 +183,7 @@ def error_response(error: CloudError) -> Response:
         "code": error.status.lower(),
         "message": str(error),
         "error": error.code,
-        "hint": error.advice,
+        "hint": error.public_advice,
         "facts": error.facts,
     }
     headers = {"Cache-Control": "no-store"}

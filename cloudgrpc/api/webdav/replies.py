@@ -125,7 +125,7 @@ def error_response(error: errors.CloudError, status: int = 0) -> Response:
     xml = (
         f'<d:error xmlns:d="DAV:" xmlns:s="urn:cloudgrpc">{PRECONDITIONS.get(type(error), "")}'
         f"<s:exception>{error.code}</s:exception><s:message>{text(str(error))}</s:message>"
-        f"<s:hint>{text(error.advice)}</s:hint></d:error>"
+        f"<s:hint>{text(error.public_advice)}</s:hint></d:error>"
     )
     return xml_response(xml, status, get_error_headers(error, status))
 

@@ -11,12 +11,9 @@ from cloudgrpc import deployment
 from cloudgrpc.catalogue import Entry, Gravity, Shown
 from cloudgrpc.core import units
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.clock import CONFIRM_COMMAND
 from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner, ExpiringCertificate
 from cloudgrpc.core.nodes.problems import NodeProblem
 from cloudgrpc.errors import BackupAwaited, DriveReplaced
-
-SAVE_SECRETS_COMMAND = "cloudgrpc secrets code"
 
 
 class AdminWarning(Entry):
@@ -74,7 +71,7 @@ class RootCauseWarning(AdminWarning):
 class MachineWarning(AdminWarning):
     """A warning whose advice depends on how the server is run.
 
-    `no_systemd` is true if the server is run by `serve` or in a container.
+    `no_systemd` is true if the server is run by `serve` or in a container. Only released clients read it.
     """
 
     no_systemd: bool = False
@@ -89,7 +86,7 @@ class DataLostWarning(AdminWarning):
     singular_words = "Data has been lost: {count} chunk has no good copies left."
     counted_by = "count"
     gravity = "critical"
-    hint = "To list the affected files, run: cloudgrpc admin check"
+    hint = "To list the affected files, run: {cloudgrpc:admin check}"
     count: int
 
 
@@ -121,7 +118,7 @@ class DatabaseEmpty(AdminWarning):
 class ReadOnlyAfterRestore(AdminWarning):
     code = "restored"
     words = "The server was restored from a backup on {restored_at:minute} and is read-only."
-    hint = "To allow changes again, run: cloudgrpc admin reconcile"
+    hint = "To allow changes again, run: {cloudgrpc:admin reconcile}"
     restored_at: int
 
 
@@ -131,7 +128,7 @@ class DatabaseBehind(AdminWarning):
         "The server is read-only because the nodes have changes that are missing from its database, made up to "
         "{newer_at:minute}."
     )
-    hint = "To compare the two and choose which to continue with, run: cloudgrpc admin reconcile"
+    hint = "To compare the two and choose which to continue with, run: {cloudgrpc:admin reconcile}"
     gravity = "critical"
     newer_at: int
 
@@ -142,7 +139,7 @@ class TimelineAbandonedWarning(AdminWarning):
         "Some changes made up to {made_at:minute} are missing from the database and will be deleted from the nodes on "
         "{expires_at:minute}. Payments and revocations aren't affected."
     )
-    hint = "[Their restore point is {name}. ]To bring back the files before then, run: cloudgrpc admin recover-files"
+    hint = "[Their restore point is {name}. ]To bring back the files before then, run: {cloudgrpc:admin recover-files}"
     made_at: int
     expires_at: int
     name: str
@@ -155,8 +152,8 @@ class TimelineUnreadable(AdminWarning):
         "{expires_at:minute}. The payments and revocations in these changes can't be read."
     )
     hint = (
-        "{error} Bring all nodes online and check that the server has the latest recovery kit. Then run: cloudgrpc "
-        "admin recover-files"
+        "{error} Bring all nodes online and check that the server has the latest recovery kit. Then run: "
+        "{cloudgrpc:admin recover-files}"
     )
     gravity = "critical"
     made_at: int
@@ -169,7 +166,7 @@ class ServerMoveInProgress(AdminWarning):
     words = "This server is read-only because the cluster is moving to another server."
     hint = (
         "Once the new server is accepting changes, shut this one down. To cancel the move, run: "
-        "cloudgrpc admin move --cancel"
+        "{cloudgrpc:admin move --cancel}"
     )
 
 
@@ -191,8 +188,8 @@ class NodeOfflineWarning(AdminWarning):
     words = "{node_id} is offline."
     gravity = "critical"
     extra_hint = (
-        "Check its power and network connection.[ If it's permanently lost, run: cloudgrpc admin node remove --lost "
-        "{lost_id}]"
+        "Check its power and network connection.[ If it's permanently lost, run: "
+        "{cloudgrpc:admin node remove --lost $lost_id}]"
     )
     # The node's ID, which adds the advice to remove the node as lost. Only set after a day offline, and only while
     # other nodes are online. If none is, the node may be working for a server that has replaced this one.
@@ -211,10 +208,7 @@ class NodeStopped(RootCauseWarning, MachineWarning):
     code = "offline.stopped"
     words = "{node_id} is offline, although its disk at {folder} is present."
     gravity = "critical"
-    hint = (
-        "[{no_systemd:unless}To start it, run: sudo systemctl restart cloudgrpc-node@{node_id}]"
-        "[{no_systemd:if}To find out why, check the server's log.]"
-    )
+    hint = "{remedy:restart_node}"
     folder: str
 
 
@@ -236,8 +230,8 @@ class NodeDistrustedWarning(AdminWarning):
     words = "{node_id} couldn't return chunks it should have stored, so its copies are no longer trusted."
     gravity = "critical"
     extra_hint = (
-        "Check the node's disk and who manages it. Then drain the node, or trust it again by running: cloudgrpc admin "
-        "node trust {node_id}"
+        "Check the node's disk and who manages it. Then drain the node, or trust it again by running: "
+        "{cloudgrpc:admin node trust $node_id}"
     )
 
 
@@ -250,14 +244,14 @@ class NodeUnproven(AdminWarning):
 class NodeRejectingChunks(AdminWarning):
     code = "refusing"
     words = "{node_id} isn't accepting new chunks[: {problem}]."
-    extra_hint = "Check its disk, then run: cloudgrpc admin --nodes"
+    extra_hint = "Check its disk, then run: {cloudgrpc:admin --nodes}"
     problem: NodeProblem | None
 
 
 class NodeUnhealthy(AdminWarning):
     code = "unwell"
     words = "{node_id} is unhealthy: {problem}."
-    extra_hint = "Check its disk and network connection, then run: cloudgrpc admin --nodes"
+    extra_hint = "Check its disk and network connection, then run: {cloudgrpc:admin --nodes}"
     problem: NodeProblem
 
 
@@ -271,7 +265,7 @@ class NodeFull(AdminWarning):
 class TooManyStrayFiles(AdminWarning):
     code = "strays"
     words = "Cleanup is paused on {node_id} because too many of its files aren't in the database."
-    extra_hint = "Check that the gateway is using the right database: cloudgrpc admin check"
+    extra_hint = "Check that the gateway is using the right database: {cloudgrpc:admin check}"
 
 
 class TooFewNodes(AdminWarning):
@@ -310,8 +304,8 @@ class CopiesMissingWarning(AdminWarning):
     singular_words = "{count} chunk doesn't have enough copies. Copies to create: {copies} ({size_bytes:size})."
     counted_by = "count"
     extra_hint = (
-        "The repair process will create the copies once enough nodes are online. To check its progress, run: cloudgrpc "
-        "admin --status"
+        "The repair process will create the copies once enough nodes are online. To check its progress, run: "
+        "{cloudgrpc:admin --status}"
     )
     count: int
     copies: int
@@ -321,7 +315,7 @@ class CopiesMissingWarning(AdminWarning):
 class ClockUnconfirmed(AdminWarning):
     code = "clock"
     words = "Expired items aren't being deleted because the current time hasn't been confirmed: {finding}."
-    hint = f"Correct the clock, or run: {CONFIRM_COMMAND}"
+    hint = "Correct the clock, or run: {cloudgrpc:admin clock --confirm}"
     finding: str
 
 
@@ -336,9 +330,7 @@ class ServerDiskLow(MachineWarning):
     words = "The server's own disk has only {free_bytes:size} free. If it fills up, nothing more can be stored."
     gravity = "critical"
     hint = "Free up space on the disk that contains {folder}, or increase its size."
-    extra_hint = (
-        "[{no_systemd:unless}To remove old logs and packages, run: journalctl --vacuum-size=100M; apt-get clean]"
-    )
+    extra_hint = "{remedy:free_system_disk}"
     free_bytes: int
     folder: str
 
@@ -352,7 +344,7 @@ class DatabaseFailing(AdminWarning):
     code = "database_fails"
     words = "The database isn't working, so no one can sign in or upload files."
     gravity = "critical"
-    hint = "{error} To diagnose the problem, run: cloudgrpc doctor"
+    hint = "{error} To diagnose the problem, run: {cloudgrpc:doctor}"
     error: str
 
 
@@ -360,11 +352,7 @@ class DatabaseCorrupt(AdminWarning):
     code = "database_damaged"
     words = "The database is damaged: {reason}."
     gravity = "critical"
-    hint = (
-        "If you use `serve` or the container, run `cloudgrpc serve --recover`. Otherwise, "
-        "stop the gateway, move the database somewhere else and start the gateway again. Then restore the backup from "
-        "the nodes by running: cloudgrpc admin backups --restore newest"
-    )
+    hint = "{remedy:restore_database}"
     reason: str
 
 
@@ -374,7 +362,7 @@ class KeysDamaged(AdminWarning):
     singular_words = "{count} encryption key is damaged, and no online node has a good copy."
     counted_by = "count"
     gravity = "critical"
-    hint = "Bring any offline nodes back online. To list the unreadable files, run: cloudgrpc admin check"
+    hint = "Bring any offline nodes back online. To list the unreadable files, run: {cloudgrpc:admin check}"
     count: int
 
 
@@ -448,7 +436,7 @@ class JobsGivenUp(AdminWarning):
 
     code = "jobs_given_up"
     words = "Some background jobs were aborted in the last 24 hours: {details}."
-    hint = "See Monitoring in the manual. To retry previews and videos, run: cloudgrpc admin retry-previews"
+    hint = "See Monitoring in the manual. To retry previews and videos, run: {cloudgrpc:admin retry-previews}"
     count: int
     details: str
 
@@ -458,7 +446,7 @@ class JobsFailing(AdminWarning):
 
     code = "jobs_failing"
     words = "Some background jobs keep failing: {details}. Each job downloads its file again every day."
-    hint = "To look for a node with an unstable connection, run: cloudgrpc admin --nodes"
+    hint = "To look for a node with an unstable connection, run: {cloudgrpc:admin --nodes}"
     count: int
     details: str
 
@@ -481,14 +469,14 @@ class EmailFailing(AdminWarning):
     code = "mail"
     words = "Email isn't working, so no one can sign in."
     gravity = "critical"
-    hint = "{error}. To diagnose the problem, run: cloudgrpc doctor"
+    hint = "{error}. To diagnose the problem, run: {cloudgrpc:doctor}"
     error: str
 
 
 class CampayFailing(AdminWarning):
     code = "campay"
     words = "Campay isn't working, so no one can buy storage."
-    hint = "{error} To diagnose the problem, run: cloudgrpc doctor"
+    hint = "{error} To diagnose the problem, run: {cloudgrpc:doctor}"
     error: str
 
 
@@ -498,10 +486,7 @@ class ServerAddressChanged(MachineWarning):
         "This machine's address changed from {former} to {present}, so apps and links that use the old address no "
         "longer work."
     )
-    hint = (
-        "Reserve {former} for this machine in your router settings, or keep the new address by "
-        "[{no_systemd:unless}running: sudo cloudgrpc setup][{no_systemd:if}changing the server's URL.]"
-    )
+    hint = "{remedy:fix_address}"
     former: str
     present: str
 
@@ -512,10 +497,7 @@ class LocalHostnameChanged(MachineWarning):
         "This machine's hostname changed from {former} to {present}, so apps and links that use the old hostname no "
         "longer work."
     )
-    hint = (
-        "[{no_systemd:unless}To restore the old hostname, run: sudo cloudgrpc setup]"
-        "[{no_systemd:if}Restore the old hostname, or change the server's URL.]"
-    )
+    hint = "{remedy:fix_hostname}"
     former: str
     present: str
 
@@ -524,7 +506,7 @@ class ProxyDown(MachineWarning):
     code = "proxy_down"
     words = "No one can access the server because its proxy isn't running."
     gravity = "critical"
-    hint = "[{no_systemd:unless}Start the proxy, for example: systemctl restart caddy][{no_systemd:if}Start the proxy.]"
+    hint = "{remedy:start_proxy}"
 
 
 class ProxyUntrusted(AdminWarning):
@@ -547,7 +529,7 @@ class ProxyCertificateExpiring(AdminWarning):
 class BackupFailedWarning(AdminWarning):
     code = "backup.failed"
     words = "The backup failed:"
-    hint = "{error} To try again, run: cloudgrpc admin backups --now"
+    hint = "{error} To try again, run: {cloudgrpc:admin backups --now}"
     error: str
 
 
@@ -566,7 +548,7 @@ class BackupForged(AdminWarning):
 class BackupMissing(AdminWarning):
     code = "backup.missing"
     words = "There's no backup on the nodes."
-    hint = "To create a backup, run: cloudgrpc admin backups --now"
+    hint = "To create a backup, run: {cloudgrpc:admin backups --now}"
 
 
 class BackupOld(BackupMissing):
@@ -578,7 +560,7 @@ class BackupOld(BackupMissing):
 class MasterKeyNotBackedUp(AdminWarning):
     code = "key_unsaved"
     words = "Back up the master key, or you could lose every file:"
-    hint = SAVE_SECRETS_COMMAND
+    hint = "{cloudgrpc:secrets code}"
     extra_hint = (
         "(Run this on the server. The warning will clear once you've confirmed the recovery code and a node has stored "
         "the encrypted recovery kit.)"
@@ -588,10 +570,7 @@ class MasterKeyNotBackedUp(AdminWarning):
 class ExportOverdue(MachineWarning):
     code = "export_overdue"
     words = "The nightly export to {folder} hasn't succeeded since {since_at:day}."
-    hint = (
-        "Connect the export disk, or find the cause [{no_systemd:unless}by running: journalctl -u cloudgrpc-export]"
-        "[{no_systemd:if}in the server's log.]"
-    )
+    hint = "{remedy:fix_export}"
     folder: str
     since_at: int
 
@@ -604,7 +583,7 @@ class PlaceholderAdminKey(AdminWarning):
         "Remove ADMIN_KEY or [admin] key from the environment, .env and config.toml. Then delete secrets/admin.key in "
         "the data folder and restart the gateway, which will generate a random key in that file."
     )
-    extra_hint = "Then check for keys you didn't add: cloudgrpc admin key list"
+    extra_hint = "Then check for keys you didn't add: {cloudgrpc:admin key list}"
 
 
 class PlaceholderClusterSecret(AdminWarning):
@@ -655,15 +634,15 @@ class CertificateFileExpiring(CertificateExpiringWarning):
 class CaExpiringWarning(CertificateExpiringWarning):
     code = "certificate.authority"
     words = (
-        "The certificate authority {name} expires on {ends_at:minute}. To start replacing it, run: cloudgrpc certs ca "
-        "add"
+        "The certificate authority {name} expires on {ends_at:minute}. To start replacing it, run: "
+        "{cloudgrpc:certs ca add}"
     )
 
 
 class PoolFullWarning(AdminWarning):
     code = "pool_full"
     words = "The storage pool is {share} full:"
-    hint = "add a node[, or free up {deleted_bytes:size} used by deleted files by running: cloudgrpc admin reclaim]"
+    hint = "add a node[, or free up {deleted_bytes:size} used by deleted files by running: {cloudgrpc:admin reclaim}]"
     share: str
     deleted_bytes: int
 
@@ -671,10 +650,7 @@ class PoolFullWarning(AdminWarning):
 class SellsSharedQuotas(MachineWarning):
     code = "shared_quotas"
     words = "This server sells storage, but any new account can use all of the server's space for free."
-    hint = (
-        "[{no_systemd:unless}To fix this, run: sudo cloudgrpc setup --sells yes]"
-        "[{no_systemd:if}To fix this, turn off shared_space and set new_account_mb in the settings.]"
-    )
+    hint = "{remedy:end_shared_space}"
 
 
 class PoolOvercommitted(AdminWarning):
@@ -696,7 +672,7 @@ class PaymentsWaiting(AdminWarning):
     words = "{count} payments are waiting for an admin:"
     singular_words = "{count} payment is waiting for an admin:"
     counted_by = "count"
-    hint = "cloudgrpc admin --payments --attention"
+    hint = "{cloudgrpc:admin --payments --attention}"
     count: int
 
 
@@ -713,7 +689,9 @@ class ClaimsWaiting(RecurringWarning):
     words = "{count} payments are waiting for your confirmation[: {amounts}]."
     singular_words = "{count} payment is waiting for your confirmation[: {amounts}]."
     counted_by = "count"
-    hint = "Check the details against your own statement. Use the admin console, or run: cloudgrpc admin payment claims"
+    hint = (
+        "Check the details against your own statement. Use the admin console, or run: {cloudgrpc:admin payment claims}"
+    )
     extra_hint = "[— Open {url}]"
     count: int
     # The total for each currency.
@@ -725,8 +703,8 @@ class MoneyMissing(RecurringWarning):
     code = "money_missing"
     words = "Some confirmed payments were reversed or are missing from your statement ({count} in total)."
     hint = (
-        "Record a refund for each payment, or choose to keep it. Use the admin console, or start by running: cloudgrpc "
-        "admin transactions"
+        "Record a refund for each payment, or choose to keep it. Use the admin console, or start by running: "
+        "{cloudgrpc:admin transactions}"
     )
     count: int
 
@@ -734,21 +712,21 @@ class MoneyMissing(RecurringWarning):
 class OrdersUnclaimed(RecurringWarning):
     code = "orders_unclaimed"
     words = "Some payments may be for orders whose customers haven't entered a transaction ID ({count} in total)."
-    hint = "Link each payment to its order. Use the admin console, or run: cloudgrpc admin payment claims"
+    hint = "Link each payment to its order. Use the admin console, or run: {cloudgrpc:admin payment claims}"
     count: int
 
 
 class PaymentsDisputed(RecurringWarning):
     code = "payments_disputed"
     words = "Some confirmed payments have since been claimed by a different customer ({count} in total)."
-    hint = "Check who paid. Use the admin console, or start by running: cloudgrpc admin transactions"
+    hint = "Check who paid. Use the admin console, or start by running: {cloudgrpc:admin transactions}"
     count: int
 
 
 class BalanceUnconfirmed(AdminWarning):
     code = "balance_unconfirmed"
     words = "Confirm your new mobile money balance, so that payments can be confirmed automatically again."
-    hint = "Use the admin console, or run: cloudgrpc admin forwarder confirm-balance"
+    hint = "Use the admin console, or run: {cloudgrpc:admin forwarder confirm-balance}"
 
 
 class ReversalUnmatched(RecurringWarning):
@@ -767,7 +745,9 @@ class ForwarderSilent(AdminWarning):
 class PaymentNumbersChangedWarning(RecurringWarning):
     code = "places_changed"
     words = "The payment numbers were changed using the gateway's own key. The numbers are now: {places}."
-    extra_hint = "If this wasn't you, replace the admin key, then change the numbers back with: cloudgrpc admin places"
+    extra_hint = (
+        "If this wasn't you, replace the admin key, then change the numbers back with: {cloudgrpc:admin places}"
+    )
     operator: str
     places: str
 
@@ -775,7 +755,7 @@ class PaymentNumbersChangedWarning(RecurringWarning):
 class LinksReported(AdminWarning):
     code = "reports"
     words = "Reported links waiting for admin review: {count}."
-    hint = "To review them, run: cloudgrpc admin reports"
+    hint = "To review them, run: {cloudgrpc:admin reports}"
     count: int
 
 

@@ -108,8 +108,8 @@ def _buy(dialogue: LiveTestDialogue, session: Session, catalogue: pb.GetStorageT
     dialogue.ask_consent(tr("Charge {price} to +{number}?", price=price, number=number))
     dialogue.show_message(
         tr(
-            "The server will keep tracking this payment even if you stop the test. To check on it, run: cloudgrpc "
-            "admin --payments"
+            "The server will keep tracking this payment even if you stop the test. To check on it, run: "
+            "{cloudgrpc:admin --payments}"
         )
     )
     dialogue.record(is_requested=True)
@@ -166,7 +166,8 @@ def _show_result(dialogue: LiveTestDialogue, payment: pb.PaymentRecord) -> None:
     detail = payment.attention or payment.reason or payment.status
     message = tr("payment {name} hasn't completed: {detail}", name=name, detail=detail)
     advice = tr(
-        "If the money arrives later, it will be credited or reported to you. To check, run: cloudgrpc admin --payments"
+        "If the money arrives later, it will be credited or reported to you. To check, run: "
+        "{cloudgrpc:admin --payments}"
     )
     dialogue.show([wrong("payment", message, advice)])
 
@@ -184,7 +185,7 @@ def _check_webhook(dialogue: LiveTestDialogue, payment: pb.PaymentRecord) -> Non
         dialogue.report_difference(
             "webhook_not_called",
             tr("no webhook call was received for this payment"),
-            tr("Check the webhook URL in Campay, then run: cloudgrpc doctor --production"),
+            tr("Check the webhook URL in Campay, then run: {cloudgrpc:doctor --production}"),
         )
         return
     call = json.loads(event.details)

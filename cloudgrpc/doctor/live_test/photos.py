@@ -8,7 +8,6 @@ import sys
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc import deployment
 from cloudgrpc.admin.client import EventSelection, EventStreamStart
 from cloudgrpc.core.event_kinds import FileUploaded
 from cloudgrpc.core.webdav import phones
@@ -133,9 +132,7 @@ def _wait_for_photo(dialogue: LiveTestDialogue, start: EventStreamStart, *, is_f
         dialogue.report_difference(
             "photo_not_stored",
             tr("the phone couldn't upload a photo"),
-            tr("To find out why, check the server's log.")
-            if deployment.has_no_systemd()
-            else tr("To find out why, run: journalctl -u cloudgrpc-gateway"),
+            tr("{remedy:read_log}"),
         )
         return None
     size = size_words(upload["bytes"])

@@ -101,8 +101,9 @@ def _print_summary(report: LiveTestReport) -> None:
         print(f"{check_label(name):<13} {labels[step.outcome]}")
     # After `setup`, the report is owned by the service user. The copy is created by the admin's shell, so the admin
     # owns it. It needs a different name, because the shell would truncate the report if both were the same file.
-    sudo = "" if deployment.has_no_systemd() else "sudo "
-    copy_command = sudo + f"cat {shell_quote(str(report.path))} > cloudgrpc-report.json"
+    copy_command = (
+        f"{deployment.detect_installation().prefix}cat {shell_quote(str(report.path))} > cloudgrpc-report.json"
+    )
     print(
         tr(
             "\n"

@@ -122,7 +122,7 @@ def is_read_only() -> Any:
 
 def check_not_stopped() -> None:
     if is_stopped():
-        raise DriveMoving
+        raise DriveMoving(is_replaced=True if get_state().is_replaced else None)
 
 
 def check_writable() -> None:

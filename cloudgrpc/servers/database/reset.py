@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import DatabaseInUse, DatabasePrecious, FolderInUse
+from cloudgrpc.languages import placeholders
 from cloudgrpc.meta import db
 from cloudgrpc.meta.backups import database_reset
 from cloudgrpc.servers.data_folder import check_database, lock_data_folder
@@ -21,9 +22,9 @@ if TYPE_CHECKING:
 
 DONE_MESSAGE = """The database is now empty. The next gateway to start with it will create a new cluster.
 Keep the node folders and secrets/. Backups don't include file contents, so a restore needs both.
-To restore a backup, start the gateway and run: cloudgrpc admin backups
+To restore a backup, start the gateway and run: {cloudgrpc:admin backups}
 A new cluster will reject these folders. Start its nodes with a different --data-dir and,
-if it uses certificates, a new join code from: cloudgrpc certs invite ID"""
+if it uses certificates, a new join code from: {cloudgrpc:certs invite ID}"""
 
 
 def run(config: Config, args: argparse.Namespace) -> None:
@@ -48,7 +49,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
         if not args.yes and not confirm_by_name(f"Type {name} to empty the database: ", name):
             return
         database_reset.reset(description)
-    print(DONE_MESSAGE)
+    print(placeholders.fill(DONE_MESSAGE, {}))
 
 
 @contextlib.contextmanager

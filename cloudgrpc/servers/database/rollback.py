@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc import __version__
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import LocalFile
+from cloudgrpc.languages import placeholders
 from cloudgrpc.meta import db, schema_steps
 from cloudgrpc.meta.backups import database_reset, snapshots, upgrade_backup
 from cloudgrpc.meta.encryption import sealing
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 DONE_MESSAGE = """The database has been rolled back. Start the server, which will be read-only at first.
-To allow changes again, run: cloudgrpc admin reconcile --open"""
+To allow changes again, run: {cloudgrpc:admin reconcile --open}"""
 
 
 def run(config: Config, args: argparse.Namespace) -> None:
@@ -49,7 +50,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
         if not args.yes and not confirm("Roll back the database?"):
             return
         _roll_back(config, path)
-    print(DONE_MESSAGE)
+    print(placeholders.fill(DONE_MESSAGE, {}))
 
 
 def _find_backup(config: Config) -> Path:

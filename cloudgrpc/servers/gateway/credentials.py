@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner, ExpiringCertificate, is_expiring_soon
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.network.rpc import Tls
 from cloudgrpc.trust import private_files
@@ -50,8 +51,8 @@ class GatewayCertificates:
             if settings.certificate_file:
                 raise SettingsWrong(
                     faults=(
-                        "[tls] certificate_file: is only used for client connections; first create certificates for "
-                        "the cluster's machines with: cloudgrpc certs init"
+                        "[tls] certificate_file: is only used for client connections; first create certificates "
+                        f"for the cluster's machines with: {format_command('certs init')}"
                     )
                 )
             return None

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc import __version__, deployment
 from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.core.encryption.rotation import fingerprint
-from cloudgrpc.core.monitoring.admin_warnings import SAVE_SECRETS_COMMAND
 from cloudgrpc.core.units import format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import DatabaseUnavailable, MasterKeyElsewhere, SettingsWrong
 from cloudgrpc.meta import connection, db, schema
 from cloudgrpc.meta.accounts import site_time_zone
@@ -300,10 +300,12 @@ async def _record_digest_key(config: Config, database: db.Database) -> None:
     key_id = fingerprint(shared_secret(config, DIGEST).encode())
     if not await database.run(key_agreement.record_digest_key, key_id):
         log.warning(
-            "the digest key %s is different from the one previously used by this database's gateways, so users who "
-            "signed in through another gateway will need to sign in again on this one. To run multiple gateways, copy "
-            "the secrets from one to the others with cloudgrpc secrets backup FILE and cloudgrpc secrets restore FILE",
+            "the digest key %s is different from the one previously used by this database's gateways, so users "
+            "who signed in through another gateway will need to sign in again on this one. To run multiple "
+            "gateways, copy the secrets from one to the others with %s and %s",
             key_id,
+            format_command("secrets backup FILE"),
+            format_command("secrets restore FILE"),
         )
 
 
@@ -399,7 +401,7 @@ def _master_key_lines(config: Config, *, is_unsaved: bool) -> list[str]:
     if is_unsaved:
         warning = [
             "No files can be read without this key, and the only copy is on this machine.",
-            f"Get a recovery code: {SAVE_SECRETS_COMMAND}",
+            f"Get a recovery code: {format_command('secrets code')}",
         ]
         lines += [f"{'':14}{line}" for line in warning]
     return lines
@@ -408,7 +410,7 @@ def _master_key_lines(config: Config, *, is_unsaved: bool) -> list[str]:
 def _describe_email_setup(config: Config) -> str:
     mail = config.mail
     if not mail.can_send_codes:
-        return "none: users sign in with links from `cloudgrpc admin sign-in-link`"
+        return f"none: users sign in with links from `{format_command('admin sign-in-link EMAIL')}`"
     if not mail.is_enabled:
         return "not configured: sign-in codes will be printed here"
     return f"{mail.host}:{mail.port} as {mail.user or mail.sender}"

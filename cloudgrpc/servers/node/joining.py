@@ -69,7 +69,7 @@ def read_code(source: str) -> str:
     if not sys.stdin.isatty():
         return sys.stdin.readline(MAX_CODE_BYTES)
     try:
-        return getpass.getpass(tr("Join code from cloudgrpc certs invite (input hidden): "))
+        return getpass.getpass(tr("Join code from `certs invite` (input hidden): "))
     except EOFError:
         raise JoinCodeUnreadable(reason=tr("it's empty")) from None
 

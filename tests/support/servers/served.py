@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import subprocess
 import sys
@@ -108,6 +109,26 @@ class ServedServer:
         )
         assert exit_code in {None, result.returncode}, result.stdout + result.stderr + self.output
         return result
+
+    def paste(self, line: str, answer: str = "") -> str:
+        """Type a line into a terminal in another folder, answer its question, and return its output."""
+        # Unlike the tests, a user's shell lets scripts/run.py import its neighbours.
+        environment = {**self.environment, "PYTHONSAFEPATH": ""}
+        keyboard, terminal = os.openpty()
+        with os.fdopen(keyboard, "wb", buffering=0) as keys, os.fdopen(terminal, "rb") as stdin:
+            keys.write(f"{answer}\n".encode())
+            result = subprocess.run(
+                ["/bin/sh", "-c", line],
+                cwd="/",
+                env=environment,
+                stdin=stdin,
+                capture_output=True,
+                text=True,
+                timeout=PATIENCE_S,
+                check=False,
+            )
+        assert result.returncode == 0, line + result.stdout + result.stderr
+        return result.stdout
 
     def admin(self, *words: str) -> Any:
         return json.loads(self.run("admin", *words, "--json", exit_code=None).stdout)

@@ -9,6 +9,7 @@ from cloudgrpc.api.grpc.admin import event_serializers
 from cloudgrpc.api.grpc.services import payment_serializers, serializers
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.units import rfc3339
+from cloudgrpc.deployment import SERVER_ROLES, SETUP_ROLES, detect_installation
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -31,8 +32,11 @@ def status(overview: ClusterStatus, speeds: SpeedMonitor, started_at: int) -> pb
     figures = overview.figures
     revenue_today = figures.revenue_today.get(overview.currency, 0)
     now = speeds.now
+    installation = detect_installation()
     return pb.SystemStatusResponse(
         success=True,
+        installation=installation.kind,
+        command_prefixes={role: installation.format_command(role) for role in (*SERVER_ROLES, *SETUP_ROLES)},
         global_capacity_bytes=figures.capacity_bytes,
         global_allocated_bytes=figures.allocated_bytes,
         global_used_bytes=figures.used_bytes,

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.units import format_minute, rfc3339
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import BackupUnreadable, InvalidField
 from cloudgrpc.meta.backups.restored_access import AccessSelection
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -163,15 +164,24 @@ class AdminDatabase:
         name = ""
         if request.action == "stop":
             name = await self.moving.stop(operator)
-            message = f"This server is now read-only. On the new server, run: cloudgrpc admin move --from {name}"
+            message = (
+                f"This server is now read-only. On the new server, run: {format_command('admin move --from', name)}"
+            )
         elif request.action == "cancel":
-            await self.moving.cancel(operator, force=request.force)
-            message = "No move is in progress."
+            former_state = await self.moving.cancel(operator, force=request.force)
+            message = {
+                "open": "No move is in progress.",
+                "moving": "The move was cancelled, and this server is accepting changes again.",
+                "replaced": (
+                    "This server is accepting changes again. Keep the other server shut down. To bring back any files "
+                    f"that were saved on it, run: {format_command('admin recover-files')}"
+                ),
+            }[former_state]
         elif request.action == "take_over":
             await self.recovery.restore(operator, request.backup, is_move=True)
             message = (
-                "The cluster has moved to this server. It will stay read-only until you run: cloudgrpc admin reconcile "
-                "--open"
+                "The cluster has moved to this server. It will stay read-only until you run: "
+                f"{format_command('admin reconcile --open')}"
             )
         else:
             raise InvalidField(field="action", reason="must be stop, cancel or take_over")

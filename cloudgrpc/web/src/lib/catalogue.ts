@@ -1,6 +1,7 @@
 /**
  * Translate the server's codes and facts into the user's language. See cloudgrpc/catalogue.py for the template syntax.
  */
+import { deployment, formatCommand } from "./commands.ts";
 import { day, duration, formatList, money, shortDateTime, size } from "./format.ts";
 import { fill, translationOf } from "./language.ts";
 import type { Coded } from "./rpc_types.ts";
@@ -22,6 +23,8 @@ const NESTED_CATALOGUES: Partial<Record<Catalogue, Catalogue[]>> = {
 
 const PLACEHOLDER = /\{(\w+)(?::([^{}]+))?\}/g;
 const OPTIONAL_PART = /\[([^\[\]]*\{[^\[\]]*)\]/g;
+const REMEDY = /\{remedy:(\w+)\}/g;
+const COMMAND = "cloudgrpc";
 const CONDITION = /^(if$|unless$|=)/;
 const FORMATS: Record<string, (fact: never, facts: EntryFacts) => string> = {
   list: (items: unknown[]) => formatList(items.map(String)),
@@ -50,11 +53,15 @@ export function translateCoded(
 /** Fill a template with facts. Returns undefined if a fact is missing, as in events from older releases. */
 export function renderTemplate(template: string, facts: EntryFacts): string | undefined {
   const applies = (part: string) => findPlaceholders(part).every(([name, form]) => isConditionMet(facts[name], form));
-  const text = template.replace(OPTIONAL_PART, (_, part) => applies(part) ? part : "");
+  // A remedy without a translation stays in the text, where it counts as a missing fact.
+  const getRemedy = (place: string, name: string) =>
+    translationOf(`remedy:${name}:${deployment.value.installation}`, facts) ?? place;
+  const text = template.replace(REMEDY, getRemedy).replace(OPTIONAL_PART, (_, part) => applies(part) ? part : "");
   if (!findPlaceholders(text).every(([name, form]) => name in facts || form === "unless")) return undefined;
 
   // Insert the facts last and in a single pass, so that user input is never treated as a placeholder.
   return text.replace(PLACEHOLDER, (_, name, form = "") => {
+    if (name === COMMAND) return formatCommand(form, facts);
     if (CONDITION.test(form)) return "";
     return FORMATS[form]?.(facts[name] as never, facts) ?? fill(`{${name}}`, facts);
   });
@@ -68,5 +75,7 @@ function isConditionMet(fact: unknown, form = ""): boolean {
 }
 
 function findPlaceholders(text: string): string[][] {
-  return [...text.matchAll(PLACEHOLDER)].map((place) => place.slice(1));
+  return [...text.matchAll(PLACEHOLDER)].flatMap(([, name, form]) =>
+    name === COMMAND ? [...form.matchAll(/\$(\w+)/g)].map((fact) => [fact[1]]) : [[name, form]]
+  );
 }

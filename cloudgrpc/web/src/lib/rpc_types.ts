@@ -2075,6 +2075,8 @@ export interface SystemStatusResponse {
   acceptedRisk?: string;
   hasSharedSpace?: boolean;
   taskErrors?: TaskErrors[];
+  installation?: string;
+  commandPrefixes?: Record<string, string>;
 }
 
 export interface ChunkCounts {

@@ -1,6 +1,7 @@
 /** Polling that keeps the admin console's data up to date. */
 import { batch, signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
+import { deployment } from "../../lib/commands.ts";
 import { type Loaded, useFresh } from "../../lib/loading.ts";
 import type { ListNodesResponse, NodeInfo, SystemStatusResponse } from "../../lib/rpc_types.ts";
 import { call } from "./api.ts";
@@ -24,6 +25,7 @@ async function pollCluster(): Promise<void> {
     const list = await call("ListAllNodes", {}, patience);
     if (number !== pollCount) return;
     batch(() => {
+      deployment.value = status;
       cluster.value = status;
       nodes.value = list.nodes ?? [];
       nodeListResponse.value = list;

@@ -1,5 +1,6 @@
 /** Cluster maintenance: repair, scrub, consistency check, disk space, backups and the clock. */
 import type { JSX } from "preact";
+import { formatCommand } from "../../../lib/commands.ts";
 import { day, duration, size, time } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { navigate } from "../../../lib/router.ts";
@@ -173,7 +174,7 @@ function describeChoice(other: TimelineInfo | undefined, graceS: number): string
     ...counts,
     t(
       "Payments and revocations from both sides will be kept. Once you allow writes, you'll have {period} to bring back the other side's files with: {command}",
-      { period: duration(graceS), command: "cloudgrpc admin recover-files" },
+      { period: duration(graceS), command: formatCommand("admin recover-files") },
     ),
   ];
 }
@@ -218,12 +219,12 @@ export async function reconcile(): Promise<unknown> {
     lines: found.newerStateAt ? describeChoice(await findAlternative(), num(found.graceS)) : [
       t(
         "Files that this database lacks will be deleted from the nodes after {period}. To bring them back before then, run: {command}",
-        { period: duration(num(found.graceS)), command: "cloudgrpc admin recover-files" },
+        { period: duration(num(found.graceS)), command: formatCommand("admin recover-files") },
       ),
       t(
         "Links, shares and accounts that were disabled or removed after the backup will work again. To suspend them, run: {command}",
         {
-          command: "cloudgrpc admin restored-access --suspend",
+          command: formatCommand("admin restored-access --suspend"),
         },
       ),
     ],

@@ -20,6 +20,9 @@ export function riskText({ acceptedRisk }: SystemStatusResponse): string {
 export function healthText(status: SystemStatusResponse): string {
   const { chunks = {}, concerns = [] } = status;
   const offline = num(status.totalNodes) - num(status.onlineNodes);
+  if (concerns.some(({ coded }) => coded?.code === "replaced")) {
+    return t("Another server has taken over from this one, so this server will stay read-only.");
+  }
   if (status.mode === "moving") return t("This server is read-only because it's being moved to another machine.");
   if (num(chunks.lost)) return t("Some files can't be read because they have no intact copies left.");
   if (num(chunks.unreachable)) return t("Some files can't be read until an offline node comes back online.");

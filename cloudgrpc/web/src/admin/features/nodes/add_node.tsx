@@ -1,6 +1,7 @@
 /** Add a node: show the command to run on its machine and the join code, then wait for the node to join. */
 import type { JSX } from "preact";
 import { ApiError } from "../../../lib/api.ts";
+import { formatCommand } from "../../../lib/commands.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import type { InviteNodeResponse, SystemEvent } from "../../../lib/rpc_types.ts";
 import { call, currentAdmin, num, stream } from "../../lib/api.ts";
@@ -29,7 +30,7 @@ export async function addNode(): Promise<unknown> {
       t(
         "Without certificates, nodes can only run on the gateway's machine. To use another machine, first run: {command}",
         {
-          command: "cloudgrpc certs init",
+          command: formatCommand("certs init"),
         },
       ),
     ],
