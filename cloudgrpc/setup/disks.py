@@ -194,9 +194,13 @@ def is_mounted_at_boot(mount: MountedFileSystem) -> bool:
 
 
 def mount_unit(point: Path) -> str:
-    """Return the systemd unit name for a mount point, escaped like `systemd-escape --path`."""
-    escaped = re.sub(rb"[^\w/.:]", lambda found: b"\\x%02x" % found[0][0], os.fsencode(point).strip(b"/"))
-    return f"{escaped.decode().replace('/', '-')}.mount"
+    return f"{escape_unit_path(point)}.mount"
+
+
+def escape_unit_path(path: Path) -> str:
+    """Escape a path for a systemd unit name, like `systemd-escape --path`."""
+    escaped = re.sub(rb"[^\w/.:]", lambda found: b"\\x%02x" % found[0][0], os.fsencode(path).strip(b"/"))
+    return escaped.decode().replace("/", "-")
 
 
 def unescape(text: str) -> str:

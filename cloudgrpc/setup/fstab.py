@@ -134,9 +134,14 @@ def _read_uuid(mount: MountedFileSystem) -> str:
     return uuid if re.fullmatch(r"[\w-]+", uuid) else ""
 
 
-def _find_source(text: str, point: Path) -> str:
+def find_entry(text: str, point: Path) -> list[str]:
+    """Return the fields of a mount point's entry, or [] if it has none."""
     rows = (line.replace('"', "").split() for line in text.splitlines())
-    return next((row[0] for row in rows if _is_entry_for(row, _escape(point))), "")
+    return next((row for row in rows if _is_entry_for(row, _escape(point))), [])
+
+
+def _find_source(text: str, point: Path) -> str:
+    return next(iter(find_entry(text, point)), "")
 
 
 def _is_other_disk(source: str, mount: MountedFileSystem, uuid: str) -> bool:

@@ -230,7 +230,7 @@ def raise_accepted_copies(settings: SettingsFile, node_count: int, *, is_new_dri
 def add_steps(plan: machine.SetupPlan, new: Sequence[NewNode]) -> None:
     """Plan the folders and services for the new nodes, and update those of the existing nodes."""
     known = node.read_installed()
-    check_not_swapped([store for store in map(node.get_disk, known) if store])
+    check_not_swapped(node.list_disks())
     replaced_folders = replaced_disks()
     _announce_disks(plan, new, list(replaced_folders.values()))
     for node_id in read_installed():

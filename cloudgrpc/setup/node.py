@@ -24,7 +24,7 @@ from cloudgrpc.doctor.checks_ports import listening_program
 from cloudgrpc.errors import JoinCodeUnreadable, SetupFailed
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.node import joining, mount_check
-from cloudgrpc.setup import disks, machine, settings_file
+from cloudgrpc.setup import disks, hotplug, machine, settings_file
 from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, UPGRADES_VARIABLE, USER, as_user, process_options
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.system import locks
@@ -69,15 +69,17 @@ def set_up(args: argparse.Namespace) -> None:
 
     plan = machine.SetupPlan()
     plan.add_program()
+    chosen_disk = None
     if code or len(node_envs) == 1:
         node_envs[node_id] = node_envs.get(node_id) or initial_env(node_envs)
-        _plan_chosen_disk(plan, args, node_id, node_envs[node_id])
+        chosen_disk = _plan_chosen_disk(plan, args, node_id, node_envs[node_id])
     elif args.folder or args.capacity is not None:
         raise SetupFailed(
             reason=tr("this machine has more than one node; provide a join code, or edit {path}", path=_env_path("ID"))
         )
     for name in node_envs.keys() - ({node_id} if code or len(node_envs) == 1 else set()):
         plan_disk(plan, name, get_disk(name))
+    hotplug.add_step(plan, [*list_disks(), chosen_disk or disks.ROOT])
     upgrades = _choose_upgrades(args, {values.get(UPGRADES_VARIABLE, "") for values in node_envs.values()})
     for name, values in node_envs.items():
         plan_env_file(plan, name, values | {UPGRADES_VARIABLE: upgrades})
@@ -174,8 +176,10 @@ def _check_code(code: JoinCode, gateways: str) -> str:
     return code.node_id
 
 
-def _plan_chosen_disk(plan: machine.SetupPlan, args: argparse.Namespace, node_id: str, values: dict[str, str]) -> None:
-    """Plan to use the disk the admin chooses, and set its capacity in `values`, the service's environment."""
+def _plan_chosen_disk(
+    plan: machine.SetupPlan, args: argparse.Namespace, node_id: str, values: dict[str, str]
+) -> Path | None:
+    """Plan to use the disk the admin chooses, and return it. Set its capacity in `values`, the environment."""
     disk = _choose_disk(args, DATA / f"{STORE_PREFIX}{node_id}", get_disk(node_id))
     plan_disk(plan, node_id, disk)
     previous = values.get("CAPACITY_GB", "")
@@ -186,6 +190,7 @@ def _plan_chosen_disk(plan: machine.SetupPlan, args: argparse.Namespace, node_id
     values["CAPACITY_GB"] = chosen
     if chosen != previous:
         plan.announce(tr("store up to {size} GB in {folder}", size=chosen, folder=disk.parent if disk else HOME))
+    return disk
 
 
 def plan_disk(plan: machine.SetupPlan, node_id: str, disk: Path | None) -> None:
@@ -225,6 +230,11 @@ def get_disk(node_id: str) -> Path | None:
     # The service user can change the symlink, so root only trusts the drop-in file, which it owns.
     match = re.search(r"(?m)^ReadWritePaths=-?(.+)", machine.read(_drop_in_path(node_id)))
     return Path(match[1]) if match else None
+
+
+def list_disks() -> list[Path]:
+    """Return the folder of each node that has its own disk."""
+    return [disk for disk in map(get_disk, read_installed()) if disk]
 
 
 def add_units(plan: machine.SetupPlan) -> None:

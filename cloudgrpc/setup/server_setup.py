@@ -17,11 +17,13 @@ from cloudgrpc.setup import (
     final_summary,
     fstab,
     gateways,
+    hotplug,
     interview,
     local_hostname,
     local_nodes,
     machine,
     nightly_export,
+    node,
     recovery,
     recovery_sheet,
     server_defaults,
@@ -161,6 +163,8 @@ def _build_plan(
     local_nodes.add_steps(plan, answers.new_nodes)
     disk_program.add_steps(plan, answers.new_nodes)
     nightly_export.add_steps(plan, config, answers.export_destination, is_chosen=answers.has_chosen_export)
+    new_folders = [new_node.disk.folder for new_node in answers.new_nodes]
+    hotplug.add_step(plan, [*node.list_disks(), *new_folders])
     if not (config.site.sells or is_recovery or gateways.has_run()):
         description = tr("create the account {email}", email=config.alerts.emails[0])
         plan.add(description, partial(machine.write, PENDING_ACCOUNT_FILE, b""))

@@ -10,7 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import gateways, machine, release_switch, server_setup
+from cloudgrpc.setup import gateways, hotplug, machine, release_switch, server_setup
 from cloudgrpc.setup.proxy import RESTART_FILE
 from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS
 from cloudgrpc.terminal.language import tr
@@ -62,7 +62,7 @@ def _build_plan() -> machine.SetupPlan:
         )
     if server_setup.SITE.exists():
         plan.add(tr("remove {path} from Caddy", path=server_setup.SITE), _remove_site)
-    for path in [*units, *_program_paths()]:
+    for path in [*units, *hotplug.read_installed(), *_program_paths()]:
         plan.add(tr("delete {path}", path=path), partial(_delete, path))
     return plan
 

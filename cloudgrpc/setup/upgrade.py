@@ -12,7 +12,9 @@ from typing import TYPE_CHECKING
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup import (
     fstab,
+    hotplug,
     machine,
+    node,
     recovery,
     recovery_sheet,
     release_switch,
@@ -81,6 +83,7 @@ def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
     earlier = machine.adopt_program(target)
     repairs = machine.SetupPlan()
     fstab.plan_repair(repairs)
+    hotplug.add_step(repairs, node.list_disks())
     if not args.back and target == earlier and not is_upgrade_due(revives_gateway=args.revive_gateway):
         print(tr("This release is already installed."))
         if repairs.steps and repairs.confirm(args):

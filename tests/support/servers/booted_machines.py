@@ -134,7 +134,7 @@ class BootedMachine(DebianMachine):
         self._folder = folder
         self._closing = ExitStack()
         self._disks: dict[str, LoopDisk] = {}  # by mount point
-        self._system_disk = self._new_disk(SYSTEM_DISK_GB)
+        self.system_disk = self._new_disk(SYSTEM_DISK_GB)
         self.boot()
         self._add_login()
         for unit in SANDBOXED_UNITS if release == debian.DEBIAN_12 else ():
@@ -150,7 +150,7 @@ class BootedMachine(DebianMachine):
         borrowed = [shlex.join(["overlay", own, inside, Path(inside).name]) for inside, own in self._borrowed.items()]
         binds = [f"--bind={disk.device}" for disk in self._disks.values()]
         script = BOOT.format(
-            device=self._system_disk.device,
+            device=self.system_disk.device,
             system=self._system,
             borrowed="\n".join(borrowed),
             groups=shlex.join(map(str, self._groups)),
@@ -199,7 +199,7 @@ class BootedMachine(DebianMachine):
         (self._groups[-1] / "cgroup.freeze").write_text("1")
         for folder in self._disks:
             self.break_disk(folder)
-        self._system_disk.lose_power(Path(f"/proc/{self._holder.pid}/root/run/disk"))
+        self.system_disk.lose_power(Path(f"/proc/{self._holder.pid}/root/run/disk"))
         self._power_off()
         self.boot()
 

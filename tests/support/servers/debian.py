@@ -63,23 +63,62 @@ rm etc/systemd/system/timers.target.wants/*
 : > etc/machine-id
 """
 BUILD = FIND_MIRROR + INSTALL
+# Download the kernel and udev in a temporary overlay on the image, and collect the files for an initramfs.
+BUILD_KERNEL = """\
+mkdir scratch
+mount -t tmpfs tmpfs scratch
+mkdir scratch/upper scratch/work scratch/root
+mount -t overlay overlay -o "lowerdir=$SYSTEM,upperdir=scratch/upper,workdir=scratch/work" scratch/root
+cp /etc/resolv.conf scratch/root/etc
+echo "deb ${mirror:-http://deb.debian.org/debian} $RELEASE main" > scratch/root/etc/apt/sources.list
+chroot scratch/root sh -ec '
+    apt-get update
+    apt-get install --yes --no-install-recommends kmod busybox-static
+    apt-get clean
+    apt-get install --yes --no-install-recommends --download-only udev
+    mkdir -p /out/packages /out/initramfs/modules
+    cp /var/cache/apt/archives/*.deb /out/packages
+    apt-get download $(apt-cache depends linux-image-amd64 | sed -n "s/ *Depends: //p")
+    dpkg-deb --extract linux-image-*.deb /kernel
+    cp /kernel/boot/vmlinuz-* /out/vmlinuz
+    cp /bin/busybox /out/initramfs
+    version=$(ls /kernel/lib/modules)
+    depmod --basedir /kernel $version
+    modprobe --dirname /kernel --set-version $version --show-depends --all \
+        virtio_pci virtio_blk 9pnet_virtio 9p ext4 overlay xhci_pci usb_storage sd_mod |
+        while read -r action path _; do
+            [ $action = insmod ] && [ ! -e /out/initramfs/modules/${path##*/} ] || continue
+            cp $path /out/initramfs/modules
+            echo ${path##*/} >> /out/initramfs/modules/order
+        done'
+cp -a scratch/root/out/. .
+"""
 
 
 def system(release: DebianRelease) -> Path:
     """Return the image's root folder, building it first if necessary, which takes a few minutes."""
-    digest = hashlib.sha256(BUILD.encode() + LOCK.read_bytes()).hexdigest()
-    root = CACHE / f"{release.name}-{digest[:16]}"
+    return _get_cached(release.name, release, BUILD)
+
+
+def kernel() -> Path:
+    """Return a folder with what Debian 12 needs to boot outside a container: `vmlinuz`, `initramfs` and `packages`."""
+    return _get_cached("kernel", DEBIAN_12, f"SYSTEM={system(DEBIAN_12)}{FIND_MIRROR}{BUILD_KERNEL}")
+
+
+def _get_cached(name: str, release: DebianRelease, script: str) -> Path:
+    digest = hashlib.sha256(script.encode() + LOCK.read_bytes()).hexdigest()
+    root = CACHE / f"{name}-{digest[:16]}"
     CACHE.mkdir(mode=0o700, parents=True, exist_ok=True)
-    with (CACHE / f"{release.name}.lock").open("w") as lock:
+    with (CACHE / f"{name}.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not root.exists():
-            _build(release, root)
+            _build(name, release, script, root)
     return root
 
 
-def _build(release: DebianRelease, root: Path) -> None:
+def _build(name: str, release: DebianRelease, script: str, root: Path) -> None:
     installed("debootstrap")
-    unfinished = CACHE / f"{release.name}-unfinished"
+    unfinished = CACHE / f"{name}-unfinished"
     shutil.rmtree(unfinished, ignore_errors=True)
     unfinished.mkdir()
     unfinished.chmod(0o755)
@@ -92,5 +131,5 @@ def _build(release: DebianRelease, root: Path) -> None:
         "LOCK": str(LOCK),
     }
     # Use a separate mount namespace, so that debootstrap's mounts disappear with it.
-    subprocess.run(["unshare", "--mount", "sh", "-ec", BUILD], cwd=unfinished, env=environment, check=True)
+    subprocess.run(["unshare", "--mount", "sh", "-ec", script], cwd=unfinished, env=environment, check=True)
     unfinished.rename(root)
