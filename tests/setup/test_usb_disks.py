@@ -64,6 +64,7 @@ def test_usb_disk_is_remounted_and_refilled_after_disconnecting(booted_world, tm
         assert not guest.sh("ls -A /mnt/second"), "nothing is stored on the system disk instead"
         guest.plug_disk("second")
         wait_for_copies(guest, photo_count=2)
+        wait_for(guest, "journalctl -b -u cloudgrpc-gateway | grep 'restored .* missing cop'")
 
         guest.unplug_disk("first")
         for name in ("before", "during"):
