@@ -23,10 +23,11 @@ from cloudgrpc.admin.flags import DATABASE_SUBCOMMANDS, add_admin, add_certs, ad
 from cloudgrpc.doctor.flags import add_doctor
 from cloudgrpc.errors import CloudError, Exit, OutputFailed, SystemUnsupported, Unexpected
 from cloudgrpc.export.flags import add_export
+from cloudgrpc.serve import container_user
 from cloudgrpc.serve.flags import add_serve
 from cloudgrpc.setup import service_user
 from cloudgrpc.setup.flags import add_move, add_setup
-from cloudgrpc.system import container_user, executable, late_imports
+from cloudgrpc.system import executable, late_imports
 from cloudgrpc.system.invocation import Invocation
 from cloudgrpc.terminal import language, streams
 from cloudgrpc.terminal.flags import add_trust_flags, flags_among
@@ -173,7 +174,11 @@ def run(argv: Sequence[str]) -> int:
 def _enter_deployment(args: argparse.Namespace) -> None:
     """Drop root privileges in the container image, and select the `serve` data folder if the command uses it."""
     if deployment.is_container():
-        container_user.drop_root(args.role)
+        starts_serve = args.role == "serve" and not (args.check or args.replace_disk)
+        if starts_serve or args.role in {"gateway", "node"}:
+            container_user.prepare_mounts_and_drop_root(has_disks=starts_serve)
+        else:
+            container_user.drop_root()
     if args.role == "serve":
         deployment.select_served_folder(args.data_dir, may_be_new=True)
     elif args.role in SERVED_ROLES and not (args.config or os.environ.get("CLOUDGRPC_CONFIG")):

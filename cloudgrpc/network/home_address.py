@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 
 from msgspec.structs import replace
 
+from cloudgrpc import deployment
 from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.core.monitoring.admin_warnings import LocalHostnameChanged, ServerAddressChanged
 from cloudgrpc.network import avahi
@@ -108,6 +109,9 @@ def is_local_url(url: str) -> bool:
 
 def _current_address() -> str:
     """Return the machine's address if it's on a home network, or "" otherwise."""
+    # A container only sees its address on Docker's network, which no one else can reach.
+    if deployment.is_container():
+        return ""
     address = own_address()
     # A machine assigns itself a link-local address when the router isn't responding.
     is_link_local = address.startswith("169.254.")

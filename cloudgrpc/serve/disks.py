@@ -177,14 +177,30 @@ def _validate(folder: Path, taken: Sequence[CandidateDisk], data_folder: Path) -
     return disk
 
 
+def is_forbidden(folder: Path, access: int) -> bool:
+    """Return whether a folder exists, but this user can't enter it or lacks `access` to it."""
+    return os.path.isdir(folder) and not os.access(folder, access | os.X_OK)  # noqa: PTH112 - never raises
+
+
+def describe_forbidden(folder: Path) -> str:
+    if not (deployment.is_container() and is_forbidden(folder, os.W_OK)):
+        return tr("{folder} must be an existing folder that user {user} can write to", folder=folder, user=os.geteuid())
+    return tr(
+        "user {user} can't write to {folder}; give that user write access to the folder that's mounted there, or set "
+        "PUID and PGID to a user who has it",
+        folder=folder,
+        user=os.geteuid(),
+    )
+
+
+def report_forbidden(folder: Path) -> None:
+    report(tr("Warning: not using {folder}: {reason}.", folder=folder, reason=describe_forbidden(folder)))
+
+
 def check_writable(folder: Path) -> None:
     """Check that a folder is on a mounted disk, and that this user can write to it. Raises: ServeFailed."""
     if point := disks.missing_mount(folder):
         raise ServeFailed(reason=tr("nothing is mounted at {mount_point}; mount the disk first", mount_point=point))
-    if not (os.path.isdir(folder) and os.access(folder, os.W_OK | os.X_OK)):  # noqa: PTH112 - never raises
-        raise ServeFailed(
-            reason=tr(
-                "{folder} must be an existing folder that user {user} can write to", folder=folder, user=os.geteuid()
-            )
-        )
+    if not os.path.isdir(folder) or is_forbidden(folder, os.W_OK):  # noqa: PTH112 - never raises
+        raise ServeFailed(reason=describe_forbidden(folder))
     check_persistent(folder)

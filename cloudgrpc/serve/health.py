@@ -1,7 +1,7 @@
 """Test that the server can store and read a file, and report the result for `serve --check`.
 
 The running server does the test, at startup, after any of its processes or disks changes, and once a day. If each check
-did its own, Docker's checks would fill the event log and keep the disks from ever spinning down. In between, `--check`
+did its own, frequent checks would fill the event log and keep the disks from ever spinning down. In between, `--check`
 asks the gateway whether it can still write.
 """
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.export import schedule
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import ServeFailed
-from cloudgrpc.serve.disks import check_writable
+from cloudgrpc.serve.disks import check_writable, is_forbidden, report_forbidden
 from cloudgrpc.serve.options import report
 from cloudgrpc.servers.child_process import ChildProcess
 from cloudgrpc.setup import disks
@@ -44,6 +44,8 @@ def configure(data_folder: Path, export_to: str, node_folders: Iterable[str]) ->
             report(tr("Warning: not using {folder}: {reason}.", folder=export_to, reason=error.reason))
         else:
             schedule.renew(data_folder, Path(export_to))
+    elif export_to and is_forbidden(Path(export_to), os.W_OK):
+        report_forbidden(Path(export_to))
 
 
 def accept_disk(folder: Path, used_folders: Iterable[str]) -> None:

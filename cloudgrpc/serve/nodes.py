@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from functools import partial
 from typing import TYPE_CHECKING
@@ -71,6 +72,8 @@ class LocalNodes:
         if not is_usable and disk.node_id not in self._missing_ids:
             self._missing_ids.add(disk.node_id)
             report(disks.describe_missing(disk))
+            if disks.is_forbidden(disk.store.parent, os.X_OK):
+                disks.report_forbidden(disk.store.parent)
         # If `serve` was killed, its previous node may still be shutting down.
         if is_usable and disk.node_id not in self._started and not locks.is_locked(disk.store / "lock"):
             self._start(disk)

@@ -1,6 +1,6 @@
 """The entry point for `cloudgrpc serve`.
 
-Each task imports its own modules, because Docker runs `--check` several times a minute.
+Each task imports its own modules, because a monitor may run `--check` several times a minute.
 """
 
 from __future__ import annotations
@@ -61,12 +61,14 @@ def _check(load: Callable[[], Config], data_folder: Path) -> int:
 
 
 def _run_task(args: argparse.Namespace, data_folder: Path) -> int:
-    from cloudgrpc.serve import recovery, replacement
+    from cloudgrpc.serve import disks, recovery, replacement
     from cloudgrpc.serve.options import read_options
 
     if args.replace_disk:
         return replacement.replace_disk(data_folder, args)
     options = read_options(args, data_folder)
+    if disks.is_forbidden(data_folder, os.W_OK):
+        raise ServeFailed(reason=disks.describe_forbidden(data_folder))
     if not args.recover:
         _check_options(options)
     _prepare_data_folder(data_folder)

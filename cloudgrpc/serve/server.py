@@ -142,6 +142,7 @@ class Server:
             is_new = not (state.disks or state.cluster_id or state.is_recovering)
             settings_file = settings.build(self._options, state)
             state.is_owner_pending |= is_new
+            state.is_first_start |= is_new
             # During a recovery, an empty node must not join before the database is restored.
             if not state.is_recovering and disks.add_new(state, self._folder):
                 local_nodes.raise_accepted_copies(settings_file, len(state.disks), is_new_drive=is_new)
@@ -191,13 +192,13 @@ class Server:
                         self._problem_since = time.monotonic()
                     self._set_problem(_describe_unfinished_recovery())
                 elif not nodes.are_joining:
+                    # An export only reads, and matters most when the server can't store files.
+                    self._export.update()
                     file_test.update(nodes.change_count + self._gateway_start_count)
                     if not (file_test.problem or has_printed_welcome):
                         welcome.show(home_address.with_current_address(config), self._export.describe())
                         has_printed_welcome = True
                     self._set_problem(file_test.problem)
-                    if not file_test.problem:
-                        self._export.update()
             except (CloudError, OSError) as error:
                 # Keep running, because the gateway can still serve files when the data folder's disk is full.
                 self._report_once(translate(error))
@@ -233,6 +234,8 @@ class Server:
         # The server must be able to start on a full disk.
         with suppress(CloudError, OSError), edit_state(self._folder) as state:
             state.problem = problem
+            if not problem:
+                state.is_first_start = False
 
     def _report_once(self, message: str) -> None:
         if message != self._reported and not self._stopping.is_set():

@@ -51,6 +51,8 @@ class ServerState(msgspec.Struct):
     # so that the admin's edits are kept.
     address: str = ""
     is_owner_pending: bool = False
+    # True until a new server has passed its file test. The image's healthcheck.sh reads this.
+    is_first_start: bool = False
     is_recovering: bool = False
     # The subfolder that a damaged database is waiting to be moved to, or "". See `damaged_database`.
     move_database_to: str = ""

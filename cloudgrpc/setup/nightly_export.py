@@ -242,9 +242,7 @@ def _change_owner(folder: Path, owner: pwd.struct_passwd) -> None:
     """Change the owner of exported files only, because the folder may be a whole disk with other backups on it."""
     chown = ("chown", "--from=0", "-h", f"{owner.pw_uid}:{owner.pw_gid}")
     if _has_export(folder):
-        accounts = [file for file in folder.glob("*@*.json") if os.path.lexists(file.with_suffix(""))]
-        own_folders = (schedule.STATE_FOLDER, schedule.EARLIER_FOLDER, schedule.INCOMPLETE_FOLDER)
-        for entry in [*accounts, *(file.with_suffix("") for file in accounts), *map(folder.joinpath, own_folders)]:
+        for entry in schedule.list_entries(folder):
             machine.try_run(*chown, "-RP", str(entry))
     # Change the folder itself last, so that an interrupted run is retried.
     machine.try_run(*chown, str(folder))

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import os
 import re
 import resource
 import shutil
@@ -25,6 +27,9 @@ pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(3000
 
 HOME_URL = f"http://{HOME_ADDRESS}:8080"
 USER_ID = 1234
+LATER_USER_ID = 1026
+OTHER_APP_ID = 999
+MEDIA_GROUP_ID = 44
 DOMAIN = "drive.example.org"
 IMAGE = re.search(r"image: (cloudgrpc:\S+)", (ROOT / "scripts/deploy/compose.yaml").read_text())[1]
 NOFILE_IN_0_6_0 = 65536
@@ -37,7 +42,7 @@ def engine():
         yield engine
 
 
-def test_home_server_survives_restart_rollback_and_losing_a_disk_and_its_data(engine, tmp_path):
+def test_home_server_survives_restart_rollback_and_losing_its_data(engine, tmp_path):
     clone = copy_source(tmp_path / "clone")
     project = configure_home_server(engine, clone, tmp_path)
     # Without `--build`, Compose would use the image that the previous run left in the cache.
@@ -53,12 +58,12 @@ def test_home_server_survives_restart_rollback_and_losing_a_disk_and_its_data(en
     project.check_files()
 
     upgrade_and_go_back(project, clone)
-    replace_second_disk(project)
 
     # The server's own disk fails during a shutdown that follows immediately after these uploads.
     project.upload(*(f"last-{number}" for number in range(5)))
     engine.shut_down()
     shutil.rmtree(project.folder / "data")
+    (project.folder / "data").mkdir()
     engine.boot()
     project.wait(lambda: "serve --recover" in project.logs())
     assert not project.succeeds("serve --check")
@@ -72,18 +77,118 @@ def test_home_server_survives_restart_rollback_and_losing_a_disk_and_its_data(en
     assert not re.search(r"sudo|systemctl|journalctl|Traceback", project.logs())
 
 
+def test_home_server_shares_a_nas_with_other_apps_and_survives_late_and_lost_disks(engine, tmp_path):
+    project = configure_home_server(engine, copy_source(tmp_path / "clone"), tmp_path)
+    edit_compose_file(project, "# - {", "- {")
+    data, export, photos = project.folder / "data", tmp_path / "mnt/usb", tmp_path / "mnt/photos"
+    export.mkdir()
+    os.chown(export, 0, MEDIA_GROUP_ID)
+    make_private_folder(photos, USER_ID)
+    others = make_private_folder(data / "postgres", OTHER_APP_ID)
+    # The inode's change time also reveals a change that was undone.
+    change_times = [path.stat().st_ctime_ns for path in others]
+
+    project.sh("docker compose build")
+    assert "PUID" in engine.run("docker compose run --rm -T cloudgrpc", project.folder).stderr
+    assert data.stat().st_uid == 0
+    without_capabilities = engine.run(f"docker run --rm --cap-drop ALL -v {data}:/data cloudgrpc-home-cloudgrpc")
+    assert 'user: "10001:10001"' in without_capabilities.stderr
+    assert "Traceback" not in without_capabilities.stderr
+
+    os.chown(data, USER_ID, USER_ID)
+    project.sh("docker compose up -d --wait")
+    assert re.search(SIGN_IN_LINK, project.logs())
+    project.key = project.cloudgrpc(f"admin access-key add {EMAIL} phone").strip()
+    project.cloudgrpc(f"admin import /import/photos --to {EMAIL} --yes")
+    assert project.request("photos/file") == "photos"
+    project.cloudgrpc("export /export --yes")
+    assert (export / EMAIL / "photos/file").stat().st_uid == USER_ID
+
+    change_user_and_modes(project, export)
+    assert export.stat().st_gid == MEDIA_GROUP_ID
+    boot_without_data_folder(project)
+    mount_disks_late(project)
+    replace_second_disk(project)
+    assert [path.stat().st_ctime_ns for path in others] == change_times
+    assert "Traceback" not in project.logs()
+
+
 def configure_home_server(engine, clone, tmp_path):
-    """Connect two disks, and fill in the Compose file."""
+    """Connect two disks, and fill in a copy of the template."""
     for name in "ab":
         engine.add_disk(tmp_path / "mnt" / name)
     engine.reboot()
-    folder = clone / "scripts/deploy/home"
-    compose = (folder / "compose.yaml").read_text().replace("/mnt/", f"{tmp_path}/mnt/")
-    compose = compose.replace("CLOUDGRPC_URL:", f"CLOUDGRPC_URL: {HOME_URL}")
-    compose = compose.replace("CLOUDGRPC_OWNER:", f"CLOUDGRPC_OWNER: {EMAIL}")
-    compose = compose.replace("TZ:", f"PUID: {USER_ID}\n      PGID: {USER_ID}\n      TZ: Africa/Douala")
-    (folder / "compose.yaml").write_text(compose)
-    return ComposeProject(engine, folder, "cloudgrpc", HOME_URL)
+    project = ComposeProject(engine, tmp_path / "server", "cloudgrpc", HOME_URL)
+    (project.folder / "data").mkdir(parents=True)
+    shutil.copy(clone / "scripts/deploy/home-template.yaml", project.folder / "compose.yaml")
+    edit_compose_file(project, "ID: 1000", f"ID: {USER_ID}")
+    edit_compose_file(project, "/mnt/", f"{tmp_path}/mnt/")
+    edit_compose_file(project, "/path/to/clone", str(clone))
+    for name, value in {"CLOUDGRPC_URL": HOME_URL, "CLOUDGRPC_OWNER": EMAIL, "TZ": "Africa/Douala"}.items():
+        edit_compose_file(project, f"{name}:", f"{name}: {value}")
+    return project
+
+
+def edit_compose_file(project, old, new):
+    path = project.folder / "compose.yaml"
+    assert old in path.read_text()
+    path.write_text(path.read_text().replace(old, new))
+
+
+def make_private_folder(folder, user_id):
+    folder.mkdir(mode=0o700)
+    (folder / "file").write_text(folder.name)
+    paths = [folder, folder / "file"]
+    for path in paths:
+        os.chown(path, user_id, user_id)
+    return paths
+
+
+def change_user_and_modes(project, export):
+    """Change PUID, open up the modes as a NAS does, and let the nightly export become due."""
+    data = project.folder / "data"
+    project.upload("before-new-user")
+    project.sh("docker compose stop")
+    project.sh("find data -name postgres -prune -o ! -type l -exec chmod a+rwX {} +")
+    (data / "nightly-export.json").write_text(json.dumps({"folder": "/export", "since_at": 0}))
+    # A server that has moved here from `serve` remembers its machine's address.
+    (data / "home-address").write_text(HOME_ADDRESS)
+    edit_compose_file(project, f"ID: {USER_ID}", f"ID: {LATER_USER_ID}")
+    project.sh("docker compose up -d")
+    project.wait(lambda: json.loads((data / "nightly-export.json").read_text())["since_at"])
+    assert (export / EMAIL / "before-new-user").read_text() == "before-new-user"
+    assert {path.stat().st_uid for path in export.rglob("*")} == {LATER_USER_ID}
+    assert project.sh(f"find data ! -type d -user {USER_ID}") == ""
+    assert HOME_URL in project.cloudgrpc(f"admin sign-in-link {EMAIL}")
+
+
+def boot_without_data_folder(project):
+    data = project.folder / "data"
+    project.engine.shut_down()
+    unmounted = data.rename(data.with_name("unmounted"))
+    project.engine.boot()
+    assert project.engine.run("docker compose up -d", project.folder).returncode != 0
+    assert not data.exists()
+    unmounted.rename(data)
+
+
+def mount_disks_late(project):
+    engine = project.engine
+    late_disks, engine.disks = engine.disks, []
+    engine.reboot()
+    # A proxy must keep routing to a server that responds, even if it can't store files.
+    project.sh("docker compose up -d --wait")
+    assert not project.succeeds("serve --check")
+    for mount_point in late_disks:
+        engine.mount(mount_point)
+    project.sh(wait_for_advice(project, "restart"))
+    project.wait(lambda: project.succeeds("serve --check"))
+    project.check_files()
+
+
+def wait_for_advice(project, words):
+    """Return the last command in the log that contains these words."""
+    return project.wait(lambda: re.findall(rf"docker compose .*{words}.*", project.logs()))[-1]
 
 
 def upload_in_browser(link, photo):
@@ -126,7 +231,7 @@ def replace_second_disk(project):
     engine = project.engine
     mount_point = engine.disks.pop()
     engine.reboot()
-    project.wait(lambda: "--replace-disk /disks/b" in project.logs())
+    command = wait_for_advice(project, "--replace-disk /disks/b")
     project.check_files()
     assert not list(mount_point.iterdir()), "an unmounted disk's empty folder must not be used"
 
@@ -134,7 +239,7 @@ def replace_second_disk(project):
     engine.add_disk(mount_point)
     engine.boot()
     project.wait(lambda: project.admin_json("--status"))
-    project.cloudgrpc("serve --replace-disk /disks/b --yes")
+    project.sh(f"{command} --yes")
     project.wait(lambda: project.sh("docker compose exec -T cloudgrpc find /disks/b -name recovery.sealed"))
     # Check this second, because the old node counts as online for a few seconds after the boot.
     project.wait(lambda: project.admin_json("--status").get("state") == "healthy")

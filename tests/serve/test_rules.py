@@ -18,12 +18,11 @@ from cloudgrpc.actions.encryption.first_recovery_code import FirstRecoveryCode
 from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
-from cloudgrpc.serve import disks, lost_data, nightly_export, settings
+from cloudgrpc.serve import container_user, disks, lost_data, nightly_export, settings
 from cloudgrpc.serve.options import ServeOptions, check_persistent, parse_url
 from cloudgrpc.serve.state import KnownDisk, ServerState
 from cloudgrpc.servers.gateway import offered_release
 from cloudgrpc.setup.disks import ROOT
-from cloudgrpc.system import container_user
 from cloudgrpc.terminal import recovery_sheet
 from cloudgrpc.trust.sealing_keys import SealingKeys
 

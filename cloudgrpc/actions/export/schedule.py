@@ -6,6 +6,7 @@ belongs to the machine, so the record isn't stored in the database and doesn't m
 
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -45,6 +46,16 @@ def read(data_folder: Path) -> ExportSchedule | None:
 def renew(data_folder: Path, folder: Path) -> None:
     """Restart the countdown to the overdue warning. Raises: LocalFile."""
     private_files.write(data_folder / RECORD_FILE, msgspec.json.encode(ExportSchedule(str(folder), clock.wall_us())))
+
+
+def list_entries(folder: Path) -> list[Path]:
+    """Return the entries that exports have created in a folder, which may contain other files too. Raises: OSError."""
+    state_folder = folder / STATE_FOLDER
+    if not state_folder.is_dir():
+        return []
+    details = [file for file in folder.glob("*@*.json") if os.path.lexists(file.with_suffix(""))]
+    accounts = [file.with_suffix("") for file in details]
+    return [*details, *accounts, folder / EARLIER_FOLDER, folder / INCOMPLETE_FOLDER, state_folder]
 
 
 async def get_warnings(data_folder: Path) -> list[AdminWarning]:

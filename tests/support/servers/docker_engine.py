@@ -109,6 +109,13 @@ class DockerEngine:
         subprocess.run([installed("mkfs.ext4"), "-qF", image], check=True)
         self.disks.append(mount_point)
 
+    def mount(self, mount_point: Path) -> None:
+        """Mount a disk that was missing when the engine started."""
+        assert self._process
+        enter = ["nsenter", f"--mount=/proc/{self._process.pid}/ns/mnt"]
+        subprocess.run([*enter, "mount", "-o", "loop", f"{mount_point}.ext4", mount_point], check=True)
+        self.disks.append(mount_point)
+
     def boot(self) -> None:
         """Start the engine, which restarts containers according to their restart policies."""
         self._cgroup.mkdir(exist_ok=True)
