@@ -6,7 +6,7 @@ import pytest
 import requests
 
 from cloudgrpc.errors import Exit, RecoveryCodeExists, RecoveryCodeWrong
-from support.servers.served import PATIENCE_S, RUNNING, served_server
+from support.servers.served import OWNER, PATIENCE_S, RUNNING, served_server
 from support.waiting import wait_until
 
 pytestmark = pytest.mark.story
@@ -16,6 +16,14 @@ def test_served_files_survive_loss_of_data_folder(tmp_path):
     with served_server(tmp_path, [tmp_path / "disk"]) as server:
         server.start()
         key = server.sign_in(server.wait_for(r"http://\S+/signin#\S+(?=\n)"))
+
+        # The server's own file test isn't shown as activity.
+        events = server.run("admin", "--events").stdout
+        assert OWNER in events
+        assert "upgrade.invalid" not in events
+        assert "file.uploaded" not in events
+        traffic = server.call_console("GetSystemStatus").json()["day"]
+        assert not any("upBytes" in span or "downBytes" in span for span in traffic)
 
         program_url = f"http://127.0.0.1:{server.program_port}"
         for path in ("/", "/admin", "/dav/"):

@@ -16,6 +16,7 @@ from cloudgrpc.actions.transfers.read_ahead import ReadAhead
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.chunks.cache import CachePriority
 from cloudgrpc.core import field_errors
+from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, chunk_count
 from cloudgrpc.errors import (
     ChunkCorrupt,
@@ -243,7 +244,8 @@ class Downloads:
         content = await self._ahead.content(file, piece)
         if content is None:
             content = await self.read_chunk(file.name, piece, opened.cache_priority(piece))
-        self._count(opened.length)
+        if not is_smoke_test_address(opened.reader.email):
+            self._count(opened.length)
         self.access_check.count(opened.payer, opened.length)
         return content[opened.offset : opened.end]
 

@@ -20,6 +20,7 @@ from cloudgrpc.actions.files.files import limits_from_settings
 from cloudgrpc.actions.transfers import rejected_overwrites
 from cloudgrpc.chunks.cache import CachePriority
 from cloudgrpc.chunks.sealed_store import INLINE_BYTES, build_chunk, saved_bytes
+from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.transfers.checksums import for_upload
 from cloudgrpc.core.transfers.chunking import chunk_count
@@ -168,7 +169,8 @@ class SmallUploads:
             return [upload for upload in uploads if upload.outcome is None]
 
         size_bytes = sum(len(upload.file.content) for upload in uploads)
-        self._count_in(size_bytes)
+        if uploads and not is_smoke_test_address(uploads[0].file.request.person.email):
+            self._count_in(size_bytes)
         try:
             async with self._begin_locks.setdefault(account_id, asyncio.Lock()):
                 await self._begin(uploads)

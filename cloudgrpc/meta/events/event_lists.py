@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, fn
 
-from cloudgrpc.core import legacy_messages
+from cloudgrpc.core import event_kinds, legacy_messages
 from cloudgrpc.core.accounts.sign_in_links import expand_user_name
+from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.errors import UserUnknown
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.events.events import OPERATOR
@@ -26,6 +27,8 @@ WINDOW = 10_000
 # Events are numbered after the commit, so number order can differ from time order. This is the maximum time between two
 # out-of-order events, and is longer than any transaction.
 MAX_REORDERING_US = 600_000_000
+
+SMOKE_TEST_KINDS = frozenset({"account.enrolled", "access_key.added", "file.uploaded", "account.removed"})
 
 
 @dataclass(frozen=True)
@@ -83,7 +86,28 @@ def read_page(wanted: EventFilter, after: int, until: int, limit: int) -> tuple[
     if wanted.account_id:
         query = query.where((Event.account_id == wanted.account_id) | (Event.actor_id == wanted.account_id))
     matches = records(_to_record, query.order_by(Event.number).limit(limit))
-    return matches, matches[-1].number if len(matches) == limit else end
+    last_scanned = matches[-1].number if len(matches) == limit else end
+    return matches if wanted.account_id else _without_smoke_tests(matches), last_scanned
+
+
+def _without_smoke_tests(events: list[EventRecord]) -> list[EventRecord]:
+    """Leave out the steps of the server's own file test. Anything else that its account does is still listed."""
+    account_ids = {event.account_id for event in events if event.kind in SMOKE_TEST_KINDS}
+    accounts = Account.select(Account.account_id, Account.email).where(
+        Account.account_id.in_(sorted(account_ids)), Account.root_id != ""
+    )
+    user_ids = {account_id for account_id, email in accounts.tuples() if not is_smoke_test_address(email)}
+    test_ids = set(filter(_was_created_for_smoke_test, account_ids - user_ids))
+    return [event for event in events if not (event.account_id in test_ids and event.kind in SMOKE_TEST_KINDS)]
+
+
+def _was_created_for_smoke_test(account_id: str) -> bool:
+    """Check the account's first event, because a removed account no longer has an address."""
+    events = Event.select(Event.code, Event.details).where(Event.account_id == account_id)
+    first = events.order_by(Event.event_id).first()
+    if first is None or first.code != event_kinds.AccountCreated.code:
+        return False
+    return is_smoke_test_address(json.loads(first.details).get("email", ""))
 
 
 def list_for_account(account_id: str, limit: int) -> list[EventRecord]:
