@@ -13,6 +13,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.export import schedule
+from cloudgrpc.deployment import STATE_FILE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
 Owner = tuple[int, int]
 
 # The entries that show that a server has used a data folder, and as which user.
-DATA_MARKERS = ("secrets/digest.key", "cloudgrpc-data", "node_storage_*", "gateway.lock", "serve.json")
+DATA_MARKERS = ("secrets/digest.key", "cloudgrpc-data", "node_storage_*", "gateway.lock", STATE_FILE)
 # Names that other apps use too. They're only ours if they have the same owner as a marker.
 COMMON_NAMES = (".env", "config.toml", "cache/[0-9]", "cache/[0-9][0-9]", "traffic*.json", "certs", "secrets")
 # The markers come last, so that the next start can finish an interrupted run.
@@ -92,6 +93,9 @@ def _make_private(path: Path) -> None:
 def _list_data_entries(folder: Path) -> list[Path]:
     user_ids = {marker.lstat().st_uid for marker in _find(folder, DATA_MARKERS)}
     common = [entry for entry in _find(folder, COMMON_NAMES) if entry.lstat().st_uid in user_ids]
+    if (folder / STATE_FILE).exists():
+        # `serve` wrote this file, but an editor may have changed its owner.
+        common.append(folder / "config.toml")
     return [*common, *_find(folder, OWN_NAMES)]
 
 

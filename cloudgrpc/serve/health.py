@@ -15,6 +15,7 @@ from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.core.accounts import smoke_test_account
+from cloudgrpc.core.monitoring.admin_warnings import ServerDiskFull
 from cloudgrpc.errors import CloudError, SetupFailed
 from cloudgrpc.serve.state import RUNNING_LOCK, read_state
 from cloudgrpc.system import locks
@@ -52,6 +53,9 @@ def find_status_problem(config: Config) -> str:
             status = client.status()
     except CloudError as error:
         return translate(error)
+    for warning in status.concerns:
+        if warning.coded.code == ServerDiskFull.code:
+            return " ".join([tr("The server can't store files."), warning.message])
     if status.mode == "open" and status.can_write:
         return ""
     return " ".join([tr("The server can't store files."), *status.warnings[:1]])

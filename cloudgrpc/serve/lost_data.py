@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.deployment import format_command
+from cloudgrpc.errors import CloudError, ServeFailed
 from cloudgrpc.meta.db import SQLITE_FILE
-from cloudgrpc.serve import disks, settings
+from cloudgrpc.serve import disks, last_folder, settings
+from cloudgrpc.serve.state import read_state
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust.secrets import MASTER, is_generated, secrets_folder
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from cloudgrpc.config import Config
     from cloudgrpc.serve.state import ServerState
 
@@ -39,7 +40,7 @@ def describe_loss(state: ServerState, data_folder: Path) -> str:
     used = [store for store in stores if FolderReader(store).cluster_id() or any(store.glob("recovery.sealed"))]
     if not (used or state.cluster_id):
         return ""
-    return tr(
+    loss = tr(
         "The disks contain a server's files, but {folder} is missing that server's keys or database.\n"
         "Nothing has been changed. If that folder's disk isn't mounted, mount it and start the server again.\n"
         "If it's lost, find your recovery code and run:  {command}\n"
@@ -48,3 +49,28 @@ def describe_loss(state: ServerState, data_folder: Path) -> str:
         folder=data_folder,
         command=format_command("serve", "--recover"),
     )
+    return f"{last_folder.describe(data_folder)}\n{loss}"
+
+
+def check_disks_are_unclaimed(folders: list[Path], data_folder: Path) -> None:
+    """Reject disks whose data folder still exists elsewhere, because a recovery would make that server read-only.
+
+    Raises: ServeFailed.
+    """
+    other = last_folder.find_other(data_folder)
+    if other is None:
+        return
+    try:
+        state = read_state(other)
+        config = settings.load(other, tolerated=[])
+        is_intact = has_keys(config) and has_database(config)
+    except (CloudError, OSError):
+        return
+    if is_intact and any(Path(disk.folder) in folders and disks.is_present(disk, state) for disk in state.disks):
+        raise ServeFailed(
+            reason=tr(
+                "these disks belong to the server in {folder}; use that data folder, or rename it if you really want "
+                "to replace that server",
+                folder=other,
+            )
+        )

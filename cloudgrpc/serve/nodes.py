@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import os
+import random
 import time
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.core.accounts.shared_quotas import MEASURED_VARIABLE
-from cloudgrpc.errors import Exit
+from cloudgrpc.errors import CloudError, Exit
+from cloudgrpc.network import rpc
 from cloudgrpc.serve import disks
 from cloudgrpc.serve.options import report
+from cloudgrpc.serve.state import edit_state
 from cloudgrpc.servers.child_process import ChildProcess
 from cloudgrpc.setup import local_nodes
 from cloudgrpc.system import locks
@@ -30,6 +34,9 @@ if TYPE_CHECKING:
 
 # How long the file test waits for a node that has just been started.
 JOIN_TIMEOUT_S = 60.0
+# By default, Linux never uses these ports for outgoing connections, so they stay free while a node restarts.
+PORTS = range(61000, 65536)
+MAX_PORT_ATTEMPTS = 20
 
 
 class LocalNodes:
@@ -82,8 +89,7 @@ class LocalNodes:
     def _start(self, disk: KnownDisk) -> None:
         data_folder = self._config.data_folder
         disks.link(disk, data_folder)
-        # Port 0 means any free port. Only the gateway connects to it.
-        words = ["node", disk.node_id, "0", disk.capacity_gb]
+        words = ["node", disk.node_id, str(self._choose_port(disk)), disk.capacity_gb]
         # The code is single-use, so its file can stay until the next start. The node reads it again if it's restarted.
         code_file = data_folder / CERTS_FOLDER / f"{disk.node_id}.code"
         code_file.unlink(missing_ok=True)
@@ -108,11 +114,34 @@ class LocalNodes:
         self._supervisor.start(child)
         self._started[disk.node_id] = (child, disk.folder)
 
+    def _choose_port(self, disk: KnownDisk) -> int:
+        """Return the node's previous port if it's free. On a full disk, the gateway couldn't record a new one."""
+        if disk.port and _is_free(disk.port):
+            return disk.port
+        # Port 0 means any free port.
+        port = 0
+        with suppress(CloudError, OSError), edit_state(self._config.data_folder) as state:
+            reserved = {known.port for known in state.disks}
+            candidates = set(random.sample(PORTS, MAX_PORT_ATTEMPTS)) - reserved
+            port = next(filter(_is_free, candidates), 0)
+            for known in state.disks:
+                if known.node_id == disk.node_id:
+                    known.port = port
+        return port
+
     def _handle_line(self, disk: KnownDisk, line: str) -> None:
         if line.startswith(f"{disk.node_id} joined"):
             report(tr("{node} is storing files in {folder}.", node=disk.node_id, folder=disk.folder))
             self.change_count += 1
             self._join_deadlines.pop(disk.node_id, None)
+
+
+def _is_free(port: int) -> bool:
+    try:
+        rpc.check_port("0.0.0.0", port, flag="")
+    except CloudError:
+        return False
+    return True
 
 
 def needs_admin(child: ChildProcess) -> bool:

@@ -10,6 +10,7 @@ import os
 import signal
 import sys
 import time
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import deployment
@@ -20,7 +21,6 @@ from cloudgrpc.text.reasons import system_reason
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable
-    from pathlib import Path
 
     from cloudgrpc.config import Config
     from cloudgrpc.serve.options import ServeOptions
@@ -69,6 +69,7 @@ def _run_task(args: argparse.Namespace, data_folder: Path) -> int:
     options = read_options(args, data_folder)
     if disks.is_forbidden(data_folder, os.W_OK):
         raise ServeFailed(reason=disks.describe_forbidden(data_folder))
+    _check_intended_folder(options)
     if not args.recover:
         _check_options(options)
     _prepare_data_folder(data_folder)
@@ -77,6 +78,18 @@ def _run_task(args: argparse.Namespace, data_folder: Path) -> int:
     else:
         _serve(options)
     return Exit.OK
+
+
+def _check_intended_folder(options: ServeOptions) -> None:
+    """Catch a command that's run from the wrong folder, before anything is created. Raises: ServeFailed."""
+    from cloudgrpc.serve import last_folder, lost_data
+    from cloudgrpc.serve.options import report
+    from cloudgrpc.serve.state import read_state
+
+    state = read_state(options.data_folder)
+    if last_folder.find_other(options.data_folder) and not (state.cluster_id or state.is_recovering):
+        report(last_folder.describe(options.data_folder))
+        lost_data.check_disks_are_unclaimed(options.folders or [*map(Path, state.folders)], options.data_folder)
 
 
 def _check_options(options: ServeOptions) -> None:

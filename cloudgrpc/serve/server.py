@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import CloudError, FolderInUse, ServeFailed, SetupFailed
 from cloudgrpc.network import home_address, rpc
-from cloudgrpc.serve import damaged_database, disks, health, lost_data, nightly_export, settings, welcome
+from cloudgrpc.serve import damaged_database, disks, health, last_folder, lost_data, nightly_export, settings, welcome
 from cloudgrpc.serve.nodes import LocalNodes, needs_admin
 from cloudgrpc.serve.options import report
 from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, edit_state, read_state
@@ -90,6 +90,7 @@ class Server:
         try:
             self._wait_for_recovery()
             config = self._start()
+            last_folder.remember(self._folder)
             threading.Thread(target=self._supervisor.watch, name="watch", daemon=True).start()
             self._maintain(config)
         except Exception as error:  # noqa: BLE001 - `check` raises it in the main thread

@@ -36,6 +36,8 @@ class KnownDisk(msgspec.Struct):
     is_new: bool = False
     # The ID in the node's identity.json, or "" if this server hasn't seen it yet.
     instance_id: str = ""
+    # The port that the node last used, or 0.
+    port: int = 0
 
     @property
     def store(self) -> Path:

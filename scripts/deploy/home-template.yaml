@@ -20,4 +20,4 @@ services:
       - {source: /mnt/b, target: /disks/b, type: bind, bind: {create_host_path: false}}
       # Optional: a disk for the nightly export, and a folder to import from.
       # - {source: /mnt/usb, target: /export, type: bind, bind: {create_host_path: false}}
-      # - {source: /mnt/photos, target: /import/photos, read_only: true, type: bind, bind: {create_host_path: false}}
+      # - {source: /mnt/old, target: /mnt/old, read_only: true, type: bind, bind: {create_host_path: false}}

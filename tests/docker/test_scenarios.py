@@ -80,7 +80,7 @@ def test_home_server_survives_restart_rollback_and_losing_its_data(engine, tmp_p
 def test_home_server_shares_a_nas_with_other_apps_and_survives_late_and_lost_disks(engine, tmp_path):
     project = configure_home_server(engine, copy_source(tmp_path / "clone"), tmp_path)
     edit_compose_file(project, "# - {", "- {")
-    data, export, photos = project.folder / "data", tmp_path / "mnt/usb", tmp_path / "mnt/photos"
+    data, export, photos = project.folder / "data", tmp_path / "mnt/usb", tmp_path / "mnt/old"
     export.mkdir()
     os.chown(export, 0, MEDIA_GROUP_ID)
     make_private_folder(photos, USER_ID)
@@ -99,10 +99,10 @@ def test_home_server_shares_a_nas_with_other_apps_and_survives_late_and_lost_dis
     project.sh("docker compose up -d --wait")
     assert re.search(SIGN_IN_LINK, project.logs())
     project.key = project.cloudgrpc(f"admin access-key add {EMAIL} phone").strip()
-    project.cloudgrpc(f"admin import /import/photos --to {EMAIL} --yes")
-    assert project.request("photos/file") == "photos"
+    project.cloudgrpc(f"admin import /mnt/old --to {EMAIL} --yes")
+    assert project.request("old/file") == "old"
     project.cloudgrpc("export /export --yes")
-    assert (export / EMAIL / "photos/file").stat().st_uid == USER_ID
+    assert (export / EMAIL / "old/file").stat().st_uid == USER_ID
 
     change_user_and_modes(project, export)
     assert export.stat().st_gid == MEDIA_GROUP_ID
@@ -122,7 +122,7 @@ def configure_home_server(engine, clone, tmp_path):
     (project.folder / "data").mkdir(parents=True)
     shutil.copy(clone / "scripts/deploy/home-template.yaml", project.folder / "compose.yaml")
     edit_compose_file(project, "ID: 1000", f"ID: {USER_ID}")
-    edit_compose_file(project, "/mnt/", f"{tmp_path}/mnt/")
+    edit_compose_file(project, "source: /mnt/", f"source: {tmp_path}/mnt/")
     edit_compose_file(project, "/path/to/clone", str(clone))
     for name, value in {"CLOUDGRPC_URL": HOME_URL, "CLOUDGRPC_OWNER": EMAIL, "TZ": "Africa/Douala"}.items():
         edit_compose_file(project, f"{name}:", f"{name}: {value}")

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import os
+import re
 import shutil
 import sqlite3
 import subprocess
@@ -108,6 +110,62 @@ def test_lost_disk_is_replaced_by_pasting_the_warnings_command(tmp_path: Path) -
         wait_until(lambda: not find_advice(), "the warning to clear", PATIENCE_S)
         wait_until_healthy(server)
         assert server.request_file("GET", "notes.txt", key).content == b"notes"
+
+
+def test_restart_is_quiet_and_a_wrong_data_folder_is_caught(server: ServedServer, tmp_path: Path) -> None:
+    server.start()
+    addresses = set(re.findall(r"\w+ registered at \S+", server.output))
+    server.stop()
+
+    wrong = tmp_path / "elsewhere"
+    for words in ([], ["--recover"]):
+        result = server.run("serve", f"--data-dir={wrong}", f"--disk={server.disks[0]}", *words, exit_code=Exit.NOT_NOW)
+        assert f"serve --data-dir {server.data}\n" in result.stdout
+        assert "--recover" not in result.stdout + result.stderr
+    assert not wrong.exists()
+
+    server.start()
+    assert set(re.findall(r"\w+ registered at \S+", server.output)) == addresses
+    assert "WARNING" not in server.output
+    server.stop()
+
+
+def test_nightly_export_runs_when_the_disks_are_full(server: ServedServer, tmp_path: Path) -> None:
+    server.start("--export-to", str(tmp_path / "export"))
+    assert server.request_file("PUT", "notes.txt", server.sign_in(server.wait_for(LINK)), b"notes").ok
+    server.stop()
+
+    (server.data / schedule.RECORD_FILE).write_text(json.dumps({"folder": str(tmp_path / "export"), "since_at": 0}))
+    server.start("--set", "node.disk_reserve_mb=1000000000", until="is storing files")
+    wait_until((tmp_path / "export" / OWNER / "notes.txt").exists, "the export", PATIENCE_S, lambda: server.output)
+    server.run("serve", "--check", exit_code=Exit.FAILED)
+    server.stop()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can mount a small disk")
+def test_full_database_disk_fails_the_check_but_files_can_be_read_after_a_restart(server: ServedServer) -> None:
+    server.data.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64m,mode=700", "none", server.data], check=True)
+    try:
+        server.start()
+        key = server.sign_in(server.wait_for(LINK))
+        assert server.request_file("PUT", "notes.txt", key, b"notes").ok
+        wait_until_healthy(server)
+        fill_disk(server.data / "filler")
+        assert "disk is full" in server.run("serve", "--check", exit_code=Exit.FAILED).stdout
+        server.stop()
+
+        fill_disk(server.data / "more filler")
+        server.start(until=r"(?s)is storing files.*is storing files")
+        assert server.request_file("GET", "notes.txt", key).content == b"notes"
+        server.stop()
+    finally:
+        subprocess.run(["umount", "--lazy", server.data], check=True)
+
+
+def fill_disk(path: Path) -> None:
+    with pytest.raises(OSError, match="No space"):
+        path.write_bytes(bytes(shutil.disk_usage(path.parent).total))
 
 
 def test_recovery_waits_for_an_answer_about_missing_nodes(server: ServedServer, tmp_path: Path) -> None:

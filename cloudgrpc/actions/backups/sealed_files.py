@@ -21,7 +21,7 @@ from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX, BackupManifest, 
 from cloudgrpc.core.backups.timelines import ANY_WRITER, LogPoint
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, CloudError
+from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, CloudError, NodeUnavailable
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
@@ -295,7 +295,9 @@ async def list_pieces(store: ChunkStore, prefix: str) -> list[BackupPiece] | Non
             if len(page) < PAGE:
                 break
     except CloudError as error:
-        log.warning("couldn't check the backups on %s: %s", store.name, error)
+        # After a restart, the node may still be starting. If it stays unreachable, it gets its own warning.
+        level = logging.DEBUG if isinstance(error, NodeUnavailable) else logging.WARNING
+        log.log(level, "couldn't check the backups on %s: %s", store.name, error)
         return None
     return [
         BackupPiece.from_chunk_id(chunk_id)

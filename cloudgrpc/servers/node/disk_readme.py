@@ -25,6 +25,9 @@ THIS DISK CONTAINS PHOTOS AND DOCUMENTS. DO NOT ERASE IT.
 The files are from a CloudGrpc server and are encrypted. To open them, you need
 a Linux computer and either the recovery sheet, which shows the recovery code,
 or the file recovery.kit.
+You also need the CloudGrpc program. If this disk has no {folder}
+folder, download CloudGrpc for Linux and unpack it. Then use the path of that
+folder instead of {folder} below.
 Open a terminal in the folder that contains node_storage_... and type:
 
     sudo {folder}/cloudgrpc export ~/rescued --from .{language_flag}
@@ -37,7 +40,7 @@ nothing on this disk will be changed.
   folder, you can leave out sudo.
 - To use recovery.kit instead of the code, add: --kit recovery.kit
 - For each additional disk from the same server, add: --from FOLDER
-- If the program is missing or won't start, get CloudGrpc for your computer.
+- If the program won't start, get CloudGrpc for your computer.
 """)
 
 

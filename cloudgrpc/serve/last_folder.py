@@ -1,0 +1,47 @@
+"""Remember which data folder this user last served, because the default one depends on the working directory."""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from pathlib import Path
+
+from cloudgrpc import deployment
+from cloudgrpc.errors import CloudError
+from cloudgrpc.system import files
+from cloudgrpc.terminal.language import tr
+from cloudgrpc.trust import private_files
+
+RECORD_FILE = "last-data-folder"
+
+
+def remember(data_folder: Path) -> None:
+    if deployment.is_container():
+        return
+    # A service's user may not have a home folder.
+    with suppress(CloudError, OSError):
+        files.config_folder().mkdir(mode=0o700, parents=True, exist_ok=True)
+        private_files.write(files.config_folder() / RECORD_FILE, os.fsencode(data_folder))
+
+
+def find_other(data_folder: Path) -> Path | None:
+    """Return the last data folder, unless it's this one. It may no longer exist."""
+    try:
+        last = Path(os.fsdecode((files.config_folder() / RECORD_FILE).read_bytes()))
+    except (CloudError, OSError):
+        return None
+    return last if last.is_absolute() and last != data_folder else None
+
+
+def describe(data_folder: Path) -> str:
+    """Ask whether this is the right data folder, and say how to choose another."""
+    question = tr("Is {folder} the right data folder?", folder=data_folder)
+    if deployment.is_container():
+        advice = tr("Check which folder your Compose file mounts there.")
+    elif last := find_other(data_folder):
+        installation = deployment.detect_installation()._replace(flags=("--data-dir", str(last)))
+        command = installation.format_command("serve")
+        advice = tr("You last used {folder}. To start that server, run:  {command}", folder=last, command=command)
+    else:
+        advice = tr("If not, choose another with --data-dir.")
+    return f"{question} {advice}"
