@@ -98,6 +98,7 @@ def test_home_server_shares_a_nas_with_other_apps_and_survives_late_and_lost_dis
     os.chown(data, USER_ID, USER_ID)
     project.sh("docker compose up -d --wait")
     assert re.search(SIGN_IN_LINK, project.logs())
+    project.create_recovery_code()
     project.key = project.cloudgrpc(f"admin access-key add {EMAIL} phone").strip()
     project.cloudgrpc(f"admin import /mnt/old --to {EMAIL} --yes")
     assert project.request("old/file") == "old"
