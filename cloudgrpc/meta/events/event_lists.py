@@ -96,7 +96,7 @@ def _without_smoke_tests(events: list[EventRecord]) -> list[EventRecord]:
     accounts = Account.select(Account.account_id, Account.email).where(
         Account.account_id.in_(sorted(account_ids)), Account.root_id != ""
     )
-    user_ids = {account_id for account_id, email in accounts.tuples() if not is_smoke_test_address(email)}
+    user_ids = {account.account_id for account in accounts if not is_smoke_test_address(account.email)}
     test_ids = set(filter(_was_created_for_smoke_test, account_ids - user_ids))
     return [event for event in events if not (event.account_id in test_ids and event.kind in SMOKE_TEST_KINDS)]
 
