@@ -88,5 +88,5 @@ def choose_owner(data_folder: Path) -> Owner:
 def _read_id(variable: str, default: int) -> int:
     text = os.environ.get(variable, "").strip() or str(default)
     if not (text.isascii() and text.isdigit() and int(text) <= MAX_ID):
-        raise SettingsWrong(faults=f"environment: {variable}: must be a number, such as 1000")
+        raise SettingsWrong(faults=tr("{variable} must be a number, such as 1000", variable=variable))
     return int(text)
