@@ -110,25 +110,17 @@ class ServedServer:
         assert exit_code in {None, result.returncode}, result.stdout + result.stderr + self.output
         return result
 
-    def paste(self, line: str, answer: str = "") -> str:
-        """Type a line into a terminal in another folder, answer its question, and return its output."""
+    def paste(self, line: str, answer: str = "") -> None:
+        """Type a line into a terminal in another folder, and answer its question. Its output must be short."""
         # Unlike the tests, a user's shell lets scripts/run.py import its neighbours.
         environment = {**self.environment, "PYTHONSAFEPATH": ""}
-        keyboard, terminal = os.openpty()
-        with os.fdopen(keyboard, "wb", buffering=0) as keys, os.fdopen(terminal, "rb") as stdin:
-            keys.write(f"{answer}\n".encode())
-            result = subprocess.run(
-                ["/bin/sh", "-c", line],
-                cwd="/",
-                env=environment,
-                stdin=stdin,
-                capture_output=True,
-                text=True,
-                timeout=PATIENCE_S,
-                check=False,
+        user_fd, program_fd = os.openpty()
+        with os.fdopen(user_fd, "r+b", buffering=0) as user, os.fdopen(program_fd, "rb") as tty:
+            user.write(f"{answer}\n".encode())
+            exit_code = subprocess.call(
+                ["/bin/sh", "-c", line], cwd="/", env=environment, stdin=tty, stdout=tty, stderr=tty, timeout=PATIENCE_S
             )
-        assert result.returncode == 0, line + result.stdout + result.stderr
-        return result.stdout
+            assert exit_code == 0, (line, user.read(4096))
 
     def admin(self, *words: str) -> Any:
         return json.loads(self.run("admin", *words, "--json", exit_code=None).stdout)
