@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.export import schedule
 from cloudgrpc.deployment import STATE_FILE
+from cloudgrpc.trust.private_files import LOCK_FILE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -26,6 +27,8 @@ Owner = tuple[int, int]
 DATA_MARKERS = ("secrets/digest.key", "cloudgrpc-data", "node_storage_*", "gateway.lock", STATE_FILE)
 # Names that other apps use too. They're only ours if they have the same owner as a marker.
 COMMON_NAMES = (".env", "config.toml", "cache/[0-9]", "cache/[0-9][0-9]", "traffic*.json", "certs", "secrets")
+# Apps on a NAS often share one user, so under `serve`, these folders must also be empty or contain one of our files.
+KEY_FOLDERS = {"secrets": {"digest.key", "master.key", LOCK_FILE}, "certs": {"gateway.crt", LOCK_FILE}}
 # The markers come last, so that the next start can finish an interrupted run.
 OWN_NAMES = (
     ".cache/cloudgrpc",
@@ -94,9 +97,17 @@ def _list_data_entries(folder: Path) -> list[Path]:
     user_ids = {marker.lstat().st_uid for marker in _find(folder, DATA_MARKERS)}
     common = [entry for entry in _find(folder, COMMON_NAMES) if entry.lstat().st_uid in user_ids]
     if (folder / STATE_FILE).exists():
+        common = [entry for entry in common if not _has_only_foreign_keys(entry)]
         # `serve` wrote this file, but an editor may have changed its owner.
         common.append(folder / "config.toml")
     return [*common, *_find(folder, OWN_NAMES)]
+
+
+def _has_only_foreign_keys(entry: Path) -> bool:
+    if entry.name not in KEY_FOLDERS:
+        return False
+    names = {child.name for child in entry.glob("*")}
+    return bool(names) and names.isdisjoint(KEY_FOLDERS[entry.name])
 
 
 def _find(folder: Path, patterns: Iterable[str]) -> list[Path]:

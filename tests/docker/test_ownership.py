@@ -78,3 +78,15 @@ def test_container_makes_only_its_own_secrets_private(tmp_path):
     container_files.make_secrets_private(tmp_path)
     modes = [stat.S_IMODE((tmp_path / name).stat().st_mode) for name in ("secrets", "secrets/master.key", "film")]
     assert modes == [0o700, 0o600, 0o666]
+
+
+@needs_root
+def test_container_leaves_the_secrets_of_an_app_with_the_same_user_alone(tmp_path):
+    create(tmp_path, OLD_USER, "serve.json")
+    theirs = create(tmp_path, OLD_USER, "secrets/postgres-password", "certs/site.key")
+    for path in theirs:
+        path.chmod(0o755)
+    container_files.make_secrets_private(tmp_path)
+    hand_over("data", tmp_path)
+    assert {stat.S_IMODE(path.stat().st_mode) for path in theirs} == {0o755}
+    assert get_owners(theirs) == {OLD_USER}
