@@ -173,8 +173,8 @@ def run(argv: Sequence[str]) -> int:
 
 def _enter_deployment(args: argparse.Namespace) -> None:
     """Drop root privileges in the container image, and select the `serve` data folder if the command uses it."""
+    starts_serve = args.role == "serve" and not (args.check or args.replace_disk)
     if deployment.is_container():
-        starts_serve = args.role == "serve" and not (args.check or args.replace_disk)
         if starts_serve or args.role in {"gateway", "node"}:
             container_user.prepare_mounts_and_drop_root(has_disks=starts_serve)
         else:
@@ -183,6 +183,13 @@ def _enter_deployment(args: argparse.Namespace) -> None:
         deployment.select_served_folder(args.data_dir, may_be_new=True)
     elif args.role in SERVED_ROLES and not (args.config or os.environ.get("CLOUDGRPC_CONFIG")):
         deployment.select_served_folder(args.data_dir, may_be_new=False)
+    else:
+        return
+    names_server = any(getattr(args, option, None) for option in ("data_dir", "gateway", "sources"))
+    if args.role in deployment.SERVER_ROLES and not (starts_serve or names_server):
+        from cloudgrpc.serve import last_folder
+
+        last_folder.report_if_elsewhere()
 
 
 def _resume_gc() -> None:

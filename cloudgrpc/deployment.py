@@ -36,7 +36,7 @@ SERVER_ROLES = ("admin", "certs", "config", "doctor", "export", "secrets", "serv
 
 _PROGRAM_VARIABLE = "_CLOUDGRPC_PROGRAM"
 _FOLDER_VARIABLE = "_CLOUDGRPC_SERVED_FOLDER"
-_DEFAULT_FOLDER = "cloudgrpc-data"
+DEFAULT_FOLDER = "cloudgrpc-data"
 
 
 class InstallationKind(StrEnum):
@@ -132,7 +132,7 @@ def has_no_systemd() -> bool:
 
 def select_served_folder(data_dir: str | None, *, may_be_new: bool) -> None:
     """Set `served_folder` if `serve` uses the given or default data folder, or is about to (`may_be_new`)."""
-    default = served_folder() or (CONTAINER_DATA if is_container() else _DEFAULT_FOLDER)
+    default = served_folder() or (CONTAINER_DATA if is_container() else DEFAULT_FOLDER)
     folder = os.path.expanduser(data_dir or os.environ.get("CLOUDGRPC_DATA_FOLDER") or default)  # noqa: PTH111 - never raises
     if may_be_new or os.path.exists(Path(folder, STATE_FILE)):  # noqa: PTH110 - never raises
         os.environ[_FOLDER_VARIABLE] = os.path.realpath(folder)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import shlex
+import sys
 from contextlib import suppress
 from pathlib import Path
 
@@ -31,6 +33,18 @@ def find_other(data_folder: Path) -> Path | None:
     except (CloudError, OSError):
         return None
     return last if last.is_absolute() and last != data_folder else None
+
+
+def report_if_elsewhere() -> None:
+    """Name the last data folder if the working directory has no server. `doctor` would find no problems there."""
+    has_own_settings = any(map(os.path.exists, (deployment.DEFAULT_FOLDER, "config.toml", deployment.SETUP_RECORDS)))
+    if has_own_settings or os.environ.get("CLOUDGRPC_DATA_FOLDER") or deployment.is_container():
+        return
+    last = find_other(deployment.served_folder() or Path(deployment.DEFAULT_FOLDER))
+    if last and os.access(last / deployment.STATE_FILE, os.F_OK):
+        option = shlex.join(["--data-dir", str(last)])
+        message = tr("There's no server in this folder. To use the one you last started, add: {option}", option=option)
+        print(message, file=sys.stderr)
 
 
 def describe(data_folder: Path) -> str:
