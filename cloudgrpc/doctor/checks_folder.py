@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import errno
 import os
+import shlex
 import shutil
 import stat
 import tempfile
@@ -13,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.config import MIB
+from cloudgrpc.deployment import detect_installation
 from cloudgrpc.doctor.findings import CheckStatus, DoctorFinding, note, ok, wrong
 from cloudgrpc.servers.node import mount_check
 from cloudgrpc.system.flushing import flush
@@ -100,10 +102,11 @@ def _check_access(folder: Path) -> Iterator[DoctorFinding]:
         )
         yield note(FOLDER, message, tr("Run doctor as the same user as the gateway or node."))
     if stat.S_IMODE(info.st_mode) & 0o077:
+        command = detect_installation().prefix + shlex.join(["chmod", "700", str(folder)])
         yield note(
             FOLDER,
             tr("{folder} is accessible to other users on this machine", folder=folder),
-            tr("Restrict access: chmod 700 {folder}", folder=folder),
+            tr("If no other app uses it, restrict access: {command}", command=command),
         )
     yield _check_write(folder)
 
@@ -279,10 +282,12 @@ def _check_node_folder(folder: Path) -> Iterator[DoctorFinding]:
         )
         return
     if not os.access(folder, os.R_OK | os.X_OK):
+        # `chown -R` doesn't follow the symlink to the node's disk.
+        target = shlex.quote(os.path.realpath(folder))
         yield wrong(
             "node",
             tr("no read and write access to {folder}", folder=folder),
-            tr("Change its owner to the user that runs the node: chown -R USER {folder}", folder=folder),
+            tr("Change its owner to the user that runs the node: chown -R USER {folder}", folder=target),
         )
         return
     # Only a write reveals a failed disk, because the OS serves everything else from its cache.

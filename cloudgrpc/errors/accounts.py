@@ -27,7 +27,7 @@ class CodeWrong(BadInput):
 class AccountUnknown(Missing):
     code = "account_unknown"
     words = "There's no account for {email}."
-    hint = 'To create one, run: cloudgrpc shell enroll {email} "YOUR NAME"'
+    hint = 'To create one, run: {cloudgrpc:shell enroll $email "YOUR NAME"}'
     email: str
 
 
@@ -70,7 +70,7 @@ class AdminKeyUnknown(Missing):
 class AlreadyEnrolled(Exists):
     code = "already_enrolled"
     words = "{email} already has an account."
-    hint = "To sign in, run: cloudgrpc shell login {email}"
+    hint = "To sign in, run: {cloudgrpc:shell login $email}"
     email: str
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shlex
 import stat
 import sys
 from typing import TYPE_CHECKING
@@ -31,7 +32,7 @@ def read(path: Path, *, is_secret: bool = True) -> bytes | None:
                 _check_permissions(
                     path,
                     os.fstat(file.fileno()),
-                    f"other users can read this secret; to fix this, run: chmod 600 {path}",
+                    f"other users can read this secret; to fix this, run: chmod 600 {shlex.quote(str(path))}",
                 )
             return file.read()
     except (FileNotFoundError, NotADirectoryError):
@@ -134,9 +135,8 @@ def check_folder(folder: Path) -> None:
         return
     except OSError as error:
         raise LocalFile(path=folder, reason=system_reason(error)) from error
-    _check_permissions(
-        folder, file_stat, f"other users can access this secrets folder; to fix this, run: chmod 700 {folder}"
-    )
+    command = shlex.join(["chmod", "700", str(folder)])
+    _check_permissions(folder, file_stat, f"other users can access this secrets folder; to fix this, run: {command}")
 
 
 @contextlib.contextmanager
@@ -166,8 +166,7 @@ def _check_permissions(path: Path, facts: os.stat_result, mode_message: str) -> 
         return
     # Allow files owned by root, which can read and write everything anyway.
     if facts.st_uid not in {os.geteuid(), 0}:
-        raise SettingsWrong(
-            faults=f"{path}: owned by another user; run this command as that user, or run: chown {os.geteuid()} {path}"
-        )
+        command = shlex.join(["chown", str(os.geteuid()), str(path)])
+        raise SettingsWrong(faults=f"{path}: owned by another user; run this command as that user, or run: {command}")
     if stat.S_IMODE(facts.st_mode) & 0o077:
         raise SettingsWrong(faults=f"{path}: {mode_message}")

@@ -18,9 +18,11 @@ from cloudgrpc.admin.commands import common
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.monitoring.admin_warnings import NodeDiskFailed, NodeOfflineWarning
 from cloudgrpc.deployment import InstallationKind, format_command
+from cloudgrpc.doctor import checks_folder
 from cloudgrpc.languages import Phrase, placeholders
 from cloudgrpc.remedies import REMEDIES
 from cloudgrpc.setup import service_user
+from cloudgrpc.trust import private_files
 from po_files import LITERAL_COMMAND, LanguageCatalogue
 from support.command_parsing import parse_program
 
@@ -134,6 +136,24 @@ def test_disk_warning_restarts_the_container(kind: InstallationKind, language: s
     assert advice.startswith(verb)
     assert "docker compose restart cloudgrpc" in advice
     assert advice.endswith(f"{PROGRAMS[kind]} serve --replace-disk '/disks/my disk'")
+
+
+def test_permission_commands_can_be_pasted(kind: InstallationKind, tmp_path: Path) -> None:
+    folder = tmp_path / "Anna's disk"
+    folder.mkdir()
+    folder.chmod(0o755)
+    command = shlex.join(["chmod", "700", str(folder)])
+    with pytest.raises(errors.SettingsWrong, match=re.escape(command)):
+        private_files.check_folder(folder)
+    finding = next(checks_folder._check_access(folder))
+    prefix = "" if kind is InstallationKind.SERVE else PROGRAMS[kind].removesuffix("cloudgrpc")
+    assert finding.to_do.endswith(f": {prefix}{command}")
+
+
+def test_email_address_in_a_command_is_quoted() -> None:
+    email = "o'neil@example.org"
+    assert email in shlex.split(errors.AccountUnknown(email=email).advice)
+    assert email in shlex.split(errors.AlreadyEnrolled(email=email).advice)
 
 
 def test_optional_command_needs_its_fact() -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from typing import TYPE_CHECKING
 
 from cloudgrpc.deployment import format_command
@@ -65,7 +66,7 @@ def restore(config: Config, args: argparse.Namespace, role_args: argparse.Namesp
             "from."
         )
     if args.file.is_file() and args.file.stat().st_mode & NON_OWNER_PERMISSIONS:
-        _print_line(f"Other users can read {args.file}. Restrict access with: chmod 600 {args.file}")
+        _print_line(f"Other users can read {args.file}. Restrict access with: chmod 600 {shlex.quote(str(args.file))}")
     _print_line(
         f"If you also lost the database, start the gateway and nodes, then run: {format_command('admin backups')}"
     )
