@@ -15,6 +15,7 @@ import { cluster } from "../../lib/live_updates.ts";
 import { Field, Filters, Select, splitList } from "../../ui/fields.tsx";
 import { EmptyMessage, Section } from "../../ui/parts.tsx";
 import { ActionButton, ErrorMessage } from "../../ui/confirmations.tsx";
+import { formatActor } from "./actor.ts";
 import { followEvents } from "./feed.ts";
 
 const INITIAL_LIMIT = 100;
@@ -109,7 +110,7 @@ export function EventList({ events = [] }: { events?: SystemEvent[] }): JSX.Elem
     <dl class="pairs events">
       {events.map(({ eventId, timestamp, eventType = "", message = "", by, userId, coded }) => {
         const translated = coded && eventText(coded);
-        const people = [...new Set([JSON.parse(coded?.facts ?? "{}").email, by])];
+        const people = [...new Set([JSON.parse(coded?.facts ?? "{}").email, formatActor(by)])];
         return (
           <div key={eventId}>
             <dt title={timestamp}>{formatEventTime(timestamp)}</dt>
