@@ -121,8 +121,8 @@ def _hand_over(mount: Path, entries: list[Path], owner: Owner) -> None:
     if sys.platform == "win32":
         return
     parents = {mount / parent for entry in entries for parent in entry.relative_to(mount).parents}
-    # The admin may have written a config.toml before the first start.
-    expected = {*entries, mount / "config.toml"}
+    # The admin may have written the settings before the first start.
+    expected = {*entries, mount / "config.toml", mount / ".env"}
     for folder in sorted({mount, *parents} - expected):
         with suppress(OSError):
             if not os.access(folder, os.R_OK | os.W_OK | os.X_OK) and _contains_only(folder, expected):

@@ -71,6 +71,13 @@ def test_container_takes_an_empty_disk_but_keeps_its_group(tmp_path):
     assert get_owners(system_files) == {0}
 
 
+@needs_root
+def test_container_takes_a_data_folder_with_only_settings(tmp_path):
+    create(tmp_path, 0, "config.toml", ".env")
+    hand_over("data", tmp_path)
+    assert get_owners([tmp_path]) == {NEW_USER}
+
+
 def test_container_makes_only_its_own_secrets_private(tmp_path):
     for path in create(tmp_path, os.geteuid(), "serve.json", "secrets/master.key", "film"):
         path.chmod(0o777 if path.is_dir() else 0o666)
