@@ -37,10 +37,11 @@ def find_other(data_folder: Path) -> Path | None:
 
 def report_if_elsewhere() -> None:
     """Name the last data folder if the working directory has no server. `doctor` would find no problems there."""
-    has_own_settings = any(map(os.path.exists, (deployment.DEFAULT_FOLDER, "config.toml", deployment.SETUP_RECORDS)))
+    folder = deployment.served_folder() or Path(deployment.DEFAULT_FOLDER)
+    has_own_settings = any(os.access(path, os.F_OK) for path in (folder, Path("config.toml"), deployment.SETUP_RECORDS))
     if has_own_settings or os.environ.get("CLOUDGRPC_DATA_FOLDER") or deployment.is_container():
         return
-    last = find_other(deployment.served_folder() or Path(deployment.DEFAULT_FOLDER))
+    last = find_other(folder)
     if last and os.access(last / deployment.STATE_FILE, os.F_OK):
         option = shlex.join(["--data-dir", str(last)])
         message = tr("There's no server in this folder. To use the one you last started, add: {option}", option=option)
