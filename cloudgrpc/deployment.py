@@ -62,8 +62,10 @@ class Installation(NamedTuple):
         """Return the line to type. `words` start with the role and are used as they are. `values` are quoted."""
         role, _, arguments = words.partition(" ")
         if role in SERVER_ROLES:
+            # With a data folder, an export from disks would use its keys instead of asking for the recovery code.
+            exports_disks = role == "export" and "--from" in arguments.split()
             # `config` only prints the sample settings, so it takes no data folder.
-            flags = () if role == "config" else self.flags
+            flags = () if role == "config" or exports_disks else self.flags
             start = f"{self.prefix}{self.program} {shlex.join([role, *flags])}"
         else:
             start = f"sudo cloudgrpc {role}" if role in SETUP_ROLES else f"cloudgrpc {role}"

@@ -21,7 +21,7 @@ from cloudgrpc.deployment import InstallationKind, format_command
 from cloudgrpc.doctor import checks_folder
 from cloudgrpc.languages import Phrase, placeholders
 from cloudgrpc.remedies import REMEDIES
-from cloudgrpc.setup import service_user
+from cloudgrpc.setup import recovery, service_user
 from cloudgrpc.trust import private_files
 from po_files import LITERAL_COMMAND, LanguageCatalogue
 from support.command_parsing import parse_program
@@ -111,7 +111,8 @@ def test_every_suggested_command_is_accepted_by_the_parser(kind: InstallationKin
         words = shlex.split(line)
         if role in deployment.SERVER_ROLES:
             assert line.startswith(f"{PROGRAMS[kind]} {role}")
-            assert (DATA in words) == (kind is InstallationKind.SERVE and role != "config")
+            needs_folder = role != "config" and not (role == "export" and "--from" in words)
+            assert (DATA in words) == (kind is InstallationKind.SERVE and needs_folder)
         if not is_valid(*words[words.index(role) :]):
             rejected.append(line)
     assert rejected == []
@@ -154,6 +155,11 @@ def test_email_address_in_a_command_is_quoted() -> None:
     email = "o'neil@example.org"
     assert email in shlex.split(errors.AccountUnknown(email=email).advice)
     assert email in shlex.split(errors.AlreadyEnrolled(email=email).advice)
+
+
+@pytest.mark.usefixtures("kind")
+def test_suggested_backup_test_uses_the_recovery_code_instead_of_the_data_folder() -> None:
+    assert recovery.describe_takeover().endswith(" export FOLDER --from DISK")
 
 
 def test_optional_command_needs_its_fact() -> None:
