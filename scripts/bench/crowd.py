@@ -19,12 +19,12 @@ from typing import TYPE_CHECKING, NamedTuple
 import environment
 from bench import log_monitor, peers, releases, scans
 from bench.crowd_server import CrowdServer, unique_photo
-from bench.crowd_table import BEFORE, CUSTOMERS, MAX_WAIT_S, estimate_cores
+from bench.crowd_table import CUSTOMERS, MAX_WAIT_S, estimate_cores
 from bench.http_load import FAST, BandwidthProfile
 from bench.machines import Stopwatch
 from bench.ops import COPIES, NODES
 from bench.peak_load import FILM_MBIT_S, PHONE_MBIT_S, PeakLoad, show_screen, time_request
-from bench.results import MINIO, OURS, DeploymentResults
+from bench.results import BEFORE, MINIO, OURS, DeploymentResults
 
 # isort: split
 from support import media_files
@@ -286,8 +286,6 @@ def _unpack_baseline(commit: str, folder: Path, gateways: int) -> None:
 
     Raises: BaselineUnusable, CalledProcessError.
     """
-    if not releases.has_commit(commit):
-        raise BaselineUnusable(f"this clone has no commit {commit}; fetch it, or add --no-baseline")
     releases.unpack(commit, folder)
 
     # Caddy is configured once, from the baseline's settings. If the baseline only supports one gateway, Caddy would

@@ -5,9 +5,7 @@ from __future__ import annotations
 import math
 from typing import NamedTuple
 
-from bench.results import MINIO, OURS
-
-BEFORE = "before"
+from bench.results import BEFORE, MINIO, OURS
 
 # The longest that anyone waits for a screen of photos or a video.
 MAX_WAIT_S = 15

@@ -14,21 +14,18 @@ from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
 import environment
-from bench import peers
+from bench import peers, releases
 from bench.drive import Drive
 from bench.high_latency import HighLatencyBenchmark
 from bench.machines import BenchSite, Stopwatch
 from bench.ops import GIB, MIB, SMALL_BYTES, check_same_size, random_file
-from bench.results import MINIO, ONE_BY_ONE, OURS, SEAWEEDFS, DeploymentResults
+from bench.results import BEFORE, MINIO, ONE_BY_ONE, OURS, SEAWEEDFS, DeploymentResults
 
 if TYPE_CHECKING:
     import argparse
     from pathlib import Path
 
     System = Drive | peers.ObjectStore
-
-# The time budget for all rounds. Another round only starts if it's likely to finish within the budget.
-TIME_BUDGET_S = 220.0
 
 ZIPPED_PER_FILE = 2
 
@@ -44,12 +41,10 @@ class DeploymentBenchmark:
     def run_rounds(self, systems: dict[str, System], size: int, count: int, rounds: int) -> None:
         big = random_file(self._files / "big", size)
         small = self._create_small_files("small", count)
-        began = time.monotonic()
         for number in range(rounds):
-            if number and (time.monotonic() - began) / number * (number + 1) > TIME_BUDGET_S:
-                return
             environment.say(f"round {number + 1} …")
-            for name, system in systems.items():
+            # A system's background work can slow down the next one, so the order alternates.
+            for name, system in reversed(systems.items()) if number % 2 else systems.items():
                 with self._results.attempt(f"large file, {name}"):
                     self._measure_big_file(name, system, big)
                 with self._results.attempt(f"small files, {name}"):
@@ -111,7 +106,7 @@ def measure(disk: Path, files: Path, options: argparse.Namespace) -> DeploymentR
     try:
         with ExitStack() as cleanup:
             site = BenchSite(disk, cleanup)
-            drive = Drive(site)
+            drive = Drive(site, site.cluster)
             comparison = DeploymentBenchmark(site, files, results)
             if "zip" in parts:
                 with results.attempt("zip"):
@@ -121,6 +116,9 @@ def measure(disk: Path, files: Path, options: argparse.Namespace) -> DeploymentR
                 with results.attempt("high latency"):
                     HighLatencyBenchmark(site, drive, files, options.size // options.far_divisor, results).measure()
             systems: dict[str, System] = {OURS: drive} if "near" in parts else {}
+            if systems and options.baseline:
+                with results.attempt(f"starting {options.baseline}"):
+                    systems[BEFORE] = _start_baseline(site, options.baseline)
             for name, start in (
                 {SEAWEEDFS: peers.start_seaweedfs, MINIO: peers.start_minio}.items() if "peers" in parts else ()
             ):
@@ -133,9 +131,18 @@ def measure(disk: Path, files: Path, options: argparse.Namespace) -> DeploymentR
     return results
 
 
+def _start_baseline(site: BenchSite, commit: str) -> Drive:
+    cluster = site.add_cluster("baseline")
+    cluster.checkout = site.folder / "baseline-source"
+    releases.unpack(commit, cluster.checkout)
+    cluster.settings = releases.filter_known_settings(cluster.checkout, cluster.settings)
+    return Drive(site, cluster)
+
+
 def table(results: DeploymentResults, options: argparse.Namespace) -> str:
     size_mib = options.size // MIB
     return results.table(
+        options.baseline,
         files=options.files,
         zipped=options.files * ZIPPED_PER_FILE,
         size=f"{size_mib:,} MiB",

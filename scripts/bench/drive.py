@@ -18,26 +18,27 @@ if TYPE_CHECKING:
 
     from bench.machines import BenchSite
     from support.faults.namespaces import NetworkHost
+    from support.home_cluster import HomeCluster
 
 COOKIE = "__Host-cloudgrpc"
 
 
 class Drive:
-    def __init__(self, site: BenchSite) -> None:
+    def __init__(self, site: BenchSite, cluster: HomeCluster) -> None:
         self._site = site
-        cluster = site.cluster
         self._cluster = cluster
         cluster.start()
         for number, host in enumerate(site.storage, 1):
             cluster.add_node(f"node{number}", host, capacity_gb=CAPACITY_MB // 1024)
         self.pids = [program.pid for program in cluster.programs.values()]
         self._user = cluster.enroll("bench@example.org")
-        self._address = f"{site.front.address}:{cluster.port}"
-        self._page = f"https://{site.front.address}:{cluster.settings['web_port']}"
+        front = cluster.hosts["gateway"]
+        self._address = f"{front.address}:{cluster.port}"
+        self._page = f"https://{front.address}:{cluster.settings['web_port']}"
         store = SessionStore(cluster.folder / "home" / ".config" / "cloudgrpc")
         store.remember(self._address, SignIn(self._user.email, self._user.token))
         # An untimed warm-up, so that Python has already compiled the modules that later commands import.
-        warm_up = random_file(site.folder / "warm-up", 24 * MIB)
+        warm_up = random_file(site.folder / f"{cluster.folder.name}-warm-up", 24 * MIB)
         self.prepare("warm")
         self.upload(site.client, warm_up, "warm")
         self.download(site.client, warm_up, "warm", cluster.folder)

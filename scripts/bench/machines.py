@@ -32,22 +32,18 @@ COMMAND_TIMEOUT_S = 150.0
 
 
 class BenchSite:
-    """A front machine, three storage machines and a client. Closing `closing_all` stops everything on them."""
+    """A front machine, three storage machines and a client. Closing `cleanup` stops everything on them."""
 
     def __init__(self, folder: Path, cleanup: ExitStack) -> None:
         self.folder = folder
         self._closing = cleanup
         self.internet = cleanup.enter_context(Internet())
-        cluster = HomeCluster(folder / "cloudgrpc", self.internet, web_port=free_port(), as_deployed=True, **SETTINGS)
-        self.cluster = cleanup.enter_context(closing(cluster))
-        self.front = cluster.hosts["gateway"]
         self.storage = [self.internet.host() for _ in range(NODES)]
+        self.cluster = cluster = self.add_cluster("cloudgrpc")
+        self.front = cluster.hosts["gateway"]
         self.client = self.internet.host()
         # The other storage systems use the gateway's certificate, so that all TLS handshakes cost the same.
         credentials = Credentials(cluster.certs, GATEWAY_IDENTITY)
-        certify(
-            cluster.authority, credentials, [*LOOPBACK_NAMES, *(host.address for host in (self.front, *self.storage))]
-        )
         self.certs = folder / "certs"
         # MinIO expects these file names.
         self.certificate = self.certs / "public.crt"
@@ -56,6 +52,14 @@ class BenchSite:
         (self.certs / "CAs" / "ca.crt").write_bytes(cluster.ca.read_bytes())
         self.certificate.write_bytes(credentials.tls.certificate)
         self.key.write_bytes(credentials.tls.key)
+
+    def add_cluster(self, name: str) -> HomeCluster:
+        """Create a cluster with its own front machine, without starting it."""
+        cluster = HomeCluster(self.folder / name, self.internet, web_port=free_port(), as_deployed=True, **SETTINGS)
+        self._closing.enter_context(closing(cluster))
+        names = [*LOOPBACK_NAMES, *(host.address for host in (cluster.hosts["gateway"], *self.storage))]
+        certify(cluster.authority, Credentials(cluster.certs, GATEWAY_IDENTITY), names)
+        return cluster
 
     def serve(self, host: NetworkHost, name: str, words: Iterable[object], env: Mapping[str, str] | None = None) -> int:
         """Start a server in a new folder called `name` and return its process ID."""

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import environment
+from bench import releases
 from bench.sizes import MAIN_TABLE, get_sizes
 
 if TYPE_CHECKING:
@@ -38,7 +39,7 @@ LOG_PARTS = ("saves", "day", "recovery")
 DATABASE_PARTS = ("sqlite", "postgres")
 RELEASE_0_5_0 = "ab349c22"
 RELEASE_0_6_0 = "0e1ede37"
-DEFAULT_BASELINES = {"crowd": RELEASE_0_5_0, "dav": RELEASE_0_5_0, "restore": RELEASE_0_6_0}
+DEFAULT_BASELINES = {MAIN_TABLE: "", "crowd": RELEASE_0_5_0, "dav": RELEASE_0_5_0, "restore": RELEASE_0_6_0}
 MAX_ACCOUNTS = 5000
 MAX_SECONDS = 600
 
@@ -90,7 +91,7 @@ def build_parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--baseline",
         metavar="COMMIT",
-        help="commit to compare against (default: 0.5.0 for crowd and dav, 0.6.0 for restore)",
+        help="commit to compare against (default: 0.5.0 for crowd and dav, 0.6.0 for restore, none for the main table)",
     )
     parser.add_argument(
         "--no-baseline",
@@ -131,7 +132,7 @@ def parse_options(words: list[str]) -> argparse.Namespace:
     if options.only != "crowd" and any(getattr(options, name) != parser.get_default(name) for name in crowd_options):
         parser.error(
             "--accounts, --baseline, --no-baseline and --gateways need --only crowd;"
-            " dav and restore also take a baseline"
+            " the main table, dav and restore also take a baseline"
         )
     if options.with_scans and options.only != "crowd":
         parser.error("--with-scans needs --only crowd")
@@ -174,6 +175,8 @@ def main(words: list[str]) -> int:
     for folder in (options.disk, options.peers):
         if folder and not folder.is_dir():
             return fail(f"{folder}: no such folder")
+    if options.baseline and not releases.has_commit(options.baseline):
+        return fail(f"this clone has no commit {options.baseline}; fetch it, or add --no-baseline")
     if options.peers:
         os.environ["PATH"] = f"{options.peers.resolve()}{os.pathsep}{os.environ['PATH']}"
     return BENCHMARKS[options.only](options)
@@ -222,10 +225,8 @@ def measure_scale(options: argparse.Namespace) -> int:
 
 
 def measure_files(options: argparse.Namespace) -> int:
-    from bench import change_log, export, releases, restore, scans, search, statements
+    from bench import change_log, export, restore, scans, search, statements
 
-    if options.baseline and not releases.has_commit(options.baseline):
-        return fail(f"this clone has no commit {options.baseline}; fetch it, or add --no-baseline")
     benchmarks = {
         "export": export,
         "log": change_log,
@@ -315,11 +316,9 @@ def measure_start(options: argparse.Namespace) -> int:
 
 
 def measure_http(options: argparse.Namespace, disk: Path, files: Path) -> int:
-    from bench import dav, photos, releases, web
+    from bench import dav, photos, web
 
     if options.only == "dav":
-        if options.baseline and not releases.has_commit(options.baseline):
-            return fail(f"this clone has no commit {options.baseline}; fetch it, or add --no-baseline")
         figures = dav.measure(disk, files, options)
     elif options.only == "photos":
         figures = photos.measure(disk, files, options)

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
 OURS = "CloudGrpc"
+BEFORE = "before"
 SEAWEEDFS = "SeaweedFS"
 MINIO = "MinIO"
 CURL = "curl"
@@ -75,12 +76,19 @@ class DeploymentResults:
                 figures[row][system] = median(values)
         return figures
 
-    def table(self, **facts: object) -> str:
-        lines = [["as deployed", *COLUMNS, "compared with", "ratio", "target ratio"], ["---"] * (len(COLUMNS) + 4)]
+    def table(self, baseline: str = "", **facts: object) -> str:
+        baseline_headings = [baseline, f"ratio to {baseline}"] if baseline else []
+        headings = ["as deployed", *COLUMNS, *baseline_headings, "compared with", "ratio", "target ratio"]
+        lines = [headings, ["---"] * len(headings)]
         for key, figures in self.figures().items():
             row = ROWS[key]
             formatted = {system: f"{value:,.{row.digits}f}" for system, value in figures.items()}
             cells = [row.title.format(**facts), *(formatted.get(system, "") for system in COLUMNS)]
+            if baseline:
+                before = figures.pop(BEFORE, 0)
+                cells += (
+                    [formatted[BEFORE], f"{figures[OURS] / before:.2f}"] if before and OURS in figures else ["", ""]
+                )
             target = f"{'≤' if row.is_cost else '≥'} {row.aim:g}"
             others = {system: value for system, value in figures.items() if system != OURS and value}
             if OURS not in figures or not others:

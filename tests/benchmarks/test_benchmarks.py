@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.main import BENCHMARKS
+from bench.main import BENCHMARKS, RELEASE_0_6_0
 from bench.sizes import MAIN_TABLE, SIZES, get_sizes
 from support.benchmarks import run_tiny
 from support.installed_programs import NEWER_RCLONE, installed
@@ -80,12 +80,12 @@ def test_crowd_benchmark_runs_two_gateways_on_postgresql() -> None:
     assert "| customers | cores | memory | PostgreSQL's share |" in table
 
 
-def test_main_table_has_our_figure_in_every_row() -> None:
+def test_main_table_has_our_figure_in_every_row_and_compares_with_baseline() -> None:
     require_root()
     for program in ("chromium", "nginx", "curl"):
         installed(program)
-    _headings, _rule, *rows = run_tiny("--parts", "near", "zip", "far").splitlines()
-    assert rows
+    _headings, _rule, *rows = run_tiny("--parts", "near", "zip", "far", "--baseline", RELEASE_0_6_0).splitlines()
+    assert re.match(rf"\|[^|]+\| {FIGURE} \|  \|  \| {FIGURE} \| \d+\.\d\d \|", rows[0]), rows[0]
     assert [row for row in rows if not re.match(rf"\|[^|]+\| {FIGURE} \|", row)] == []
 
 

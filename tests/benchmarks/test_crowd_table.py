@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from bench.crowd_table import BEFORE, ROWS, format_tables
-from bench.results import OURS, DeploymentResults
+from bench.crowd_table import ROWS, format_tables
+from bench.results import BEFORE, OURS, DeploymentResults
 
 pytestmark = pytest.mark.quick
 
