@@ -295,7 +295,7 @@ def test_mistyped_account_is_not_created_and_printed_command_copies_report(drive
 
     home_folder = tmp_path / "home"
     home_folder.mkdir()
-    (command,) = re.findall(r"sudo (cat .* > .*json)", tester.shown)
+    (command,) = re.findall(r"run: (cat .* > .*json)", tester.shown)
     subprocess.run(["/bin/sh", "-c", command], cwd=home_folder, check=True, timeout=PATIENCE_S)
     assert [copy.read_text() for copy in home_folder.iterdir()] == [tester.report_text()]
 
