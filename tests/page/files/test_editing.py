@@ -36,7 +36,7 @@ def test_new_text_file_is_saved_as_versions_and_never_overwrites(visit, user):
     tab.press("Add")
     tab.press("New text file", "menuitem")
     tab.press("Create")
-    tab.sees("“{name}” already exists in this folder.", name="Notes.txt")
+    tab.sees("“{name}” already exists in this folder. Choose a different name.", name="Notes.txt")
     tab.field("Name").fill("Cours.md")
     tab.press("Create")
     write(tab, "# Leçon\n")
