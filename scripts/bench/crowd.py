@@ -98,8 +98,10 @@ class CrowdBenchmark:
             figures = self._drive.run(evening.play())
         figures |= log_figures
         figures["whole_cores"] = sum(figures.get(f"{name}_cores", 0) for name in SERVERS)
-        figures["empty_cores"] = sum(figures.get(f"empty_{name}_cores", 0) for name in SERVERS if name != "nodes")
-        figures["largest_cores"] = estimate_cores(CUSTOMERS[-1], figures, self._options.accounts)
+        # OCR takes any spare CPU time, so it hides how the load grows with the number of customers.
+        if not self._options.with_scans:
+            figures["empty_cores"] = sum(figures.get(f"empty_{name}_cores", 0) for name in SERVERS if name != "nodes")
+            figures["largest_cores"] = estimate_cores(CUSTOMERS[-1], figures, self._options.accounts)
         answers_s = figures["answers_s"]
         figures["answer_ms"] = figures["gateway_cores"] * 1000 / answers_s if answers_s else math.inf
         return figures

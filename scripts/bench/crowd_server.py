@@ -61,6 +61,8 @@ SOURCE_IP_OCTETS = range(10, 250)
 
 # Releases that contain this module send a whole screen of thumbnails in one response.
 THUMBNAIL_BATCHES = "cloudgrpc/api/http/thumbnail_batches.py"
+# Releases that contain this package index the files' contents in the background.
+CONTENT_SEARCH = "cloudgrpc/actions/search"
 
 # The index of the sent-bytes column in /proc/net/dev, counting from after the interface name.
 SENT_BYTES_COLUMN = 8
@@ -158,6 +160,9 @@ class CrowdServer:
         for number in range(2, self._gateway_count + 1):
             self._start_extra_gateway(number)
 
+        if not storage and (checkout / CONTENT_SEARCH).exists():
+            self._index_existing_files()
+
         # Caddy delays this request until its health check has found a gateway.
         self.run(self.server().browser().request("GET", "/status.php"))
 
@@ -226,6 +231,21 @@ class CrowdServer:
     def wait_for_previews(self) -> None:
         waiting = "SELECT 1 FROM media WHERE state = 'waiting' LIMIT 1"
         self.cluster.wait(lambda: not self.cluster.rows(waiting), PREVIEWS_TIMEOUT_S, "the previews")
+
+    def _index_existing_files(self) -> None:
+        """Wait for the search index, because building it would count as the load of a server without customers."""
+        cluster = self.cluster
+        key = admin_key(cluster)
+        cluster.wait(lambda: cluster.rows("SELECT 1 FROM search_index"), START_TIMEOUT_S, "content search to start")
+        cluster.admin.StartSearchDownloads(pb.StartSearchDownloadsRequest(admin_key=key), timeout=CALL_S)
+
+        def is_done() -> bool:
+            if cluster.rows("SELECT 1 FROM job WHERE kind = 'indexing' LIMIT 1"):
+                return False
+            progress = cluster.admin.GetSearchIndex(pb.GetSearchIndexRequest(admin_key=key), timeout=CALL_S)
+            return not progress.pending_files
+
+        cluster.wait(is_done, PREVIEWS_TIMEOUT_S, "the search index")
 
     def _add_source_addresses(self) -> list[str]:
         """Add extra IP addresses to the customers' machine and return them."""

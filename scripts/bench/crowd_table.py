@@ -107,7 +107,7 @@ def format_tables(figures: dict[str, dict[str, float]], accounts: int, baseline:
             rows.append([row.title, *cells, _format_target(row, by_system, columns, caveat)])
     comparison = _format_markdown([f"{accounts:,} accounts", *columns.values(), "target"], rows)
 
-    if "gateway_cores" not in ours:
+    if "empty_cores" not in ours:
         return comparison
     return f"{comparison}\n\n{_format_server_table(ours, accounts, gateways)}"
 
