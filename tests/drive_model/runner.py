@@ -56,6 +56,8 @@ class ModelTestRunner:
         self._folder = folder
         self._checkout = checkout
         self.topics = find_topics()
+        # Steps that a history ends with if the seed didn't pick them. Every new topic changes what a seed picks.
+        self.required_steps: list[ModelStep] = []
         self.step_count = 0
         self.taken = Counter[str]()  # by step name
         self.deliveries = Counter[str]()
@@ -104,9 +106,15 @@ class ModelTestRunner:
         weights = [step.focused_weight if step in favoured else step.weight for step in choices]
         while len(history.said) < STEPS_PER_HISTORY:
             (chosen,) = history.dice.choices(choices, weights)
-            with suppress(StepNotApplicable):
-                chosen.take(history)
-                self.taken[chosen.take.__name__] += 1
+            self._try_step(history, chosen)
+        for step in self.required_steps:
+            if not self.taken[step.take.__name__]:
+                self._try_step(history, step)
+
+    def _try_step(self, history: ModelHistory, step: ModelStep) -> None:
+        with suppress(StepNotApplicable):
+            step.take(history)
+            self.taken[step.take.__name__] += 1
 
 
 def _finish(history: ModelHistory) -> None:

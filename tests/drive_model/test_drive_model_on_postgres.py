@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from drive_model.runner import ModelTestRunner
-from drive_model.steps import folder_transfers, timelines
+from drive_model.steps import folder_transfers, forwarded_sms, timelines
 from support.program import ROOT
 
 if TYPE_CHECKING:
@@ -48,6 +48,7 @@ def test_folder_transfers_keep_invariants_on_postgres(tmp_path: Path, postgres) 
 @pytest.mark.release
 def test_sms_delivery_to_two_gateways_keeps_invariants(tmp_path: Path, postgres) -> None:
     runner = ModelTestRunner(tmp_path, ROOT, postgres)
+    runner.required_steps = [forwarded_sms.deliver_to_two_gateways, forwarded_sms.lose_server_between_deliveries]
     runner.run(first_seed=sorted(runner.topics).index("forwarded_sms"), step_count=1)
     assert runner.taken["deliver_to_two_gateways"]
     assert runner.taken["lose_server_between_deliveries"]
