@@ -121,6 +121,15 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Release
     facts = read_schema_report(target / NAME)
     if "fault" in facts:
         reason = facts["fault"].rstrip(".")
+        if is_back:
+            raise SetupFailed(
+                reason=tr(
+                    "the previous release can't start; remove any settings and section headings that it doesn't "
+                    "recognise from config.toml and .env in {folder}. It reports: {reason}",
+                    folder=HOME,
+                    reason=reason,
+                )
+            )
         raise SetupFailed(reason=tr("the selected release can't run on this machine: {reason}", reason=reason))
     config = settings_file.load_installed()
     if not (config.data_folder / "certs").is_dir():

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 DAY_S = 86_400
 
 # When a release with this migration restores a backup, it fetches later revocations (disabled links, removed shares and
-# closed accounts) from the nodes, so they stay in force.
+# closed accounts) from the nodes, so they stay in force. It also recovers every kind of payment.
 REVOCATIONS_MIGRATION = "0020_selling"
 
 
@@ -63,26 +63,26 @@ def _describe_restore_losses(backup: Path) -> list[str]:
         made_at_us = int(datetime.fromisoformat(made_at).timestamp() * SECOND_US)
         files, accounts, payments = snapshots.count_created_since(made_at_us)
         lost_sales = _describe_lost_sales(backup.stem)
-    keeps_revocations = backup.stem >= REVOCATIONS_MIGRATION and config.upkeep.backup_s > 0
-    lost_revocations = (
-        [] if keeps_revocations else [tr("  disabled links, removed shares and closed accounts will work again")]
-    )
     number = current_locale().number
+    if backup.stem >= REVOCATIONS_MIGRATION and config.upkeep.backup_s > 0:
+        payments_and_revocations = [tr("keep all payments, and leave disabled links and removed shares as they are")]
+    else:
+        payments_and_revocations = [
+            tr("  completed payments: {payments}", payments=number(payments)),
+            tr("  disabled links, removed shares and closed accounts will work again"),
+        ]
     return [
         tr("roll the server back to {time} and LOSE all changes made since then:", time=render.local_time(made_at)),
-        tr(
-            "  uploaded files: {files}; new accounts: {accounts}; completed payments: {payments}",
-            files=number(files),
-            accounts=number(accounts),
-            payments=number(payments),
-        ),
+        tr("  uploaded files: {files}; new accounts: {accounts}", files=number(files), accounts=number(accounts)),
         *lost_sales,
         trn(
             "  deleted files will reappear, but any deleted more than {n} day ago will be missing their contents",
             "  deleted files will reappear, but any deleted more than {n} days ago will be missing their contents",
             _grace_days(config),
         ),
-        *lost_revocations,
+        tr("  transferred folders will return to their former owners"),
+        tr("  anything that has left a shared folder will be visible to its members again"),
+        *payments_and_revocations,
         tr("keep device keys, but sign out all sessions and revoke all named admin keys"),
     ]
 
