@@ -66,7 +66,7 @@ def recover_and_list(cluster, name="newest"):
 
 
 def check_out(commit, folder):
-    archive = subprocess.check_output(["git", "archive", commit, "cloudgrpc"], cwd=ROOT)
+    archive = subprocess.check_output(["git", "archive", commit, "cloudgrpc", "config.toml"], cwd=ROOT)
     folder.mkdir()
     subprocess.run(["tar", "-xC", folder], input=archive, check=True)
     return folder

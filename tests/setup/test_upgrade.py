@@ -8,7 +8,7 @@ import pytest
 
 from cloudgrpc import __version__
 from cloudgrpc.meta import schema_steps
-from support.executable import RELEASE_0_4_0, RELEASE_0_6_0, RELEASE_0_7_0
+from support.executable import RELEASE_0_4_0, RELEASE_0_6_0
 from support.installed_programs import installed
 from support.servers.drive import EMAIL, RELEASED, Drive
 from support.servers.family import type_at_terminal
@@ -37,15 +37,6 @@ for folder in {HOME} /opt/cloudgrpc /etc/cloudgrpc; do
 done
 """
 FILL_DISK = "fallocate -l 12G /srv/disk/filler || cat /dev/zero > /srv/disk/filler2 || true"
-OFFLINE_WITHOUT_TESSERACT = """
-ln -s /bin/false /usr/local/bin/tesseract
-cat > /usr/local/bin/apt-get <<'END'
-#!/bin/sh
-echo "$*" >> /run/apt.log
-test "$1" = update
-END
-chmod 755 /usr/local/bin/apt-get; touch /run/apt.log
-"""
 
 
 def set_up_cluster(world, commit="", flags="", preparation="true"):
@@ -113,28 +104,6 @@ def test_upgrade_from_0_6_0_can_roll_back_and_upgrade_again(world):
     check_state(drive, ("0.6.0", "0021_lasting"))
 
     server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
-    check_state(drive, NEW_STATE)
-
-
-@pytest.mark.release
-def test_upgrade_offers_tesseract_and_failed_install_stops_nothing(world):
-    drive = set_up_cluster(world, RELEASE_0_7_0, preparation=OFFLINE_WITHOUT_TESSERACT)
-    server = drive.server
-
-    def count_installs():
-        return server.sh("cat /run/apt.log").count("tesseract-ocr-fra")
-
-    answers = {"Continue?": "y", "tesseract": "n"}
-    questions, _ = type_at_terminal(server, "sudo cloudgrpc upgrade /opt/venv/cloudgrpc", answers)
-    assert any("Install tesseract" in question for question in questions)
-    assert count_installs() == 0
-
-    output = server.sh(f"cloudgrpc upgrade {server.release('next')} --yes")
-    assert "install tesseract to search inside scans" in output
-    assert "Warning: `apt-get" in output
-    assert count_installs() == 1
-    assert "Warning: `apt-get" in server.sh("sudo cloudgrpc setup --yes")
-    assert count_installs() == 2
     check_state(drive, NEW_STATE)
 
 

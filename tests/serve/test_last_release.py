@@ -1,0 +1,93 @@
+"""Upgrade, roll back, recover and export a server that 0.7.0 has filled with `serve`."""
+
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import pytest
+
+from backups.test_change_log import check_out
+from cloudgrpc.errors import Exit
+from support.executable import RELEASE_0_7_0, kill
+from support.exports import tree
+from support.program import ROOT
+from support.servers.served import RUNNING, served_server
+from upgrades.last_release import SEARCH_OFF, SHOP_FLAGS, Installation, hash_files, run_scenario
+
+pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(1500)]
+
+
+class ServeInstallation(Installation):
+    def __init__(self, server):
+        self.url = server.url
+        self.client_prefix = []
+        self.client_folder = str(server.folder)
+        self._server = server
+        self._released = check_out(RELEASE_0_7_0, server.folder / "released")
+        self._install(self._released)
+        server.start(*SHOP_FLAGS)
+
+    def run(self, line, typed="", *, may_fail=False):
+        return self._server.run(*line.split(), typed=typed, exit_code=None if may_fail else 0).stdout
+
+    def logs(self):
+        return self._server.output
+
+    def upgrade(self):
+        self._server.stop()
+        self._install(ROOT)
+        self._server.start()
+
+    def roll_back(self):
+        server = self._server
+        server.stop()
+        path = server.data / "config.toml"
+        settings = path.read_text()
+        path.write_text(settings + SEARCH_OFF)
+        self._install(self._released)
+        assert "[search]: unknown section" in server.run("serve", exit_code=Exit.USAGE).stderr
+        path.write_text(settings)
+
+        refusal = server.run("serve", exit_code=Exit.NOT_NOW)
+        assert "admin rollback-database" in refusal.stdout + refusal.stderr
+        self.run("admin rollback-database --yes")
+        server.start(until="read-only")
+        self.wait(lambda: not server.run("admin", "reconcile", "--open", "--yes", exit_code=None).returncode)
+        server.wait_for(RUNNING)
+
+    def lose_and_recover(self, code):
+        server = self._server
+        children = server.children()
+        server.process.kill()
+        kill(children)
+        server.process.wait()
+        self.wait(lambda: not server.survivors())
+        shutil.rmtree(server.data)
+        server.run("serve", "--recover", *(f"--disk={disk}" for disk in server.disks), typed=code)
+        server.start()
+
+    def export(self, code):
+        server = self._server
+        self.run("export drive --yes")
+        server.stop()
+        shutil.rmtree(server.data)
+        # `run` would add --data-dir, which uses that folder's secrets instead of the code.
+        command = [sys.executable, "-m", "cloudgrpc", "export", "rescued", "--from", server.disks[0], "--yes"]
+        subprocess.run(command, cwd=server.folder, env=server.environment, input=code, text=True, check=True)
+        for name in ("drive", "rescued"):
+            yield hash_files(tree(server.folder / name, "*@*/**/*"))
+
+    def _install(self, source):
+        self._server.environment["PYTHONPATH"] = str(source)
+
+
+def test_serve_from_0_7_0_survives_upgrade_rollback_and_loss(tmp_path):
+    # The second disk is in memory, because it has to be a separate device.
+    with (
+        tempfile.TemporaryDirectory(dir="/dev/shm") as memory,
+        served_server(tmp_path, [tmp_path / "disk1", Path(memory, "disk2")]) as server,
+    ):
+        run_scenario(ServeInstallation(server))
+        assert "Traceback" not in server.whole_log

@@ -1,0 +1,115 @@
+"""Upgrade, roll back, recover and export a server that 0.7.0 has filled with `setup`."""
+
+import shlex
+
+import pytest
+
+from cloudgrpc import __version__
+from cloudgrpc.errors import Exit
+from support.executable import RELEASE_0_7_0
+from support.servers.family import type_at_terminal
+from support.servers.world import ACME, DOMAIN
+from upgrades.last_release import SEARCH_OFF, SHOP_FLAGS, Installation, run_scenario
+
+pytestmark = [pytest.mark.release, pytest.mark.timeout(2700)]
+
+CONFIG = "/var/lib/cloudgrpc/config.toml"
+DATA = "/var/lib/cloudgrpc/cloudgrpc-data"
+OFFLINE_WITHOUT_TESSERACT = """
+ln -s /bin/false /usr/local/bin/tesseract
+cat > /usr/local/bin/apt-get <<'END'
+#!/bin/sh
+echo "$*" >> /run/apt.log
+test "$1" = update
+END
+chmod 755 /usr/local/bin/apt-get; touch /run/apt.log
+"""
+
+
+class SetupInstallation(Installation):
+    """A server that can't install tesseract. It has one node of its own, and a remote node that stays on 0.7.0."""
+
+    def __init__(self, world):
+        self.url = f"https://{DOMAIN}"
+        self.client_prefix = world.customer.prefix
+        self.client_folder = "/srv"
+        self._world = world
+        self._server = server = world.machine(world.rented)
+        self._remote = world.machine(world.internet.host(nat=True))
+        self._archive = server.pack(__version__)
+        self._has_declined_tesseract = False
+
+        server.sh(OFFLINE_WITHOUT_TESSERACT)
+        program = server.release("first", RELEASE_0_7_0)
+        self._remote.release("first", RELEASE_0_7_0)
+        server.sh(f"sudo {program} setup {world.setup_flags(server)} {shlex.join(SHOP_FLAGS)}")
+        for node_id, machine in (("own", server), ("home", self._remote)):
+            machine.sh(f"sudo {program} setup node --yes --capacity 5 --join -", self.run(f"certs invite {node_id}"))
+        self._wait_for_nodes()
+
+    def run(self, line, typed="", *, may_fail=False):
+        return self._server.sh(f"sudo cloudgrpc {line} 2>/run/command.log" + " || true" * may_fail, typed)
+
+    def logs(self):
+        return self._world.logs()
+
+    def upgrade(self):
+        command = f"sudo cloudgrpc upgrade {self._archive}"
+        if self._has_declined_tesseract:
+            output = self._server.sh(f"{command} --yes")
+            assert "install tesseract to search inside scans" in output
+            assert "Warning: `apt-get" in output
+            assert self._count_tesseract_installs() == 1
+            assert "Warning: `apt-get" in self._server.sh("sudo cloudgrpc setup --yes")
+            assert self._count_tesseract_installs() == 2
+        else:
+            questions, _ = type_at_terminal(self._server, command, {"Continue?": "y", "tesseract": "n"})
+            assert any("Install tesseract" in question for question in questions)
+            assert self._count_tesseract_installs() == 0
+            self._has_declined_tesseract = True
+        self._wait_for_nodes()
+
+    def roll_back(self):
+        server = self._server
+        settings = server.sh(f"cat {CONFIG}")
+        server.sh(f"cat >> {CONFIG}", SEARCH_OFF)
+        refusal = server.sh("sudo cloudgrpc upgrade --back --yes", exit_code=Exit.NOT_NOW)
+        assert "remove any settings and section headings" in refusal
+        assert "[search]: unknown section" in refusal
+        assert self.read_status()["version"] == __version__
+        server.sh(f"cat > {CONFIG}", settings)
+
+        output = self.run("upgrade --back --yes")
+        assert "keep all payments" in output
+        assert "transferred folders will return to their former owners" in output
+        assert "still read-only" not in output
+        self._wait_for_nodes()
+
+    def lose_and_recover(self, code):
+        world = self._world
+        world.destroy_server(self._server)
+        self._server = world.machine(world.rented)
+        self._server.sh("base64 -d > recovery.sealed", self._remote.sh(f"base64 {DATA}/*/recovery.sealed"))
+        output = self.run(f"setup --recover recovery.sealed --lost own --yes {ACME}", code)
+        assert "was restored to its state on" in output, output
+        self.run("admin node remove own --lost --yes")
+        self._wait_for_nodes()
+        # The only copies are now on the remote node, so they aren't read until the admin allows it.
+        self.wait(lambda: "will be read" in self.run("admin search-index --start --yes"))
+
+    def export(self, code):
+        self.run("export drive --yes")
+        self._remote.sh(f"sudo /opt/venv/cloudgrpc export drive --from {DATA} --yes", code)
+        for machine in (self._server, self._remote):
+            lines = machine.sh("cd drive; find *@*/ -type f -exec sha256sum {} +").splitlines()
+            yield {path: digest for digest, path in map(str.split, lines)}
+
+    def _count_tesseract_installs(self):
+        return self._server.sh("cat /run/apt.log").count("tesseract-ocr-fra")
+
+    def _wait_for_nodes(self):
+        self.wait(lambda: self.read_status()["can_write"])
+
+
+def test_setup_from_0_7_0_survives_upgrade_rollback_and_loss(world):
+    run_scenario(SetupInstallation(world))
