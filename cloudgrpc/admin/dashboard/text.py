@@ -63,11 +63,13 @@ def section(title: str, width: int) -> Text:
 
 def labelled_lines(pairs: Iterable[tuple[str, str]], width: int) -> list[Text]:
     """Return a line for each (label, text) pair. Long text wraps onto indented lines."""
+    rows = list(pairs)
+    label_width = max([LABEL_WIDTH, *(len(label) + 1 for label, _ in rows)])
     wrapped = []
-    for label, text in pairs:
-        first, *more = textwrap.wrap(text, width - LABEL_WIDTH) or [""]
-        wrapped.append(Text.assemble((label.ljust(LABEL_WIDTH), LABEL), first))
-        wrapped += [Text(" " * LABEL_WIDTH + line) for line in more]
+    for label, text in rows:
+        first, *more = textwrap.wrap(text, width - label_width) or [""]
+        wrapped.append(Text.assemble((label.ljust(label_width), LABEL), first))
+        wrapped += [Text(" " * label_width + line) for line in more]
     return wrapped
 
 

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-LABEL_WIDTH = 14
+LABEL_WIDTH = 15
 DEFAULT_LINES = 20
 SALES_OFF_MESSAGE = "Customers can't buy storage: no payment number is set up, and the gateway has no Campay account"
 TITLES = ["ID", "Date", "Plan", "Amount", "Status", "From", "Account"]

@@ -123,6 +123,7 @@ def test_payment_list_shows_totals_and_payments_needing_attention(alice: ShellUs
     assert "11 XAF instead of 10 XAF" in output, "why it waits"
     assert "3: 1 processing, 2 completed" in output
     assert "100.0% of finished payments" in output
+    assert "Campay balance " in output, "a space separates the longest label from its value"
     assert "20 XAF (2)" not in output, "sandbox payments aren't revenue"
     with alice.cluster.transaction("rw") as cursor:
         completed = f"email = '{alice_user.email}' AND state = 'completed'"
