@@ -345,7 +345,7 @@ class Tier(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Payments(Struct, frozen=True, forbid_unknown_fields=True):
-    """Storage tiers, the mobile networks' phone prefixes, and how often payments are checked."""
+    """Storage plans, the mobile networks' phone prefixes, and how often payments are checked."""
 
     tiers: tuple[Tier, ...] = (
         Tier("starter", "Starter", 250, 500, "Everyday documents"),

@@ -420,7 +420,7 @@ def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
     if reply.files and unlisted_count > 0:
         lines.append(f"  ... and {unlisted_count:,} more")
 
-    lines += [f"  Campay reports {payment}, but its account or tier is unknown." for payment in reply.payments_unknown]
+    lines += [f"  Campay reports {payment}, but its account or plan is unknown." for payment in reply.payments_unknown]
     return lines
 
 

@@ -33,13 +33,13 @@ def parser_of(_subcommand: str) -> CommandParser:
         {PROG} set family --size 10GB --price 9000
         {PROG} set monthly --size 10GB --price 500 --days 30
         """
-    parser = CommandParser(PROG, "List or change the storage tiers. Existing purchases aren't affected.", examples)
+    parser = CommandParser(PROG, "List or change the storage plans. Existing purchases aren't affected.", examples)
     parser.set_defaults(handler=_list)
     common.add_json(parser)
     actions = SubcommandSet(parser, lambda _: None)
-    change = actions.add("set", lambda _: None, "Add or change a tier.", examples)
+    change = actions.add("set", lambda _: None, "Add or change a plan.", examples)
     change.set_defaults(handler=_set)
-    change.add_argument("tier", metavar="TIER", help="tier ID")
+    change.add_argument("tier", metavar="TIER", help="plan ID")
     change.add_argument(
         "--price", "--xaf", metavar="N", type=int, help="price, in whole units of the server's currency"
     )
@@ -47,14 +47,14 @@ def parser_of(_subcommand: str) -> CommandParser:
         "--size", metavar="SIZE", type=parse_absolute_size, help="amount of storage it adds, such as 10GB"
     )
     change.add_argument("--days", metavar="N", type=int, help="number of days it lasts; 0 for no expiry")
-    change.add_argument("--name", metavar="NAME", help="tier name shown to customers")
+    change.add_argument("--name", metavar="NAME", help="plan name shown to customers")
     change.add_argument("--description", metavar="TEXT", help="one-line description")
-    remove = actions.add("remove", lambda _: None, "Stop selling a tier.", f"{PROG} remove starter")
+    remove = actions.add("remove", lambda _: None, "Stop selling a plan.", f"{PROG} remove starter")
     remove.set_defaults(handler=_remove)
-    remove.add_argument("tier", metavar="TIER", help="tier ID")
-    reset = actions.add("reset", lambda _: None, "Reset the tiers to those set in [payments].", f"{PROG} reset")
+    remove.add_argument("tier", metavar="TIER", help="plan ID")
+    reset = actions.add("reset", lambda _: None, "Reset the plans to those set in [payments].", f"{PROG} reset")
     reset.set_defaults(handler=_reset)
-    example = actions.add("example", lambda _: None, "Add example monthly and yearly tiers.", f"{PROG} example")
+    example = actions.add("example", lambda _: None, "Add example monthly and yearly plans.", f"{PROG} example")
     example.set_defaults(handler=_add_example)
     for subparser in (change, remove, reset, example):
         add_yes(subparser)
@@ -78,7 +78,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
     currency = _currency(client.site())
     before = _fetch_tiers(client).get(args.tier)
     if before is None and None in (args.price, args.size):
-        raise UsageWrong(reason=f"{args.tier!r} is a new tier, so it needs --size and --price")
+        raise UsageWrong(reason=f"{args.tier!r} is a new plan, so it needs --size and --price")
     if not changes:
         raise UsageWrong(reason="specify at least one option, such as --price 1000")
     try:
@@ -86,7 +86,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
     except ValueError as error:
         raise UsageWrong(reason=str(error)) from error
     previous = _format_tier(before, currency) if before else "new"
-    if common.confirm_unless_yes(args, [f"{previous} -> {_format_tier(tier, currency)}"], "Sell this tier?"):
+    if common.confirm_unless_yes(args, [f"{previous} -> {_format_tier(tier, currency)}"], "Sell this plan?"):
         # Fetch the tiers again, because another admin may have changed other tiers while the prompt was open.
         _print_tiers(client.set_tiers((_fetch_tiers(client) | {args.tier: tier}).values(), currency))
 
@@ -101,7 +101,7 @@ def _add_example(client: AdminClient, args: argparse.Namespace) -> None:
     example = {tier.tier_id: pb.TierSetting(**_to_dict(tier)) for tier in EXAMPLE_TIERS}
     lines = [_format_tier(tier, currency) for tier in example.values()]
     lines.append("These prices are only examples. Check them against your costs.")
-    if common.confirm_unless_yes(args, lines, "Sell these tiers too?"):
+    if common.confirm_unless_yes(args, lines, "Sell these plans too?"):
         # If an existing tier has the same ID as an example, keep the admin's version.
         tiers = _fetch_tiers(client)
         _print_tiers(client.set_tiers((tiers | example | tiers).values(), currency))
@@ -112,13 +112,13 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     if args.tier not in tiers:
         raise TierUnknown(tier_id=repr(args.tier), tiers=", ".join(tiers) or "none")
     currency = _currency(client.site())
-    if common.confirm_unless_yes(args, [_format_tier(tiers[args.tier], currency)], "Stop selling this tier?"):
+    if common.confirm_unless_yes(args, [_format_tier(tiers[args.tier], currency)], "Stop selling this plan?"):
         kept = [tier for tier in _fetch_tiers(client).values() if tier.tier_id != args.tier]
         _print_tiers(client.set_tiers(kept, currency))
 
 
 def _reset(client: AdminClient, args: argparse.Namespace) -> None:
-    if common.confirm_unless_yes(args, [], "Reset the tiers to those in the configuration?"):
+    if common.confirm_unless_yes(args, [], "Reset the plans to those in the configuration?"):
         _print_tiers(client.set_site(["tiers"]))
 
 
@@ -145,9 +145,9 @@ def _format_tier(tier: pb.TierSetting, currency: str) -> str:
 def _print_tiers(site: pb.SiteResponse) -> None:
     width = max([10, *(len(tier.tier_id) for tier in site.settings.tiers)])
     lines = [f"{tier.tier_id:<{width}} {_format_tier(tier, _currency(site))}" for tier in site.settings.tiers]
-    for line in lines or ["No tiers are for sale."]:
+    for line in lines or ["No plans are for sale."]:
         common.print_status(line)
     if "tiers" in site.overridden:
         common.print_status(
-            f"These tiers override [payments] tiers. To undo this, run: {format_command('admin price reset')}"
+            f"These plans override [payments] tiers. To undo this, run: {format_command('admin price reset')}"
         )

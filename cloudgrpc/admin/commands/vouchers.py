@@ -33,7 +33,7 @@ def parser_of(_subcommand: str) -> CommandParser:
     actions = SubcommandSet(parser, lambda _: None)
     add = actions.add("add", lambda _: None, "Create vouchers. The codes are only shown once.", examples)
     add.set_defaults(handler=_add)
-    add.add_argument("tier", metavar="TIER", help="tier ID")
+    add.add_argument("tier", metavar="TIER", help="plan ID")
     add.add_argument(
         "--count", metavar="N", type=positive_int32, default=1, help="number of vouchers to create (default: 1)"
     )
