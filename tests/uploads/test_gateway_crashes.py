@@ -37,7 +37,7 @@ OLD = random.Random(2).randbytes((4 << 20) + 1)
 # time.
 QUICK: dict[str, Any] = {"upkeep_inventory_s": 0.3}
 
-COMMITTED = "after commit 1"  # committed, but the client got no response
+COMMITTED = "after commit_one 1"  # committed, but the client got no response
 CRASH_POINTS = [
     "before begin 1",
     "after begin 1",
@@ -48,7 +48,7 @@ CRASH_POINTS = [
 ]
 CRASH_POINTS += [
     "after put 3",
-    "before commit 1",
+    "before commit_one 1",
     "before _write 1",
     "after _write 1",
     COMMITTED,
@@ -58,7 +58,7 @@ ENGINES = ["sqlite", "postgres"]
 EVERY_CRASH = [(engine, kind, moment) for engine in ENGINES for kind in ("over", "new") for moment in CRASH_POINTS]
 # A short run only tests a subset: mainly crashes between two steps while an existing file is being replaced.
 SHORT_RUN = {("sqlite", "over", f"after {what} 1") for what in ("begin", "put_one", "record_progress")}
-SHORT_RUN |= {("sqlite", "over", "before commit 1"), ("sqlite", "over", COMMITTED)}
+SHORT_RUN |= {("sqlite", "over", "before commit_one 1"), ("sqlite", "over", COMMITTED)}
 SHORT_RUN |= {("sqlite", kind, "after _write 1") for kind in ("over", "new")}
 SHORT_RUN |= {("postgres", kind, "after _write 1") for kind in ("over", "new")}
 SHORT_RUN |= {("postgres", "over", COMMITTED)}

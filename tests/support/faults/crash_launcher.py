@@ -3,7 +3,8 @@
 The CRASH_ORDERS environment variable names a file. If the file contains `after put 2`, the process kills itself with
 SIGKILL right after the second call to `put` since the file was written. Without the file, the program runs as usual.
 
-    begin record_progress commit    an upload's transactions: "before" one begins, or "after" it commits
+    begin record_progress           an upload's transactions: "before" one begins, or "after" it commits
+    commit_one                      an upload's last transaction
     put                             storing a chunk on all its nodes
     put_one                         storing a chunk on one of its nodes
     mark_requested                  the transaction before a payment request is sent to Campay
