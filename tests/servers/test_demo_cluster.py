@@ -232,7 +232,8 @@ def test_port_in_use_is_reported_with_its_flag_and_nothing_starts(tmp_path: Path
 @pytest.mark.usefixtures("alice")
 def test_ctrl_c_stops_all_children_and_files_survive_restart(demo: DemoClusterRun) -> None:
     demo.remember()
-    assert len(demo.surviving_children()) == CHILD_COUNT
+    # The recorded processes may also include the decoders that read the uploaded file.
+    assert len(psutil.Process(demo.process.pid).children()) == CHILD_COUNT
     demo.stop()
     assert demo.surviving_children() == []
     assert "Traceback" not in demo.err.read_text()
