@@ -12,7 +12,7 @@ import shutil
 import signal
 import subprocess
 import sys
-from contextlib import redirect_stdout
+from contextlib import redirect_stdout, suppress
 
 import build
 import environment
@@ -30,6 +30,11 @@ def install(words: list[str]) -> None:
         command = ["apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300", "install", *packages]
         env = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
         subprocess.run(command, env=env, stdout=subprocess.DEVNULL, check=False)
+    # `pip install .` also writes to this folder, so it must belong to the clone's owner.
+    clone = environment.ROOT.stat()
+    with suppress(OSError):
+        build.BUILD.mkdir()
+        shutil.chown(build.BUILD, clone.st_uid, clone.st_gid)
     # Hide the build summary, which is meant for developers. Progress and errors still go to stderr.
     with redirect_stdout(io.StringIO()):
         build.main(["--release", "--if-needed"])

@@ -80,6 +80,7 @@ def test_readme_command_sets_up_server_and_phone_uploads_photo(family):
     output = set_up_server(family)
     assert "A test file was stored and read back" in output
     assert f"http://{LOCAL_NAME}" in output
+    assert family.server.sh(f"find {TREE} -maxdepth 1 -name build ! -user root"), "`pip install .` writes there too"
 
 
 def get_quotas(family):
