@@ -137,7 +137,7 @@ def test_removed_passkey_is_forgotten_by_browser_and_code_still_works(site, acco
     phone.devtools.send("WebAuthn.addCredential", {**phone.lock, "credential": passkey})
     phone.page.goto("/")
     phone.press(USE_PASSKEY)
-    expect(phone.page.get_by_role("alert").filter(has_text="pas été acceptée")).to_be_visible()
+    expect(phone.page.get_by_role("alert").filter(has_text="n’est pas acceptée")).to_be_visible()
     site.wait(lambda: not stored_passkeys(phone), what="the browser to forget the refused passkey")
     sign_in_with_code(phone, account)
 
