@@ -527,7 +527,7 @@ def test_distrusted_node_is_shown_and_can_be_limited_and_trusted_again(make_clus
     cluster = make_cluster(nodes=2, web_port=free_port(), **IDLE)
     cluster.change("UPDATE node SET distrusted_at = 1 WHERE node_id = 'node1'")
     french = console(cluster, "/nodes/node1", "phone", "fr")
-    expect(french.page.get_by_text("non fiable")).to_be_visible()
+    expect(french.page.get_by_text("non fiable", exact=True)).to_be_visible()
     tab = console(cluster, "/nodes/node1")
     tab.sees("Shares a machine or zone with")
     tab.press("Limit")
