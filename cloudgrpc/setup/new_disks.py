@@ -6,15 +6,16 @@ A test upload isn't enough, because it succeeds even if the replicas only go to 
 from __future__ import annotations
 
 import asyncio
+import hashlib
 import multiprocessing
 import os
-import secrets
 import time
 from concurrent.futures import ProcessPoolExecutor
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.base import ChunkData
 from cloudgrpc.chunks.remote import RemoteStore
+from cloudgrpc.core.backups.node_backups import DISK_TEST_ID
 from cloudgrpc.errors import AuthorityMissing, CloudError, NodeUnavailable, SetupFailed
 from cloudgrpc.setup import machine, settings_file
 from cloudgrpc.setup.service_user import HOME, RECORDS, as_user
@@ -80,7 +81,8 @@ async def _store_and_read(config: Config, node_id: str, port: int) -> None:
         current_tls=lambda: credentials.tls,
         expected=node_identity(node_id).host,
     )
-    chunk = ChunkData.from_parts(secrets.token_hex(16), [os.urandom(CHUNK_BYTES)])
+    # The content never changes, because an interrupted test may have left the chunk behind.
+    chunk = ChunkData.from_parts(DISK_TEST_ID, [hashlib.shake_128(b"disk test").digest(CHUNK_BYTES)])
     try:
         # The gateway only accepts a replacement disk once it considers the old one offline.
         await _put_when_joined(store, chunk, JOIN_TIMEOUT_S + 2 * config.cluster.offline_after_s)

@@ -14,6 +14,7 @@ import grpc
 import pytest
 
 from cloudgrpc.chunks.base import compute_checksum
+from cloudgrpc.core.backups.node_backups import DISK_TEST_ID
 from cloudgrpc.errors import Exit
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -216,6 +217,13 @@ def test_node_id_takeover_waits_until_old_node_is_offline_then_repairs_chunks(
     assert cluster.rows("SELECT count(*) FROM event WHERE kind = 'node.replaced'") == [(1,)]
     cluster.kill("node2")
     cluster.wait(lambda: try_call(lambda: alice.download(file_id)) == data, what="the file from the newcomer")
+
+
+def test_setup_disk_test_does_not_pause_cleanup_on_empty_node(make_cluster) -> None:
+    cluster = make_cluster(nodes=1, **SETTINGS)
+    (cluster.node_folder("node1") / DISK_TEST_ID[:2] / DISK_TEST_ID).write_bytes(b"disk test")
+    wait_for_inventories(cluster)
+    assert gc_events(cluster, since=0) == []
 
 
 def upload_small_file(user: GrpcUser, name: str) -> tuple[str, str]:

@@ -36,6 +36,8 @@ BACKUP_PREFIX = "fffffffffffe"
 JOURNAL_PREFIX = "fffffffffffd"
 MARK_PREFIX = "fffffffffffc"
 SEGMENT_PREFIX = "fffffffffffb"
+# The chunk that `setup` tests a new disk with, possibly during its first inventory. It sorts just before the pieces.
+DISK_TEST_ID = "fffffffffffa".ljust(32, "f")
 
 
 class BackupManifest(msgspec.Struct):
@@ -112,11 +114,11 @@ def is_piece(chunk_id: str) -> bool:
 
 
 def exclude_pieces(chunk_ids: Iterable[str]) -> list[str]:
-    """Remove backup pieces from one page of a node's chunk list.
+    """Remove backup pieces and the disk test's chunk from one page of a node's chunk list.
 
-    Pieces sort last, so if any are removed, the later pages contain no regular chunks.
+    They sort last, so if any are removed, the later pages contain no regular chunks.
     """
-    return [chunk_id for chunk_id in chunk_ids if not is_piece(chunk_id)]
+    return [chunk_id for chunk_id in chunk_ids if not is_piece(chunk_id) and chunk_id != DISK_TEST_ID]
 
 
 def next_name(last: str, now_s: int, random_digits: str) -> str:
