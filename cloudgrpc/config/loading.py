@@ -77,6 +77,8 @@ VARIABLE_ALIASES = {
     "CAMPAY_APP_USERNAME": ("campay", "username"),
     "CAMPAY_APP_PASSWORD": ("campay", "password"),
     "CAMPAY_BASE_URL": ("campay", "base_url"),
+    # Earlier releases ignore this name after a rollback, but reject unknown names that start with the prefix.
+    "CAMPAY_ALLOW_SANDBOX": ("campay", "allow_sandbox"),
     "CLOUDGRPC_CA": ("tls", "ca_file"),
 }
 PREFIX = "CLOUDGRPC_"

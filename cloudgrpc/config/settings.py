@@ -373,6 +373,7 @@ class Campay(Struct, frozen=True, forbid_unknown_fields=True):
     username: str = ""
     password: str = ""
     webhook_key: str = ""
+    allow_sandbox: bool = False
     demo_max_xaf: Annotated[int, Meta(ge=1, le=100_000_000)] = 10
     timeout_s: Pause = 30
     ca_file: str = ""

@@ -161,6 +161,12 @@ def _daily_totals(condition: Any) -> dict[int, tuple[int, int]]:
     }
 
 
+def has_real_payments() -> bool:
+    """Return whether real money has been paid or is being confirmed. Free vouchers and unpaid orders don't count."""
+    may_be_paid = Payment.completed_at.is_null(False) | (Payment.state == PaymentState.PROCESSING)
+    return Payment.select().where(IS_REAL_MONEY, Payment.amount_xaf > 0, may_be_paid).exists()
+
+
 def summarise_purchases(account_id: str) -> tuple[dict[str, int], dict[str, str], dict[str, str]]:
     """Return an account's purchase counts, open payment IDs and open gift IDs, each keyed by tier.
 

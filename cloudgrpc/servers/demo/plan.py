@@ -92,8 +92,7 @@ def build_plan(config: Config, args: argparse.Namespace, folder: Path) -> DemoPl
     # Users never have to type the remaining ports, so any free port will do if the usual one is taken.
     taken = {gateway_port, *ports.values()}
     http_port = config.http.port or _pick_port(gateway_port + 1, taken)
-    # A gateway that uses PostgreSQL refuses to start with the sandbox.
-    has_sandbox = not config.campay.mode and not config.database.host
+    has_sandbox = not config.campay.mode and (config.campay.allow_sandbox or not config.database.host)
     taken.add(http_port)
     web_port = 0 if any_port else config.web.port
     if web_port == Web().port:

@@ -15,18 +15,19 @@ from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.core.encryption.rotation import fingerprint
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import DatabaseUnavailable, MasterKeyElsewhere, SettingsWrong
+from cloudgrpc.errors import DatabaseUnavailable, MasterKeyElsewhere
 from cloudgrpc.meta import connection, db, schema
 from cloudgrpc.meta.accounts import site_time_zone
 from cloudgrpc.meta.backups import change_log
 from cloudgrpc.meta.clock import liveness
 from cloudgrpc.meta.encryption import key_agreement, sealing
 from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.meta.payments import payment_lists
 from cloudgrpc.meta.search import index_state
 from cloudgrpc.network import home_address, rpc
 from cloudgrpc.servers import restore_folders
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER, lock_data_folder
-from cloudgrpc.servers.gateway import placeholder_secrets, upgrade_backups
+from cloudgrpc.servers.gateway import payment_sandbox, placeholder_secrets, upgrade_backups
 from cloudgrpc.servers.gateway.components import GatewayComponents, GatewayDependencies
 from cloudgrpc.servers.gateway.credentials import GatewayCertificates
 from cloudgrpc.servers.gateway.external_services import ExternalServices
@@ -132,6 +133,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         full_disk = FullDiskStart(config, database)
         if (cluster_id := await _prepare_database(config, database, full_disk, stop)) is None:
             return
+        payment_sandbox.check(config, has_real_payments=await database.read(payment_lists.has_real_payments))
         secret = cluster_secret(config)
         mailer = _build_mailer(config)
         campay = _build_campay(config)
@@ -209,7 +211,7 @@ def _check_settings(config: Config, trust: GatewayCertificates | None) -> None:
     """
     if trust is None:
         rpc.check_listen(config.gateway.host, config.cluster.allow_plaintext)
-    _check_campay(config)
+    payment_sandbox.check(config)
     _log_warnings(connection.get_warnings(config.database))
 
 
@@ -308,22 +310,6 @@ async def _record_digest_key(config: Config, database: db.Database) -> None:
             key_id,
             format_command("secrets backup FILE"),
             format_command("secrets restore FILE"),
-        )
-
-
-def _check_campay(config: Config) -> None:
-    """Reject a payment sandbox on a gateway that serves real customers.
-
-    Raises: SettingsWrong.
-    """
-    is_production = bool(config.database.host) or not rpc.is_loopback(config.gateway.host)
-    if config.campay.mode == "sandbox" and is_production:
-        raise SettingsWrong(
-            faults=(
-                "[campay] base_url: points to a local sandbox, but a gateway that uses PostgreSQL or accepts "
-                "connections from other machines is treated as serving real customers; use Campay's real URL, or leave "
-                "[campay] username empty"
-            )
         )
 
 

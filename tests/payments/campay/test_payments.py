@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import uuid
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 import pytest
 import requests
 
-from cloudgrpc.config import MIB
+from cloudgrpc.config import MIB, load
+from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.integrations.campay.webhook import sign_claims
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS
+from cloudgrpc.servers.gateway import payment_sandbox
 from support.clients.grpc_user import CALL_S, rejected
 from support.cluster import LocalCluster
 from support.every_rpc import admin_key
@@ -225,17 +228,54 @@ def test_missing_campay_account_disables_purchases_only(idle_cluster: AnyCluster
     ).success
 
 
-def test_production_gateway_rejects_campay_sandbox(
+def test_sandbox_on_postgres_needs_opt_in_and_no_real_payment(
     campay: SandboxServer, tmp_path: Path, postgres_database: Database
 ) -> None:
-    on_postgres = LocalCluster(tmp_path / "one", nodes=0, database=postgres_database, **campay.variables())  # type: ignore[arg-type]
-    on_all_interfaces = LocalCluster(
-        tmp_path / "two", nodes=0, gateway_host="0.0.0.0", cluster_allow_plaintext=True, **campay.variables()
-    )  # type: ignore[arg-type]
-    for cluster, args in ((on_postgres, ()), (on_all_interfaces, ("--host", "0.0.0.0"))):
-        result = cluster.run("gateway", *args)
+    settings = {**IDLE, **campay.variables()}
+    cluster = LocalCluster(tmp_path, nodes=1, capacity_gb=500, database=postgres_database, **settings)  # type: ignore[arg-type]
+
+    def read_startup_error() -> str:
+        result = cluster.run("gateway", "--data-dir", str(cluster.data))
         assert result.returncode == 2
-        assert "points to a local sandbox" in result.stderr
+        return result.stderr
+
+    def redeem_voucher(*, is_gift: bool) -> None:
+        request = pb.CreateVouchersRequest(admin_key=admin_key(cluster), tier_id="starter", count=1, is_gift=is_gift)
+        (voucher,) = cluster.admin.CreateVouchers(request).vouchers
+        cluster.payments.RedeemVoucher(pb.RedeemVoucherRequest(session_token=user.token, code=voucher.code))
+
+    with closing(cluster):
+        assert "add CAMPAY_ALLOW_SANDBOX=true to .env" in read_startup_error()
+        (cluster.logs / ".env").write_text("CAMPAY_ALLOW_SANDBOX=true\n")
+        user = cluster.start().enroll("alice@example.org")
+        payment = user.buy(PAYS_IMMEDIATELY)
+        cluster.wait(lambda: user.payment(payment.payment_id).status == "completed")
+        redeem_voucher(is_gift=True)
+        cluster.stop_gateway()
+        cluster.start_gateway()
+        redeem_voucher(is_gift=False)
+        cluster.stop_gateway()
+        assert "this database has real payments" in read_startup_error()
+
+
+@pytest.mark.parametrize(
+    "exposure",
+    [
+        {"GRPC_SERVER_HOST": "0.0.0.0", "DB_HOST": ""},
+        {"GRPC_SERVER_HOST": "0.0.0.0"},
+        {"CLOUDGRPC_WEB_HOST": "0.0.0.0"},
+        {"CLOUDGRPC_WEB_PUBLIC_URL": "https://drive.example.org"},
+        {"CLOUDGRPC_GATEWAY_BEHIND_PROXY": "true"},
+        {"CLOUDGRPC_CLUSTER_GATEWAY_HOST": "drive.example.org"},
+    ],
+)
+def test_sandbox_is_rejected_despite_opt_in_if_other_machines_can_connect(
+    exposure: dict[str, str], tmp_path: Path
+) -> None:
+    sandbox = {"CAMPAY_BASE_URL": "http://127.0.0.1/api", "CAMPAY_APP_USERNAME": "a", "CAMPAY_APP_PASSWORD": "b"}
+    variables = {**sandbox, "DB_HOST": "localhost", "CAMPAY_ALLOW_SANDBOX": "true", **exposure}
+    with pytest.raises(SettingsWrong, match="other machines can connect to this gateway"):
+        payment_sandbox.check(load(environment=variables, folder=tmp_path))
 
 
 def test_tier_has_short_name_and_display_name(idle_cluster: LocalCluster) -> None:

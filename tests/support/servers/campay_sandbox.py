@@ -100,4 +100,4 @@ class SandboxServer:
     def variables(self, **changes: Any) -> dict[str, object]:
         """Return the same settings as arguments for a cluster: `make_cluster(**campay.variables())`."""
         campay = self.settings(**changes)
-        return {f"campay_{key}": value for key in campay.__struct_fields__ if (value := getattr(campay, key)) != ""}
+        return {f"campay_{key}": value for key in campay.__struct_fields__ if (value := getattr(campay, key))}
