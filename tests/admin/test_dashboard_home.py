@@ -209,6 +209,14 @@ def test_all_shortcuts_fit_smallest_terminal() -> None:
     assert "Resume" in header.format_footer(80, is_paused=True).plain
 
 
+def test_footer_shows_help_and_exit_keys_at_every_width() -> None:
+    for width in range(20, 140):
+        for is_paused in (False, True):
+            footer = header.format_footer(width, is_paused).plain
+            assert len(footer) <= width
+            assert footer.split()[-4:] == ["?", "Help", "q", "Exit"], width
+
+
 def test_warnings_that_do_not_fit_are_counted() -> None:
     text = header.format_warnings([f"warning {number}" for number in range(5)], 80, 2)
     assert plain_lines(text) == ["! warning 0", "! warning 1  (3 more: press ?)"]

@@ -20,9 +20,6 @@ if TYPE_CHECKING:
 # The colour of text on a coloured background.
 BADGE_TEXT_COLOUR = "#10151f"
 
-# The terminal width at which longer key descriptions are shown.
-WIDE_COLUMNS = 110
-
 PAYMENTS_KEY = "p"
 
 # Each entry is (key, description, suffix for wide terminals).
@@ -90,19 +87,28 @@ def format_header(state: HeaderData, width: int) -> Text:
 
 
 def format_footer(width: int, is_paused: bool, *, has_no_sales: bool = False) -> Text:
-    """Return the footer, which lists the keyboard shortcuts."""
-    gap = "   " if width >= WIDE_COLUMNS else " "
+    """Return the footer, with as many keyboard shortcuts as fit. Help and Exit are always included."""
+    keys = [entry for entry in KEYS if entry[0] != PAYMENTS_KEY or not has_no_sales]
+    line = _format_keys(keys, is_paused=is_paused, is_wide=True)
+    *optional_keys, help_key, exit_key = keys
+    for count in reversed(range(len(optional_keys) + 1)):
+        if line.cell_len <= width:
+            break
+        line = _format_keys([*optional_keys[:count], help_key, exit_key], is_paused=is_paused, is_wide=False)
+    return truncate(line, width)
+
+
+def _format_keys(keys: Sequence[tuple[str, str, str]], *, is_paused: bool, is_wide: bool) -> Text:
+    gap = "   " if is_wide else " "
     line = Text()
-    for key, label, suffix in KEYS:
-        if key == PAYMENTS_KEY and has_no_sales:
-            continue
-        description = f"{label}{suffix}" if width >= WIDE_COLUMNS else label
+    for key, label, suffix in keys:
+        description = f"{label}{suffix}" if is_wide else label
         if key == "m" and is_paused:
             description = "Resume"
         line.append(gap if line else "")
         line.append(key, f"bold {WARN if key == 'm' and is_paused else LABEL}")
         line.append(f" {description}")
-    return truncate(line, width)
+    return line
 
 
 def format_warnings(messages: Sequence[str], width: int, limit: int) -> Text:
