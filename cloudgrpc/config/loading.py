@@ -18,7 +18,7 @@ from msgspec import Struct
 from cloudgrpc.config.pasted_values import clean_value
 from cloudgrpc.config.rejected_values import add_rejected_value
 from cloudgrpc.config.rules import validate_config
-from cloudgrpc.config.settings import Config, Prefixes, PublicUrl, Texts, Tier
+from cloudgrpc.config.settings import Config, Logging, Prefixes, PublicUrl, Texts, Tier
 from cloudgrpc.config.urls import parse_server_url
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.text import numbers, text_files
@@ -26,6 +26,8 @@ from cloudgrpc.text.reasons import format_setting_error, join_reasons
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
+
+    from cloudgrpc.config.scopes import ClientScope
 
 # Secrets that can be rotated without a restart. The secret's file is reloaded when it changes, and may list several
 # accepted secrets, one per line.
@@ -106,6 +108,7 @@ def load(
     tolerated: list[str] | None = None,
     *,
     given: set[Key] | None = None,
+    scope: ClientScope | None = None,
 ) -> Config:
     """Read all sources and return the effective settings.
 
@@ -120,23 +123,47 @@ def load(
 
     `given`: if provided, every key that a source sets is added to this set, even if it's set to its default value.
 
+    `scope`: if provided, settings outside it are ignored, unless they're in `path`.
+
     Raises: SettingsWrong with all errors, one per line.
     """
     folder = folder or Path.cwd()
     variables = os.environ if environment is None else environment
     errors: list[str] = [] if tolerated is None else tolerated
-    raw: Raw = {}
-    raw |= _from_file(path or folder / "config.toml", path is not None, errors)
-    raw |= _from_dotenv(folder / ".env", variables, errors)
-    raw |= _from_environment(variables, "environment", errors)
-    raw |= {key: (f"command line: [{key[0]}] {key[1]}", value) for key, value in (flags or {}).items()}
+    read_sources = functools.partial(_read_sources, path, folder, variables, flags or {})
+    raw = read_sources(errors=errors, scope=scope)
     if given is not None:
         given.update(raw)
-    config = _build_config(_resolve_files(raw, errors), errors)
-    errors += validate_config(config)
+    config, value_errors = _build_and_validate(raw)
+    if scope and value_errors:
+        # Ignoring a setting must not cause an error. For example, [gateway] processes is only valid with a database.
+        _, unscoped_errors = _build_and_validate(read_sources(errors=[], scope=None))
+        value_errors = [error for error in value_errors if error in unscoped_errors]
+    errors += value_errors
     if errors and tolerated is None:
         raise SettingsWrong(faults=join_reasons(errors))
     return config
+
+
+def _read_sources(
+    path: Path | None,
+    folder: Path,
+    variables: Mapping[str, str],
+    flags: Mapping[Key, object],
+    *,
+    errors: list[str],
+    scope: ClientScope | None,
+) -> Raw:
+    raw = _from_file(path or folder / "config.toml", path is not None, errors, None if path else scope)
+    raw |= _from_dotenv(folder / ".env", variables, errors, scope)
+    raw |= _from_environment(_select_variables(variables, scope), "environment", errors)
+    return raw | {key: (f"command line: [{key[0]}] {key[1]}", value) for key, value in flags.items()}
+
+
+def _build_and_validate(raw: Raw) -> tuple[Config, list[str]]:
+    errors: list[str] = []
+    config = _build_config(_resolve_files(raw, errors), errors)
+    return config, errors + validate_config(config)
 
 
 @functools.cache
@@ -156,14 +183,15 @@ def _is_known(section: str, key: str) -> bool:
     )
 
 
-def _from_file(path: Path, required: bool, errors: list[str]) -> Raw:
+def _from_file(path: Path, required: bool, errors: list[str], scope: ClientScope | None) -> Raw:
     """Return the TOML file's values by section and key, each with its source for error messages.
 
     Errors are appended to `errors` instead of being raised, so they can all be reported together. A missing file is
     only an error if it's `required`.
     """
     try:
-        tables = _parse_toml(text_files.read(path))
+        text = text_files.read(path)
+        tables = _parse_client_toml(text, scope) if scope else _parse_toml(text)
     except FileNotFoundError:
         if required:
             errors.append(f"{path}: file not found")
@@ -184,6 +212,30 @@ def _from_file(path: Path, required: bool, errors: list[str]) -> Raw:
                     f"{path}: [{section}] {key}: unknown key; choose from {', '.join(_section_fields(section))}"
                 )
     return raw
+
+
+def _parse_client_toml(text: str, scope: ClientScope) -> dict[str, Any]:
+    """Return only the settings in `scope`, from a file that may belong to another project.
+
+    Raises: ValueError if the file isn't valid TOML and may contain such a setting.
+    """
+    try:
+        tables = _parse_toml(text)
+    except ValueError:
+        names = "|".join(scope.sections | {section for section, _ in scope.keys})
+        if re.search(rf"(?m)^[^\w#\n]*(?:{names})\b", text):
+            raise
+        return {}
+    selected = {section: table for section, table in tables.items() if section in scope.sections}
+    for section, key in scope.keys:
+        if isinstance(tables.get(section), dict) and key in tables[section]:
+            selected.setdefault(section, {})[key] = tables[section][key]
+    # Many programs have a [logging] level, with values of their own such as "WARN".
+    try:
+        msgspec.convert(selected.get("logging", {}), Logging)
+    except msgspec.ValidationError:
+        del selected["logging"]
+    return selected
 
 
 def _parse_toml(text: str) -> dict[str, Any]:
@@ -210,7 +262,26 @@ def _parse_toml(text: str) -> dict[str, Any]:
         raise ValueError(f"{error}: unexpected {name}; use plain spaces and straight quotes") from error
 
 
-def _from_dotenv(path: Path, environment: Mapping[str, str], errors: list[str]) -> Raw:
+def _is_variable_ignored(name: str, scope: ClientScope | None) -> bool:
+    """Return whether a variable is known to be outside `scope`. A typo such as CLOUDGRPC_GATWAY_HOST isn't."""
+    if scope is None:
+        return False
+    if name in NON_SETTING_VARIABLES:
+        return name != "CLOUDGRPC_CONFIG"
+    section, key = VARIABLE_ALIASES.get(name) or _split_variable(name)
+    return section in sections() and not scope.includes(section, key)
+
+
+def _split_variable(name: str) -> Key:
+    section, _, key = name.removeprefix(PREFIX).lower().partition("_")
+    return section, key
+
+
+def _select_variables(variables: Mapping[str, str], scope: ClientScope | None) -> dict[str, str]:
+    return {name: value for name, value in variables.items() if not _is_variable_ignored(name, scope)}
+
+
+def _from_dotenv(path: Path, environment: Mapping[str, str], errors: list[str], scope: ClientScope | None) -> Raw:
     try:
         text = text_files.read(path)
     except (FileNotFoundError, IsADirectoryError):
@@ -225,10 +296,13 @@ def _from_dotenv(path: Path, environment: Mapping[str, str], errors: list[str]) 
     # use in `${...}`.
     section_names = "|".join(sections())
     pattern = re.compile(rf"\b(?:{PREFIX}\w+|(?i:{PREFIX}(?:{section_names})_)\w+|{'|'.join(VARIABLE_ALIASES)})\b")
+    if ignored := {name for name in pattern.findall(text) if _is_variable_ignored(name.upper(), scope)}:
+        pattern = re.compile(rf"(?!(?:{'|'.join(ignored)})\b){pattern.pattern}")
     secrets = {f"{PREFIX}{section}_{key}".upper() for section, key in SECRET_KEYS}
     secrets |= {name for name, key in VARIABLE_ALIASES.items() if key in SECRET_KEYS}
     texts = {f"{PREFIX}site_{key}".upper() for key in _section_fields("site") if key != "join"}
     variables, line_errors = env_file.parse(text, environment, env_file.SettingNames(pattern, secrets, texts))
+    variables = _select_variables(variables, scope)
     errors += [f".env: {fault}" for fault in line_errors]
     for name in (variables.keys() & NON_SETTING_VARIABLES) - environment.keys():
         errors.append(f".env: {name}: can only be set as an environment variable; export it instead")
@@ -252,7 +326,7 @@ def _from_environment(variables: Mapping[str, str], source: str, errors: list[st
             if source == ".env":
                 errors.append(f"{source}: {name}: can only be set as an environment variable; export it instead")
         elif name.startswith(PREFIX) and name not in NON_SETTING_VARIABLES:
-            section, _, key = name.removeprefix(PREFIX).lower().partition("_")
+            section, key = _split_variable(name)
             if _is_known(section, key):
                 raw[section, key] = (f"{source}: {name}", value)
             else:

@@ -13,6 +13,7 @@ from cloudgrpc.client.outages import OutageWaiter, resolve_retry_s
 from cloudgrpc.client.patient_session import RetryingSession
 from cloudgrpc.client.session import Session, SessionStore, config_folder
 from cloudgrpc.client.trusted_gateways import connect
+from cloudgrpc.config import scopes
 from cloudgrpc.errors import InvalidField
 
 log = logging.getLogger("cloudgrpc")
@@ -43,6 +44,7 @@ def open_session(
         # Deliberately a folder with no settings files. Any in the working directory belong to the calling program.
         folder=Path(__file__).parent,
         given=explicit_keys,
+        scope=scopes.SHELL,
     )
     store = SessionStore(config_folder())
     address = settings.gateway_address if gateway is None else validate_address(gateway, "gateway")
