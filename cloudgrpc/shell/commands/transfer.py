@@ -92,6 +92,7 @@ def _upload_parser() -> CommandParser:
         "--force", action="store_true", help="upload files even if your drive already has the same content"
     )
     parser.add_argument("--name", metavar="NAME", help="file name to use in your drive when PATH is - (default: stdin)")
+    parser.add_argument("--json", action="store_true", help="print the result as JSON")
     add_if_version(
         parser,
         "upload a single file only if its latest version is N; use 0 to upload only if it doesn't exist",
@@ -246,7 +247,9 @@ class TransferCommands:
     def _upload(self, args: argparse.Namespace) -> None:
         from cloudgrpc.shell.transfers.uploading import UploadCommand, UploadOptions
 
-        options = UploadOptions(args.recursive, args.resume, args.if_version, args.force, args.name, self._is_typed())
+        options = UploadOptions(
+            args.recursive, args.resume, args.if_version, args.force, args.name, self._is_typed(), args.json
+        )
         UploadCommand(self._session(), self._places(), options, _common_options(args)).upload(args.paths, args.to)
 
     def _download(self, args: argparse.Namespace) -> None:

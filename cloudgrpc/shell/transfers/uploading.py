@@ -17,6 +17,7 @@ from cloudgrpc.client.transfers.file_source import LONG_BYTES, Source, pieces_of
 from cloudgrpc.client.transfers.folder_upload import TreeUpload, existing_file
 from cloudgrpc.client.transfers.local_files import check_local_name
 from cloudgrpc.client.transfers.local_tree import left_out_words, plan
+from cloudgrpc.client.transfers.parallel import Outcome
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong, VersionMoved
@@ -42,7 +43,6 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.local_tree import LocalTree
-    from cloudgrpc.client.transfers.parallel import Outcome
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from cloudgrpc.shell.transfers.options import TransferOptions
 
@@ -61,6 +61,7 @@ class UploadOptions:
     name: str | None = None
     # Whether the command came from the shell's prompt or a script, rather than from the program's arguments.
     is_typed: bool = False
+    is_json: bool = False
 
 
 class UploadCommand:
@@ -143,13 +144,15 @@ class UploadCommand:
         content under that name, only the time and mode are updated.
         """
         name = check_local_name(source.path, source.name)
-        display_path = render.printable(target.path if target.file else f"{target.path.rstrip('/')}/{name}")
+        path = target.path if target.file else f"{target.path.rstrip('/')}/{name}"
+        display_path = render.printable(path)
         if existing := self._find_identical_file(source, target):
             update_in_drive(self._session, existing, source.attributes)
-            print(
+            message = (
                 f"{display_path} already has the same content, so nothing was uploaded; version {existing.version}, ID "
                 f"{existing.file_id}"
             )
+            self._print_result(message, path, Outcome(there=1), file_id=existing.file_id, version=existing.version)
             return
         started = time.monotonic()
         with metered(name, source.size) as meter:
@@ -163,7 +166,29 @@ class UploadCommand:
         stats = describe_transfer(uploaded.size, uploaded.kept_bytes, "there", time.monotonic() - started)
         self._warn_if_not_resumed(is_any=uploaded.kept_bytes > 0)
         version = f", version {uploaded.version}" if uploaded.version > 1 else ""
-        print(f"Uploaded {display_path} ({stats}){version}, ID {uploaded.file_id}")
+        message = f"Uploaded {display_path} ({stats}){version}, ID {uploaded.file_id}"
+        outcome = Outcome(files=1, size=uploaded.size)
+        self._print_result(message, path, outcome, file_id=uploaded.file_id, version=uploaded.version)
+
+    def _print_result(
+        self, message: str, path: str, outcome: Outcome, *, file_id: str | None = None, version: int | None = None
+    ) -> None:
+        """Print the message, or with --json an object that has the same keys for one file and for many."""
+        if not self._options.is_json:
+            print(message)
+            return
+        render.print_json(
+            {
+                "path": path,
+                "id": file_id,
+                "version": version,
+                "files": outcome.files,
+                "bytes": outcome.size,
+                "folders": outcome.folders,
+                "same": outcome.there,
+                "failures": [str(failure) for failure in outcome.failures],
+            }
+        )
 
     def _warn_if_not_resumed(self, *, is_any: bool) -> None:
         """Tell the user that the whole file was uploaded if --resume found nothing to resume.
@@ -244,7 +269,8 @@ class UploadCommand:
 
     def _print_outcome(self, tree: LocalTree, outcome: Outcome, target: RemotePlace, seconds: float) -> None:
         skipped = describe_existing(outcome.there, "there") + describe_excluded(len(tree.excluded))
-        print(f"Uploaded {describe_totals(outcome, seconds)} to {render.printable(target.path)}{skipped}")
+        summary = f"Uploaded {describe_totals(outcome, seconds)} to {render.printable(target.path)}{skipped}"
+        self._print_result(summary, target.path, outcome)
         missing = len(tree.files) - outcome.files - outcome.there + len(tree.failures)
         message = f"The upload is incomplete: {describe_missing(missing)}"
         raise_failures(outcome.failures, message, format_resume_hint(self._transfers, RESUME_FLAG))
@@ -262,5 +288,7 @@ class UploadCommand:
             options.append(f"--name={self._options.name}")
         if self._options.is_forced:
             options.append("--force")
+        if self._options.is_json:
+            options.append("--json")
         options += self._common.words()
         return format_command("upload", options, words)
