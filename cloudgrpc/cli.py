@@ -12,6 +12,7 @@ import importlib
 import logging
 import os
 import sys
+import textwrap
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -19,7 +20,7 @@ from typing import TYPE_CHECKING, NoReturn
 
 from cloudgrpc import __version__, deployment
 from cloudgrpc.about.flags import add_about
-from cloudgrpc.admin.flags import DATABASE_SUBCOMMANDS, add_admin, add_certs, add_secrets, build_database_parser
+from cloudgrpc.admin.flags import DATABASE_SUBCOMMANDS, VIEWS, add_admin, add_certs, add_secrets, build_database_parser
 from cloudgrpc.doctor.flags import add_doctor
 from cloudgrpc.errors import CloudError, Exit, OutputFailed, SystemUnsupported, Unexpected
 from cloudgrpc.export.flags import add_export
@@ -27,12 +28,14 @@ from cloudgrpc.serve import container_user
 from cloudgrpc.serve.flags import add_serve
 from cloudgrpc.setup import service_user
 from cloudgrpc.setup.flags import add_move, add_setup
+from cloudgrpc.shell import command_table
 from cloudgrpc.system import executable, late_imports
 from cloudgrpc.system.invocation import Invocation
 from cloudgrpc.terminal import language, streams
 from cloudgrpc.terminal.flags import add_trust_flags, flags_among
 from cloudgrpc.terminal.home_paths import expand_flag_value, setting_path
 from cloudgrpc.terminal.language import translate, translate_advice
+from cloudgrpc.terminal.overview import OverviewHelp, format_groups
 from cloudgrpc.text import numbers
 from cloudgrpc.text.invisible_characters import trim
 
@@ -72,8 +75,13 @@ WINDOWS_MODULES = {MODULES["shell"], MODULES["admin"], UTILITY_MODULES["version"
 SERVED_ROLES = frozenset({"serve", "export", "doctor", *MODULES}) - {"demo-cluster"}
 SERVERS = (("serve",), ("gateway",), ("node",), ("demo-cluster",), ("pay", "sandbox"))
 
-# The admin reports ("views"). Each is both a flag and a subcommand, so `admin status` means `admin --status`.
-VIEWS = ("status", "users", "nodes", "payments", "events", "monitor")
+# The headings in `cloudgrpc --help`.
+ROLE_GROUPS = {
+    "Main commands": ("gateway", "node", "shell", "admin", "pay", "demo-cluster"),
+    "Install a server": ("setup", "serve", "upgrade", "move", "uninstall"),
+    "Look after a server": ("doctor", "export", "secrets", "certs"),
+    "Reference": ("config", "man", "completion", "version"),
+}
 
 # A hidden role that only the gateway starts.
 DECODER = "decode-previews"
@@ -93,10 +101,11 @@ GATEWAY_HELP = (
     "in to, then 127.0.0.1:50051)"
 )
 EXIT_CODES = """exit codes:
-  0 success   1 failure   2 invalid usage or settings   3 missing copies   4 data lost (3 and 4: health reports)
-  10 unavailable   11 not signed in   12 not found   13 already exists   14 invalid input
-  15 not possible now   16 conflict   17 timed out   18 data loss   19 not allowed   20 limit exceeded
-  130 interrupted
+  0 success   1 failure   2 invalid usage or settings   3 missing copies
+  4 data lost (3 and 4: health reports)   10 unavailable   11 not signed in
+  12 not found   13 already exists   14 invalid input   15 not possible now
+  16 conflict   17 timed out   18 data loss   19 not allowed
+  20 limit exceeded   130 interrupted
 """
 
 
@@ -224,6 +233,8 @@ def parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
     if args.role == "admin" and args.words[:1] and args.words[0] in DATABASE_SUBCOMMANDS:
         args.module = DATABASE_SUBCOMMANDS[args.words[0]]
         return build_database_parser(args.words[0], _common_flags()).parse_args(args.words[1:], args)
+    if args.role == "node":
+        args.host = _choose_node_host(parser, args)
     # This variable is only set in the node service that `setup` installs.
     if args.role == "node" and service_user.UPGRADES_VARIABLE in os.environ:
         args.module = "cloudgrpc.setup.node_service"
@@ -255,9 +266,7 @@ def _detect_role(argv: Sequence[str]) -> str:
 
 
 def _shell_commands() -> list[str]:
-    from cloudgrpc.shell.command_table import NAMES
-
-    return [name for names in NAMES.values() for name in names]
+    return [name for names in command_table.NAMES.values() for name in names]
 
 
 def _insert_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequence[str]:
@@ -270,9 +279,7 @@ def _insert_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequen
     commands = _shell_commands()
     if words[0] in commands:
         return ["shell", *argv]
-    import difflib
-
-    for close in difflib.get_close_matches(words[0], [*MODULES, *UTILITY_MODULES, *commands, *VIEWS], n=1):
+    if close := command_table.suggest_command(words[0], [*MODULES, *UTILITY_MODULES, *commands, *VIEWS]):
         suggestion = f"admin {close}" if close in VIEWS else close
         parser.error(f"unknown command {words[0]!r}; did you mean: cloudgrpc {suggestion}")
     return argv
@@ -310,10 +317,11 @@ def build_parser(*, only: str = "") -> argparse.ArgumentParser:
         prog="cloudgrpc",
         description=DESCRIPTION,
         epilog=EXIT_CODES,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
+        add_help=False,
     )
+    roles = parser.add_subparsers(dest="role", metavar="COMMAND", required=True)
+    parser.add_argument("-h", "--help", action=OverviewHelp, render=lambda _: _format_overview(parser, roles))
     parser.add_argument("--version", action="version", version=f"cloudgrpc {__version__}")
-    roles = parser.add_subparsers(dest="role", metavar="ROLE", required=True)
     adders = {
         "gateway": _add_gateway,
         "node": _add_node,
@@ -328,6 +336,20 @@ def build_parser(*, only: str = "") -> argparse.ArgumentParser:
     for add in [adders[only]] if only else [*adders.values(), *utilities]:
         add(roles, common)
     return parser
+
+
+def _format_overview(
+    parser: argparse.ArgumentParser, roles: argparse._SubParsersAction[argparse.ArgumentParser]
+) -> str:
+    summaries = {role.dest: role.help or "" for role in roles._choices_actions}  # noqa: SLF001 - argparse has no public list of them
+    groups = {heading: {name: summaries[name] for name in names} for heading, names in ROLE_GROUPS.items()}
+    return f"""{parser.format_usage()}
+{DESCRIPTION}
+{format_groups(groups)}
+
+Add --help to any command for details.
+
+{EXIT_CODES}"""
 
 
 def _common_flags() -> argparse.ArgumentParser:
@@ -348,7 +370,7 @@ def _add_gateway(roles: argparse._SubParsersAction[argparse.ArgumentParser], com
     gateway = roles.add_parser(
         "gateway",
         parents=[common],
-        help="run the gateway, which serves browsers, clients and storage nodes",
+        help="run the gateway, which serves browsers, clients and nodes",
         description=(
             "Serve clients and storage nodes over gRPC, and serve the web app on [web] port (default: 8080). The web "
             "app's URL is printed at startup."
@@ -365,17 +387,20 @@ def _add_node(roles: argparse._SubParsersAction[argparse.ArgumentParser], common
         help="run a storage node",
         description="""Run a storage node. The node stores chunks in DIR/node_storage_ID/ or in an
 object store, and joins the cluster as soon as the gateway is reachable.""",
-        epilog="examples:\n  cloudgrpc node node1 9001 2\n  cloudgrpc node node4 9004 5 --host 192.0.2.14 --join -",
+        epilog="""examples:
+  cloudgrpc node node1 9001 2
+  cloudgrpc node node4 localhost 9004 5
+  cloudgrpc node node4 9004 5 --host 192.0.2.14 --join -""",
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     node.add_argument("node_id", metavar="ID", help="the node's name in the cluster, such as node1")
+    node.add_argument("positional_host", metavar="HOST", nargs="?", type=_parse_host, help="same as --host")
     node.add_argument("port", metavar="PORT", type=int, help="port to listen on, such as 9001")
     node.add_argument(
         "capacity_gb", metavar="CAPACITY_GB", type=numbers.parse_decimal, help="maximum storage to use, in GB"
     )
     node.add_argument(
         "--host",
-        default="127.0.0.1",
         help=(
             "address to listen on, which the gateway and other nodes use to reach this node; if the gateway can't "
             "reach it, the node uses outbound connections instead (default: 127.0.0.1)"
@@ -421,20 +446,54 @@ object store, and joins the cluster as soon as the gateway is reachable.""",
     )
 
 
+def _parse_host(text: str) -> str:
+    # Otherwise, `node node1 9001 1 500` would take the port for a host.
+    if text.isdigit():
+        raise argparse.ArgumentTypeError(f"{text} isn't a hostname or IP address; use ID [HOST] PORT CAPACITY_GB")
+    return text
+
+
+def _choose_node_host(parser: argparse.ArgumentParser, args: argparse.Namespace) -> str:
+    hosts: set[str] = {host for host in (args.positional_host, args.host) if host is not None}
+    if len(hosts) > 1:
+        parser.error("HOST and --host are different; use only one of them")
+    return hosts.pop() if hosts else "127.0.0.1"
+
+
+def _format_shell_commands() -> str:
+    rows = []
+    for heading, keys in command_table.HEADINGS.items():
+        names = ", ".join(name for key in keys for name in command_table.NAMES[key])
+        label = f"  {heading:<22}"
+        rows.append(textwrap.fill(names, width=79, initial_indent=label, subsequent_indent=" " * len(label)))
+    return "\n".join(rows)
+
+
 def _add_shell(roles: argparse._SubParsersAction[argparse.ArgumentParser], common: argparse.ArgumentParser) -> None:
     shell = roles.add_parser(
         "shell",
         parents=[common],
         help="manage your files interactively or with single commands",
-        description="Manage your files. Pass a COMMAND to run it and exit, or omit it to open an interactive prompt.",
-        epilog="example: cloudgrpc shell upload holiday.jpg   list all commands: cloudgrpc shell help",
+        usage="%(prog)s [OPTION ...] [COMMAND ...]",
+        description=f"""Manage your files. Pass a COMMAND to run it and exit, or omit it to open an
+interactive prompt.
+
+commands:
+{_format_shell_commands()}""",
+        epilog="""examples:
+  cloudgrpc shell upload holiday.jpg
+  cloudgrpc ls                          you can leave out "shell"
+  cloudgrpc shell help                  describes each command
+  cloudgrpc upload --help               shows a command's options and examples
+""",
+        formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     shell.add_argument("--gateway", metavar="HOST:PORT", help=GATEWAY_HELP)
     add_trust_flags(shell)
     shell.add_argument(
         "--key-file", metavar="FILE", help="use the access key in FILE instead of signing in (default: $CLOUDGRPC_KEY)"
     )
-    shell.add_argument("words", metavar="COMMAND …", nargs=argparse.REMAINDER)
+    shell.add_argument("words", nargs=argparse.REMAINDER, help=argparse.SUPPRESS)
 
 
 def _add_pay(roles: argparse._SubParsersAction[argparse.ArgumentParser], common: argparse.ArgumentParser) -> None:
@@ -494,7 +553,7 @@ def _add_demo_cluster(
     demo = roles.add_parser(
         "demo-cluster",
         parents=[common],
-        help="try CloudGrpc by running a gateway and storage nodes on this machine",
+        help="try CloudGrpc with a gateway and nodes on this machine",
         description=(
             "Run a gateway and storage nodes on this machine, each as a separate process. Press Ctrl-C to stop them. "
             "Stored files are kept between runs."
@@ -527,6 +586,7 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
     `tolerated`: a list to collect settings errors in, for roles that must run regardless. If None, errors are raised.
     """
     from cloudgrpc import config
+    from cloudgrpc.config import scopes
 
     flags: dict[Key, object] = {}
     options = vars(args)
@@ -547,9 +607,10 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
     path = options.get("config") or (
         Path(os.environ["CLOUDGRPC_CONFIG"]) if os.environ.get("CLOUDGRPC_CONFIG") else None
     )
+    scope = {MODULES["shell"]: scopes.SHELL, MODULES["admin"]: scopes.ADMIN}.get(args.module)
     keys: set[Key] = set()
     with args.invocation.as_service():
-        loaded = config.load(path, flags=flags, folder=served_folder, tolerated=tolerated, given=keys)
+        loaded = config.load(path, flags=flags, folder=served_folder, tolerated=tolerated, given=keys, scope=scope)
     args.is_gateway_set = bool(keys & {("gateway", "host"), ("gateway", "port")})
     return loaded
 

@@ -6,102 +6,102 @@ This module is imported every time the program starts, so keep its own imports t
 from __future__ import annotations
 
 import argparse
+from functools import partial
 
 from cloudgrpc.terminal.flags import add_ask_nothing, add_trust_flags, add_yes
 from cloudgrpc.terminal.language import tr
+from cloudgrpc.terminal.overview import OverviewHelp, format_groups
 
-# The `admin` subcommands, as (module in admin/commands, usage starting with the subcommand's name, help text).
-_USAGES = (
-    ("accounts", "quota WHO SIZE", "change an account's quota"),
-    (
-        "accounts",
-        "user disable|enable WHO [--reason TEXT]",
-        "disable an account and keep its files, or\nre-enable it",
+# The reports ("views") that take no argument. Each is also a subcommand, so `admin status` means `admin --status`.
+VIEWS = {
+    "status": "cluster health, free space and warnings",
+    "users": "all accounts",
+    "nodes": "all storage nodes",
+    "payments": "payments and totals, newest first",
+    "events": "past events, newest last",
+    "monitor": "live events, until you press Ctrl-C",
+}
+# The `admin` subcommands under their --help headings, as (name, module in admin/commands, summary).
+_GROUPS = {
+    "Accounts": (
+        ("user", "accounts", "add, rename, disable, enable or remove an account"),
+        ("quota", "accounts", "change an account's quota"),
+        ("invite", "invitations", "list, send or revoke invitations"),
+        ("sign-in-link", "sign_in_links", "let a user sign in without an emailed code"),
+        ("access-key", "access_keys", "manage an account's access keys for apps"),
+        ("import", "folder_import", "copy a folder into a user's drive"),
+        ("offer-folder", "folder_offers", "offer a disabled account's folder to an editor"),
     ),
-    ("accounts", "user add EMAIL NAME", "create an account"),
-    ("accounts", "user rename WHO [--name NAME] [--email EMAIL]", "change an account's name or email address"),
-    ("accounts", "user remove WHO", "delete an account and its files now"),
-    ("folder_offers", "offer-folder WHO [FOLDER EDITOR]", "offer a disabled account's folder to an editor"),
-    ("sign_in_links", "sign-in-link ADDRESS", "let a user sign in without an emailed code"),
-    ("folder_import", "import FOLDER --to ADDRESS", "copy a folder into a user's drive"),
-    ("invitations", "invite [add|revoke EMAIL]", "list, send or revoke invitations"),
-    ("site", "site [set|reset|terms]", "sign-up rules, name, logo, terms and contact"),
-    ("site", "site announce --en TEXT --fr TEXT", "send an announcement to all users"),
-    ("prices", "price [set|remove|reset|example]", "manage storage plans and prices"),
-    ("payment_numbers", "places [add|remove]", "manage the payment numbers customers pay to"),
-    ("transactions", "transactions [ACTION]", "list money received on your payment numbers"),
-    ("forwarder", "forwarder [ACTION]", "forward payment SMS messages from your phone"),
-    ("vouchers", "voucher [add|list|revoke]", "manage vouchers for storage plans"),
-    ("sales", "sales [--csv]", "show monthly revenue and renewals, or export\nreceipts"),
-    ("access_keys", "access-key add|list|end WHO", "manage an account's access keys for apps"),
-    ("links", "links [--user WHO]", "list public links"),
-    ("links", "links end LINK|--user WHO", "disable one or all of an account's links"),
-    ("reports", "reports [ACTION LINK]", "list and review reported links"),
-    (
-        "nodes",
-        "node drain|undrain|remove ID",
-        "move all chunks off a node, or remove it\n(--lost: along with any chunks still on it)",
+    "Site": (
+        ("site", "site", "set sign-up rules, branding and terms; send announcements"),
+        ("links", "links", "list or disable public links"),
+        ("reports", "reports", "review reported links"),
+        ("key", "keys", "add, list or revoke admin keys"),
     ),
-    ("nodes", "node limit ID SIZE | trust ID", "limit a node's capacity, or trust it again"),
-    ("nodes", "node upgrade [ID …]", "upgrade nodes to the server's version"),
-    ("nodes", "repair [--now]", "restore missing copies now"),
-    ("nodes", "scrub [NODE]", "read all chunks to find damaged copies"),
-    ("reclaim", "reclaim [--dry-run]", "free up disk space from deleted files now"),
-    ("previews", "retry-previews", "retry failed previews"),
-    ("search_index", "search-index [--start]", "show or start reading for content search"),
-    ("clock", "clock [--confirm]", "show the time, or confirm a clock jump"),
-    ("database", "check", "compare metadata with nodes (read-only)"),
-    ("database", "backup FILE", "back up the metadata to a file"),
-    ("node_backups", "backups [--now|--restore NAME]", "list, create or restore backups on the nodes"),
-    ("database", "restore FILE", "restore a backup to an empty gateway, which\nstays read-only until it's reconciled"),
-    ("server_move", "move [--cancel|--from BACKUP]", "move this installation to another server"),
-    ("database", "reconcile [--open] [--force]", "show progress after a restore, or allow\nwrites again"),
-    ("file_recovery", "recover-files [NAME]", "bring back an abandoned timeline's files"),
-    (
-        "restored_access",
-        "restored-access [--suspend|--resume]",
-        "list or suspend the links and shares that a\nrestore brought back",
+    "Selling": (
+        ("payment", "payments", "review claims; confirm, reject, refund or close a payment"),
+        ("sales", "sales", "show monthly revenue and renewals, or export receipts"),
+        ("price", "prices", "manage storage plans and prices"),
+        ("voucher", "vouchers", "add, list or revoke vouchers"),
+        ("places", "payment_numbers", "manage the payment numbers that customers pay to"),
+        ("transactions", "transactions", "list money received on your payment numbers"),
+        ("forwarder", "forwarder", "forward payment SMS messages from your phone"),
     ),
-    (
-        "migrate",
-        "migrate-database --to URL",
-        "copy SQLite to PostgreSQL and verify every\nrow; stop the gateway first",
+    "Maintenance": (
+        ("node", "nodes", "drain, remove, limit, trust or upgrade a node"),
+        ("repair", "nodes", "restore missing copies now"),
+        ("scrub", "nodes", "read all chunks to find damaged copies"),
+        ("check", "database", "compare the metadata with the nodes (read-only)"),
+        ("reclaim", "reclaim", "free up disk space from deleted files now"),
+        ("retry-previews", "previews", "retry failed previews"),
+        ("search-index", "search_index", "show or start indexing for content search"),
+        ("clock", "clock", "show the time, or confirm a clock jump"),
     ),
-    ("rollback", "rollback-database", "go back to this version after an upgrade;\nstop the gateway first"),
-    ("reverted", "mark-reverted", "protect sync apps' newer files after you\nrevert to a snapshot"),
-    ("reset", "reset-database", "erase a development database"),
-    ("keys", "key add NAME --role view|operate", "create another admin key"),
-    ("keys", "key list, key revoke NAME", "list or revoke admin keys"),
-    ("payments", "payment claims", "list transfers waiting for your review"),
-    ("payments", "payment confirm TRANSACTION", "confirm a transfer shown on your statement\nand add the storage"),
-    ("payments", "payment attach ID TRANSACTION", "apply any transaction to an order"),
-    ("payments", "payment refuse ID", "reject a claimed transfer"),
-    ("payments", "payment reconcile ID", "get a payment's status from Campay"),
-    ("payments", "payment reference ID REFERENCE", "set a payment's Campay reference"),
-    ("payments", "payment refund ID --reason TEXT", "mark a payment as refunded and remove the\nstorage it added"),
-    ("payments", "payment close ID --reason TEXT", "close a payment that won't complete"),
-)
+    "Backup and recovery": (
+        ("backups", "node_backups", "list, create or restore backups on the nodes"),
+        ("backup", "database", "back up the metadata to a file"),
+        ("restore", "database", "restore a backup file to an empty gateway"),
+        ("reconcile", "database", "show progress after a restore, or allow writes again"),
+        ("restored-access", "restored_access", "review the links and shares that a restore brought back"),
+        ("recover-files", "file_recovery", "bring back an abandoned timeline's files"),
+        ("mark-reverted", "reverted", "protect newer synced files after reverting to a snapshot"),
+        ("move", "server_move", "move this installation to another server"),
+    ),
+    "Database (stop the gateway first)": (
+        ("migrate-database", "migrate", "copy SQLite to PostgreSQL and verify every row"),
+        ("rollback-database", "rollback", "go back to this version after an upgrade"),
+        ("reset-database", "reset", "erase a development database"),
+    ),
+}
+_MODULES = {name: module for group in _GROUPS.values() for name, module, _ in group}
 # Subcommands that open the database directly, without a gateway. Their modules are in servers/database.
 DATABASE_SUBCOMMANDS = {
-    usage.split()[0]: f"cloudgrpc.servers.database.{module}"
-    for module, usage, _ in _USAGES
+    name: f"cloudgrpc.servers.database.{module}"
+    for name, module in _MODULES.items()
     if module in {"migrate", "rollback", "reverted", "reset"}
 }
 SUBCOMMANDS = {
-    name: f"cloudgrpc.admin.commands.{module}"
-    for module, usage, _ in _USAGES
-    if (name := usage.split()[0]) not in DATABASE_SUBCOMMANDS
+    name: f"cloudgrpc.admin.commands.{module}" for name, module in _MODULES.items() if name not in DATABASE_SUBCOMMANDS
 }
-USAGE_WIDTH = 33
 
 
-def _subcommand_help() -> str:
-    line_break = "\n  " + " " * USAGE_WIDTH
-    lines = ""
-    for _, usage, text in _USAGES:
-        head = usage.ljust(USAGE_WIDTH) if len(usage) < USAGE_WIDTH else usage + line_break
-        lines += "  " + head + text.replace("\n", line_break) + "\n"
-    return lines
+def _format_admin_help(parser: argparse.ArgumentParser, args: argparse.Namespace) -> str:
+    """Return the overview, or the description of every option if --help follows a view."""
+    if any(vars(args)[name] != parser.get_default(name) for name in (*VIEWS, "user")):
+        return parser.format_help()
+    views = {f"--{name}": summary for name, summary in VIEWS.items()}
+    views["--user EMAIL"] = "one account's details"
+    commands = {heading: {name: summary for name, _, summary in group} for heading, group in _GROUPS.items()}
+    groups = format_groups({"Views (the dashes are optional; add --json for scripts)": views, **commands})
+    return f"""{parser.format_usage()}
+Monitor and manage the cluster. Run without arguments for a live dashboard.
+
+{groups}
+
+Manage another server:           cloudgrpc admin --gateway HOST:PORT --tls
+Details of a command:            cloudgrpc admin COMMAND --help
+All options and view filters:    cloudgrpc admin --status --help
+"""
 
 
 def add_admin(roles: argparse._SubParsersAction[argparse.ArgumentParser], common: argparse.ArgumentParser) -> None:
@@ -109,16 +109,15 @@ def add_admin(roles: argparse._SubParsersAction[argparse.ArgumentParser], common
         "admin",
         parents=[common],
         help="monitor and manage the cluster",
-        description=f"""Monitor and manage the cluster. The admin key is read from ADMIN_KEY, [admin]
+        usage="%(prog)s [OPTION ...] [VIEW | COMMAND ...]",
+        add_help=False,
+        description="""Monitor and manage the cluster. The admin key is read from ADMIN_KEY, [admin]
 key or key_file, or secrets/admin.key in the data folder. If it isn't found,
 you'll be prompted for it.
 
-Run without arguments to open a live dashboard, or use an option under "views"
-to print that view instead. These options also work without the dashes.
-
-Add --help to a subcommand for details. Most subcommands that make changes ask
-for confirmation unless you pass --yes:
-{_subcommand_help()}""",
+Run without arguments to open a live dashboard, or choose a view such as
+--status to print it. Views also work without the dashes. Most commands that
+make changes ask for confirmation unless you pass --yes.""",
         epilog="""examples:
   cloudgrpc admin
   cloudgrpc admin --status --json
@@ -129,6 +128,7 @@ for confirmation unless you pass --yes:
 """,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
+    admin.add_argument("-h", "--help", action=OverviewHelp, render=partial(_format_admin_help, admin))
     admin.add_argument(
         "--gateway",
         metavar="HOST:PORT",
@@ -146,8 +146,8 @@ for confirmation unless you pass --yes:
             "payments with status S (pending, processing, completed, failed, cancelled or refunded)"
         ),
     )
-    views.add_argument("--users", action="store_true", help="all accounts")
-    views.add_argument("--nodes", action="store_true", help="all storage nodes")
+    views.add_argument("--users", action="store_true", help=VIEWS["users"])
+    views.add_argument("--nodes", action="store_true", help=VIEWS["nodes"])
     views.add_argument(
         "--user",
         metavar="WHO",
@@ -156,9 +156,9 @@ for confirmation unless you pass --yes:
             "account"
         ),
     )
-    views.add_argument("--payments", action="store_true", help="payments and totals, newest first")
-    views.add_argument("--events", action="store_true", help="past events, newest last")
-    views.add_argument("--monitor", action="store_true", help="live events, until you press Ctrl-C")
+    views.add_argument("--payments", action="store_true", help=VIEWS["payments"])
+    views.add_argument("--events", action="store_true", help=VIEWS["events"])
+    views.add_argument("--monitor", action="store_true", help=VIEWS["monitor"])
     filters = admin.add_argument_group("filters and output")
     filters.add_argument(
         "--search",
@@ -191,9 +191,7 @@ for confirmation unless you pass --yes:
         help="number of payments (default: 20) or events (default: 50) to show; 0 shows all",
     )
     filters.add_argument("--json", action="store_true", help="print as JSON; with --monitor, one object per line")
-    admin.add_argument(
-        "words", metavar="SUBCOMMAND …", nargs=argparse.REMAINDER, help="see above; add --help for details"
-    )
+    admin.add_argument("words", nargs=argparse.REMAINDER, help=argparse.SUPPRESS)
 
 
 def add_certs(roles: argparse._SubParsersAction[argparse.ArgumentParser], common: argparse.ArgumentParser) -> None:

@@ -19,7 +19,7 @@ OWN_DISKS = Path("/mnt")
 def add_setup(roles: argparse._SubParsersAction[argparse.ArgumentParser], _common: argparse.ArgumentParser) -> None:
     setup = roles.add_parser(
         "setup",
-        help=tr("set up a server or a storage node on this Debian or Ubuntu machine"),
+        help=tr("set up a server or a storage node on Debian or Ubuntu"),
         description=tr("""Set up CloudGrpc on this Debian or Ubuntu server, including the system user,
 settings, secrets, services and a trusted certificate. Run this command as root.
 Setup asks for anything you don't pass as a flag, tests each answer, and shows

@@ -6,12 +6,10 @@ Each command's module is imported on first use, so a command starts quickly no m
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING
-
-from msgspec import Struct
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from cloudgrpc.terminal.parser import Command
 
@@ -34,9 +32,37 @@ NAMES = {
     "gateway": ("gateways",),
     "own": ("help", "exit", "quit"),
 }
+PAY_HEADING = "Buy storage"
+# The headings in lists of commands, each with its keys in `NAMES`.
+HEADINGS = {
+    "Your account": ("session", "account", "keys"),
+    "Browse": ("look", "find", "overview"),
+    "Upload and download": ("transfer",),
+    "Change": ("change",),
+    "Restore": ("history",),
+    "Share": ("sharing", "links"),
+    PAY_HEADING: ("pay",),
+    "This computer": ("local", "gateway"),
+    "This shell": ("own",),
+}
+# What to suggest for words that belong after `pay`. Only exact matches count, or `rename` would suggest `pay renew`.
+PAY_SUGGESTIONS = {
+    **{action: f"pay {action}" for action in ("buy", "renew", "claim", "redeem", "gift", "cancel")},
+    **dict.fromkeys(("tiers", "tier", "plans", "prices"), "pay tiers"),
+}
 
 
-class CommandGroup(Struct, frozen=True):
+def suggest_command(typed: str, names: Iterable[str]) -> str:
+    """Return the command that an unknown word probably means: one of `names`, an action of `pay`, or ""."""
+    import difflib
+
+    if typed in PAY_SUGGESTIONS:
+        return PAY_SUGGESTIONS[typed]
+    matches = difflib.get_close_matches(typed, names, n=1)
+    return matches[0] if matches else ""
+
+
+class CommandGroup(NamedTuple):
     """Commands that are loaded together, from the same module."""
 
     # The group's heading in the list of commands.

@@ -31,10 +31,11 @@ from cloudgrpc.errors import (
     UsageWrong,
 )
 from cloudgrpc.network import rpc
-from cloudgrpc.shell.command_table import NAMES, CommandGroup, CommandTable
+from cloudgrpc.shell.command_table import HEADINGS, NAMES, PAY_HEADING, CommandGroup, CommandTable, suggest_command
 from cloudgrpc.shell.line_parser import LOCAL_PREFIX, split_line
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.completion_hints import COMMAND
+from cloudgrpc.terminal.overview import format_groups
 from cloudgrpc.terminal.parser import Command, CommandParser
 from cloudgrpc.terminal.sign_in import SignInFlow
 from cloudgrpc.terminal.terminal import StdinPrompts, can_ask
@@ -51,7 +52,6 @@ PROBE_TIMEOUT_S = 5.0
 
 # How long `help` waits for the gateway before falling back to listing every command.
 HELP_TIMEOUT_S = 2.0
-PAY_HEADING = "Buy storage"
 
 # The length above which the prompt shortens the current folder's path.
 MAX_PROMPT_PATH_LENGTH = 40
@@ -256,10 +256,8 @@ class Shell:
         command = self.commands.get(name)
         if command:
             return command
-        import difflib
-
-        suggestions = difflib.get_close_matches(name, self.commands, n=1)
-        raise CommandUnknown(command=name, guess=f"; did you mean {suggestions[0]}?" if suggestions else ".")
+        suggestion = suggest_command(name, self.commands)
+        raise CommandUnknown(command=name, guess=f"; did you mean {suggestion}?" if suggestion else ".")
 
     def _session(self) -> Session:
         """Return the current session. Raises: SessionEnded if no one is signed in."""
@@ -267,23 +265,24 @@ class Shell:
 
     def _command_groups(self) -> list[CommandGroup]:
         """Return the command groups and their `help` headings. Each group is imported lazily."""
-        return [
-            CommandGroup("Your account", NAMES["session"], self._session_commands),
-            CommandGroup("Your account", NAMES["account"], self._account_commands),
-            CommandGroup("Your account", NAMES["keys"], self._key_commands),
-            CommandGroup("Browse", NAMES["look"], self._look_commands),
-            CommandGroup("Browse", NAMES["find"], self._find_commands),
-            CommandGroup("Browse", NAMES["overview"], self._overview_commands),
-            CommandGroup("Upload and download", NAMES["transfer"], self._transfer_commands),
-            CommandGroup("Change", NAMES["change"], self._change_commands),
-            CommandGroup("Restore", NAMES["history"], self._history_commands),
-            CommandGroup("Share", NAMES["sharing"], self._sharing_commands),
-            CommandGroup("Share", NAMES["links"], self._link_commands),
-            CommandGroup(PAY_HEADING, NAMES["pay"], self._pay_commands),
-            CommandGroup("This computer", NAMES["local"], self._local_commands),
-            CommandGroup("This computer", NAMES["gateway"], self._gateway_commands),
-            CommandGroup("This shell", NAMES["own"], self._builtin_commands),
-        ]
+        loaders = {
+            "session": self._session_commands,
+            "account": self._account_commands,
+            "keys": self._key_commands,
+            "look": self._look_commands,
+            "find": self._find_commands,
+            "overview": self._overview_commands,
+            "transfer": self._transfer_commands,
+            "change": self._change_commands,
+            "history": self._history_commands,
+            "sharing": self._sharing_commands,
+            "links": self._link_commands,
+            "pay": self._pay_commands,
+            "local": self._local_commands,
+            "gateway": self._gateway_commands,
+            "own": self._builtin_commands,
+        }
+        return [CommandGroup(heading, NAMES[key], loaders[key]) for heading, keys in HEADINGS.items() for key in keys]
 
     def _session_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.sessions import SessionCommands
@@ -369,12 +368,8 @@ class Shell:
         groups = self.commands.groups()
         if self._should_hide_pay():
             del groups[PAY_HEADING]
-        name_width = max(len(command.name) for group in groups.values() for command in group)
-        for title, group in groups.items():
-            print(f"{title}:")
-            for command in group:
-                print(f"  {command.name:<{name_width}}  {command.summary}")
-            print()
+        summaries = {title: {command.name: command.summary for command in group} for title, group in groups.items()}
+        print(format_groups(summaries), end="\n\n")
         print("To run a local command, start the line with !, for example: !ls")
         print("For a command's details and examples, type: COMMAND --help")
 

@@ -109,6 +109,8 @@ def test_every_role_has_help(role: str, capsys: pytest.CaptureFixture[str]) -> N
         ["node", "node1", "9001"],
         ["node", "node1", "x", "2"],
         ["node", "node1", "9001", "x"],
+        ["node", "node1", "9001", "1", "500"],
+        ["node", "node1", "localhost", "9001", "2", "--host", "127.0.0.2"],
     ],
     ids=" ".join,
 )

@@ -1,18 +1,21 @@
-"""Test that the handwritten overviews in --help match the parsers."""
+"""Test that the handwritten overviews in --help fit a screen and match the parsers."""
 
 from __future__ import annotations
 
+import io
 import re
+from contextlib import redirect_stdout
 
 import pytest
 
 from cloudgrpc import cli
+from cloudgrpc.about.command_tree import CommandNode, build_tree
 from cloudgrpc.about.subcommands import iter_role_subcommands, iter_subcommands
 
 pytestmark = pytest.mark.quick
 
 
-@pytest.mark.parametrize("role", ["admin", "certs", "secrets", "pay"])
+@pytest.mark.parametrize("role", ["certs", "secrets", "pay"])
 def test_role_overview_lists_every_subcommand_and_action(role: str) -> None:
     (overview,) = [
         entry.parser.description or "" for entry in iter_subcommands(cli.build_parser()) if entry.name == role
@@ -23,3 +26,41 @@ def test_role_overview_lists_every_subcommand_and_action(role: str) -> None:
         actions = [] if "ACTION" in usages else [action.name for action in iter_subcommands(command.parser)]
         missing += [(command.name, word) for word in (command.name, *actions) if word not in usages]
     assert missing == []
+
+
+@pytest.fixture(scope="module")
+def commands() -> dict[str, CommandNode]:
+    args = cli.parse_arguments(["man"])
+    return {" ".join(command.path): command for command in build_tree(args.parser, args.further).walk()}
+
+
+def read_help(words: str) -> str:
+    with redirect_stdout(io.StringIO()) as output, pytest.raises(SystemExit, match="0"):
+        cli.parse_arguments([*words.split(), "--help"])
+    return output.getvalue()
+
+
+@pytest.mark.parametrize("role", ["", "admin", "shell", "pay"])
+def test_help_fits_a_screen_and_lists_every_command(
+    role: str, commands: dict[str, CommandNode], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    text = read_help(role)
+    assert len(text.splitlines()) <= 70
+    assert [line for line in text.splitlines() if len(line) > 80] == []
+    listed = re.findall(r"(?m)(?:  |, )([a-z-]+)(?=  |,|$)", text)
+    assert {command.name for command in commands[role].words} <= set(listed)
+
+
+@pytest.mark.parametrize(
+    ("role", "first"), [("", "gateway node shell admin pay demo-cluster "), ("admin", "--status --users --nodes ")]
+)
+def test_help_starts_with_everyday_commands(role: str, first: str) -> None:
+    assert " ".join(re.findall(r"(?m)^  (\S+)", read_help(role))).startswith(first)
+
+
+@pytest.mark.parametrize("view", ["--status", "payments", "--user a@example.org"])
+def test_admin_help_leads_to_every_option(view: str, commands: dict[str, CommandNode]) -> None:
+    assert "cloudgrpc admin --status --help" in read_help("admin")
+    options = {name for option in commands["admin"].options for name in option.names}
+    assert {"--attention", "--ca"} <= options <= set(re.findall(r"-[a-z-]+", read_help(f"admin {view}")))

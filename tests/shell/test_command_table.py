@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc import cli
 from cloudgrpc.client.session import Gateway, SessionStore
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.shell.shell import Shell
@@ -42,6 +43,17 @@ def test_command_table_lists_every_command_by_name(shell: Shell) -> None:
     for part in shell._command_groups():
         assert [command.name for command in part.load()] == list(part.names)
     assert [command.name for group in shell.commands.groups().values() for command in group] == list(shell.commands)
+
+
+@pytest.mark.parametrize(("typed", "meant"), [("tiers", "pay tiers"), ("buy", "pay buy"), ("trsh", "trash")])
+def test_unknown_command_suggests_what_was_meant(
+    shell: Shell, typed: str, meant: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    shell.run([typed])
+    assert f"did you mean {meant}?" in capsys.readouterr().err
+    with pytest.raises(SystemExit, match="2"):
+        cli.parse_arguments([typed])
+    assert f"did you mean: cloudgrpc {meant}" in capsys.readouterr().err
 
 
 def test_commands_are_loaded_lazily(shell: Shell) -> None:

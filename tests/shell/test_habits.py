@@ -16,8 +16,9 @@ from cloudgrpc.client.session import Gateway, SignIn
 from cloudgrpc.client.trusted_gateways import KnownGateways
 from cloudgrpc.errors import Exit
 from cloudgrpc.shell.shell import Shell
-from support.clients.admin_cli import admin, admin_json
+from support.clients.admin_cli import admin, admin_args, admin_json
 from support.clients.shell_user import ShellUser
+from support.processes import forked
 from support.program import HOST, PATIENCE_S, free_port
 
 if TYPE_CHECKING:
@@ -213,6 +214,34 @@ def test_disabled_account_is_reported_without_asking_for_new_code(alice: ShellUs
 def test_unwritable_output_gives_one_plain_error(alice: ShellUser, alice_api: GrpcUser, line: str, reason: str) -> None:
     alice_api.upload("a", bytes(100_000))
     assert sh(alice, line, Exit.FAILED).stderr.splitlines()[:-1] == [f"Couldn't write the output: {reason}."]
+
+
+def test_upload_json_reports_single_files_folders_and_failures(alice: ShellUser) -> None:
+    alice.write("a.txt", b"abc")
+    first = json.loads(alice.output("upload", "a.txt", "--json"))
+    (stored,) = json.loads(alice.output("ls", "--json"))
+    counts = {"files": 1, "bytes": 3, "folders": 0, "same": 0, "failures": []}
+    assert first == {"path": "/a.txt", "id": stored["id"], "version": 1, **counts}
+    assert json.loads(alice.output("upload", "a.txt", "--json")) == first | {"files": 0, "bytes": 0, "same": 1}
+
+    alice.write("trip/b.txt", b"abc")
+    alice.write("taken", b"abc")
+    alice.run_in_process("mkdir", "taken")
+    process = alice.start("upload", "-r", "trip", "a.txt", "taken", "--to", "/", "--json")
+    several = json.loads(process.communicate(timeout=PATIENCE_S)[0])
+    assert process.returncode != Exit.OK
+    assert "taken" in several["failures"].pop()
+    assert several == counts | {"path": "/", "id": None, "version": None, "folders": 1, "same": 1}
+
+
+def test_clients_work_beside_another_projects_settings(alice: ShellUser, idle_cluster: LocalCluster) -> None:
+    alice.write("config.toml", b'title = "Blog"\n[database]\nurl = "sqlite://"\n')
+    alice.write(".env", b"DB_PORT=\n")
+    alice.shell("ls")
+    for words in (["pay", "--gateway", idle_cluster.address, "history"], admin_args(idle_cluster, "--nodes")):
+        forked.run(words, cwd=alice.folder, env=alice.environment).check_returncode()
+    reset = forked.run(["admin", "reset-database"], cwd=alice.folder, env=alice.environment)
+    assert b"DB_PORT" in reset.stderr
 
 
 def test_json_output_is_escaped_in_ascii_locale(alice: ShellUser, alice_api: GrpcUser) -> None:

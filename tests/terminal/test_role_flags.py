@@ -46,3 +46,19 @@ def test_role_flags_do_not_clash_with_subcommand_options() -> None:
             if word.path[1:] and word.path not in args.further:
                 names = {name for option in word.options for name in option.names}
                 assert not names & (VALUED | ALONE), word.path
+
+
+@pytest.mark.parametrize(
+    ("words", "host"),
+    [
+        ("node4 localhost 9004 5", "localhost"),
+        ("node4 9004 5", "127.0.0.1"),
+        ("node4 9004 5 --host ::1", "::1"),
+        ("node4 --host ::1 9004 5", "::1"),
+        ("node4 9004 --host ::1 5", "::1"),
+        ("--host ::1 -- node4 9004 5", "::1"),
+    ],
+)
+def test_node_host_is_an_argument_or_a_flag(words: str, host: str) -> None:
+    args = cli.parse_arguments(["node", *words.split()])
+    assert (args.node_id, args.host, args.port, args.capacity_gb) == ("node4", host, 9004, 5)
