@@ -61,6 +61,11 @@ def test_scrub_repairs_damaged_swapped_and_missing_pieces_of_every_backup(make_c
     scrub(cluster, "node2")
     assert read_pieces(cluster, "node2") == intact
 
+    for path in pieces(cluster, "node2").values():
+        path.unlink()
+    scrub(cluster, "node2")
+    assert read_pieces(cluster, "node2") == intact
+
 
 def test_scrub_triggers_new_backup_if_no_good_copy_exists(make_cluster):
     cluster = make_cluster(nodes=1, **SETTINGS)

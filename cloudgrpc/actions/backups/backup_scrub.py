@@ -12,7 +12,15 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.backups.sealed_files import list_pieces, unseal
 from cloudgrpc.core.replication.scrub import BATCH
-from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, CloudError, DiskFailed, NodeUnavailable
+from cloudgrpc.errors import (
+    BackupUnreadable,
+    ChunkCorrupt,
+    ChunkMissing,
+    CloudError,
+    DiskFailed,
+    NodesTooFew,
+    NodeUnavailable,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -64,8 +72,7 @@ class BackupScrubber:
                 return batch
             await self._verify(piece, target, batch)
             batch.last_id = piece.chunk_id
-        if listed:
-            await self._add_missing(node, {piece.name for piece in listed})
+        await self._add_missing(node, {piece.name for piece in listed})
         return batch
 
     async def _list_pieces(self, target: ChunkStore) -> list[BackupPiece]:
@@ -112,14 +119,17 @@ class BackupScrubber:
         return chunk
 
     async def _add_missing(self, node: NodeState, names: set[str]) -> None:
-        """Copy missing pieces of under-replicated restore points to this node, if it has any part of them.
+        """Copy missing pieces of under-replicated restore points to this node.
 
-        A node quarantines a damaged piece whenever it reads one, so the piece may be gone before the scrub reaches it.
+        A node quarantines a damaged piece whenever it reads one, so a whole restore point may be gone before the scrub
+        reaches it. A node that's chosen for backups therefore gets them all. Any other node only completes those that
+        include one of its files, listed in `names`.
         """
         store = self._store
         copies = await store.copy_count()
-        all_paths = [path for point in (await store.find()).backups for path in point.restore_paths]
-        paths = [path for path in all_paths if any(file.name in names for file in path.files)]
+        paths = [path for point in (await store.find()).backups for path in point.restore_paths]
+        if paths and not await self._is_chosen_for_backups(node, holder_ids=paths[0].base.node_ids):
+            paths = [path for path in paths if any(file.name in names for file in path.files)]
         files = {path.base: store.bases for path in paths}
         files |= {segment: store.segments for path in paths for segment in path.segments}
         for file, kind in files.items():
@@ -128,3 +138,12 @@ class BackupScrubber:
                     await store.complete(kind, file, node)
                 except CloudError as error:
                     log.warning("couldn't repair backup %s on %s: %s", file.name, node.node_id, error)
+
+    async def _is_chosen_for_backups(self, node: NodeState, holder_ids: set[str]) -> bool:
+        """Return whether the next backup would go to this node, given the nodes that store the newest one."""
+        try:
+            ranked = await self._store.rank_nodes(holder_ids)
+        except NodesTooFew:
+            return False
+        copies = await self._store.copy_count()
+        return node.node_id in {chosen.node_id for chosen in ranked[:copies]}
