@@ -1,5 +1,5 @@
+import { deepStrictEqual } from "node:assert";
 import { call } from "./api.ts";
-import { assertEquals } from "./testing.ts";
 
 /** Return how many times a request is sent when its first response is lost. */
 async function countAttempts(calling: () => Promise<unknown>): Promise<number> {
@@ -12,6 +12,6 @@ async function countAttempts(calling: () => Promise<unknown>): Promise<number> {
 }
 
 Deno.test("API client retries a read after a lost response, but not a write", async () => {
-  assertEquals(await countAttempts(() => call("SharingService/OpenAlbum", {})), 2);
-  assertEquals(await countAttempts(() => call("UploadService/CheckBackup", {})), 1);
+  deepStrictEqual(await countAttempts(() => call("SharingService/OpenAlbum", {})), 2);
+  deepStrictEqual(await countAttempts(() => call("UploadService/CheckBackup", {})), 1);
 });

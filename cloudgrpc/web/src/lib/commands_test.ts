@@ -1,7 +1,7 @@
+import { deepStrictEqual } from "node:assert";
 import { translateCoded } from "./catalogue.ts";
 import { deployment } from "./commands.ts";
 import { language, translations } from "./language.ts";
-import { assertEquals } from "./testing.ts";
 
 // This module is built by scripts/page.py.
 const french = await import(`../../static/messages-fr-console.js`);
@@ -20,12 +20,12 @@ function frenchHint(installation: string, code: string, facts: object): string |
 
 Deno.test("a translated warning has the installation's remedy, with its facts quoted", () => {
   const command = (kind: string) => frenchHint(kind, "offline.disk", { folder: "/Anna's disk" })?.split(": ").pop();
-  assertEquals(command("container"), `SERVE $& --replace-disk '/Anna'"'"'s disk'`);
-  assertEquals(command("systemd"), "SETUP");
-  assertEquals(command("unknown"), undefined);
+  deepStrictEqual(command("container"), `SERVE $& --replace-disk '/Anna'"'"'s disk'`);
+  deepStrictEqual(command("systemd"), "SETUP");
+  deepStrictEqual(command("unknown"), undefined);
 });
 
 Deno.test("an optional command needs its fact", () => {
-  assertEquals(frenchHint("serve", "offline", { lost_id: "" })?.includes("ADMIN"), false);
-  assertEquals(frenchHint("serve", "offline", { lost_id: "a" })?.endsWith("ADMIN node remove --lost a"), true);
+  deepStrictEqual(frenchHint("serve", "offline", { lost_id: "" })?.includes("ADMIN"), false);
+  deepStrictEqual(frenchHint("serve", "offline", { lost_id: "a" })?.endsWith("ADMIN node remove --lost a"), true);
 });

@@ -1,7 +1,7 @@
+import { deepStrictEqual } from "node:assert";
 import { ApiError } from "./api.ts";
 import { describeError, errorText } from "./errors.ts";
 import { language, translations } from "./language.ts";
-import { assertEquals } from "./testing.ts";
 
 // These modules are built by scripts/page.py.
 const english = await import(`../../static/messages-en-errors.js`);
@@ -20,29 +20,32 @@ function say(tag: string, code: string, facts: object, describe: (error: ApiErro
 
 Deno.test("customers get advice in English too, while admins get the details", () => {
   const facts = { candidates: 1, quorum: 2 };
-  assertEquals(/disks are full.*Ask the admin/.test(say("en", "pool_full", facts)), true);
-  assertEquals(say("en", "pool_full", facts, (error) => describeError(error, "words")), "Technical");
+  deepStrictEqual(/disks are full.*Ask the admin/.test(say("en", "pool_full", facts)), true);
+  deepStrictEqual(say("en", "pool_full", facts, (error) => describeError(error, "words")), "Technical");
 });
 
 Deno.test("every language has a customer wording for the same errors", () => {
-  assertEquals(Object.keys(english.default).filter((key) => key.startsWith("customer:")), Object.keys(french.default));
+  deepStrictEqual(
+    Object.keys(english.default).filter((key) => key.startsWith("customer:")),
+    Object.keys(french.default),
+  );
 });
 
 Deno.test("an unknown error, or one without its facts, falls back to the server's message", () => {
-  assertEquals([say("en", "from_a_newer_release", {}), say("fr", "name_taken", {})], ["Technical", "Technical"]);
+  deepStrictEqual([say("en", "from_a_newer_release", {}), say("fr", "name_taken", {})], ["Technical", "Technical"]);
 });
 
 Deno.test("field errors are whole sentences, chosen by code regardless of the English message", () => {
   const said = (tag: string, code: string, facts = "{}") =>
     say(tag, "invalid_field", { field: "x", reason: "own bytes /", reason_coded: { code, facts } });
-  assertEquals(said("fr", "not_email"), french.default["customer:fault:not_email"].replaceAll("\u00a0", " "));
-  assertEquals(said("en", "not_in_range", '{"minimum": 1, "maximum": 9}'), "Enter a number between 1 and 9.");
-  assertEquals(/own bytes|Technical/.test(said("fr", "unknown")), false);
+  deepStrictEqual(said("fr", "not_email"), french.default["customer:fault:not_email"].replaceAll("\u00a0", " "));
+  deepStrictEqual(said("en", "not_in_range", '{"minimum": 1, "maximum": 9}'), "Enter a number between 1 and 9.");
+  deepStrictEqual(/own bytes|Technical/.test(said("fr", "unknown")), false);
 });
 
 Deno.test("error messages localise sizes to French, but not a file name that looks like a size", () => {
   const coded = { code: "size", facts: '{"size_bytes": 1572864}' };
   const sizes = ["needed", "left", "quota"].flatMap((name) => [[name, "1.5 MB"], [`${name}_coded`, coded]]);
   const text = say("fr", "quota_exceeded", { name: "1.5 GB", ...Object.fromEntries(sizes) });
-  assertEquals(text.match(/1.5 \w+/g), ["1,5 Mo", "1.5 GB", "1,5 Mo", "1,5 Mo"]);
+  deepStrictEqual(text.match(/1.5 \w+/g), ["1,5 Mo", "1.5 GB", "1,5 Mo", "1,5 Mo"]);
 });

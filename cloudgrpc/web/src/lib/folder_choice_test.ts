@@ -1,5 +1,5 @@
+import { deepStrictEqual } from "node:assert";
 import { canChooseFolder } from "./folder_choice.ts";
-import { assertEquals } from "./testing.ts";
 
 Deno.test("folder picker is offered only in browsers that support it", () => {
   const agents: [agent: string, touchPoints: number, can: boolean][] = [
@@ -14,6 +14,6 @@ Deno.test("folder picker is offered only in browsers that support it", () => {
     ["(Windows NT 10.0; Win64; x64) Chrome/109.0.0.0 Safari/537.36", 10, true],
   ];
   for (const [agent, touchPoints, can] of agents) {
-    assertEquals([agent, canChooseFolder(agent, touchPoints)], [agent, can]);
+    deepStrictEqual([agent, canChooseFolder(agent, touchPoints)], [agent, can]);
   }
 });

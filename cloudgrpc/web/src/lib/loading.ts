@@ -43,7 +43,7 @@ function onReturn(listener: () => void): () => void {
   let timer = 0;
   const schedule = () => {
     clearTimeout(timer);
-    timer = setTimeout(() => document.hidden || listener(), RETURN_DELAY_MS);
+    timer = self.setTimeout(() => document.hidden || listener(), RETURN_DELAY_MS);
   };
   let wasOnline = isOnline.peek();
   const unsubscribe = isOnline.subscribe((online) => {

@@ -1,14 +1,14 @@
+import { deepStrictEqual } from "node:assert";
 import { fileExtension, tailStart } from "./name_parts.ts";
-import { assertEquals } from "./testing.ts";
 
 Deno.test("file extension must be short, and can't be a number or the whole name", () => {
   const names = ["a.PDF", "a.tar.gz", "a.7z", "Chapter 1.2", ".profile", "Mr. Ndi", "a"];
-  assertEquals(names.map(fileExtension), [".PDF", ".gz", ".7z", "", "", "", ""]);
+  deepStrictEqual(names.map(fileExtension), [".PDF", ".gz", ".7z", "", "", "", ""]);
 });
 
 Deno.test("name truncation keeps the distinguishing end of camera file names", () => {
   const names = ["IMG_20260314_101502.jpg", "IMG-20260314-WA0007.jpg", "1773483302123456.jpg", "Notes.md"];
-  assertEquals(names.map((name) => name.slice(tailStart(name, false))), [
+  deepStrictEqual(names.map((name) => name.slice(tailStart(name, false))), [
     "101502.jpg",
     "WA0007.jpg",
     "3456.jpg",

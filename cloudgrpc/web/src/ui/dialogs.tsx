@@ -74,7 +74,7 @@ function stopToastTimer(): void {
 
 function startToastTimer(): void {
   stopToastTimer();
-  toastTimer = setTimeout(() => currentToast.value = undefined, TOAST_MS);
+  toastTimer = self.setTimeout(() => currentToast.value = undefined, TOAST_MS);
 }
 
 export function Dialogs(): JSX.Element {

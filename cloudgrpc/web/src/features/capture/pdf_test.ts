@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import { createPdf } from "./pdf.ts";
 
 Deno.test("PDF cross-reference table has the byte offset of every object", async () => {
@@ -9,6 +9,6 @@ Deno.test("PDF cross-reference table has the byte offset of every object", async
   const starts = [...table.matchAll(/(\d{10}) 00000 n/g)].map(([, offset]) =>
     text.slice(Number(offset)).split("\n")[0]
   );
-  assertEquals(table.split("\n")[0], "xref");
-  assertEquals(starts, [1, 2, 3, 4, 5, 6, 7, 8].map((number) => `${number} 0 obj`));
+  deepStrictEqual(table.split("\n")[0], "xref");
+  deepStrictEqual(starts, [1, 2, 3, 4, 5, 6, 7, 8].map((number) => `${number} 0 obj`));
 });

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import { getCopiesToDelete, getCopyToKeep, getExtraCopies } from "./duplicates.ts";
 
 const GROUP = [{ id: "a", isInUse: true }, { id: "b", isInUse: true }, { id: "c", isInUse: false }];
@@ -12,10 +12,10 @@ Deno.test("duplicate removal always keeps one copy, even if all are selected", (
     const picked = new Set(letters);
     return `${joinIds(getCopiesToDelete(GROUP, picked))} for ${getCopyToKeep(GROUP, picked).id}`;
   });
-  assertEquals(outcomes, [" for a", "a for b", "ab for c", "bc for a", "bc for a"]);
+  deepStrictEqual(outcomes, [" for a", "a for b", "ab for c", "bc for a", "bc for a"]);
 });
 
 Deno.test("extra duplicates exclude the first copy and any copy in use", () => {
-  assertEquals(joinIds(getExtraCopies(GROUP)), "c");
-  assertEquals(joinIds(getExtraCopies([GROUP[2], GROUP[0]])), "");
+  deepStrictEqual(joinIds(getExtraCopies(GROUP)), "c");
+  deepStrictEqual(joinIds(getExtraCopies([GROUP[2], GROUP[0]])), "");
 });

@@ -1,5 +1,5 @@
+import { deepStrictEqual } from "node:assert";
 import type { GetStorageTiersResponse as Offer, StorageTier } from "../../lib/rpc_types.ts";
-import { assertEquals } from "../../lib/testing.ts";
 import {
   chargedXaf,
   type Choice,
@@ -27,19 +27,19 @@ const describeChoice = (choice?: Choice) => `${choice?.quantity} ${choice?.tier.
 const dayToIso = (days: number) => new Date(days * DAY_MS).toISOString();
 
 Deno.test("suggested plan is the cheapest that is large enough, using multiples if needed", () => {
-  assertEquals([0, .9, 2.9, 6.35].map((gb) => describeChoice(suggestChoice(gb * GB, { tiers: PERMANENT_TIERS }))), [
+  deepStrictEqual([0, .9, 2.9, 6.35].map((gb) => describeChoice(suggestChoice(gb * GB, { tiers: PERMANENT_TIERS }))), [
     "1 basic",
     "1 standard",
     "3 standard",
     "4 premium",
   ]);
   const largest = suggestChoice(900 * GB, { tiers: PERMANENT_TIERS });
-  assertEquals([describeChoice(largest), isEnough(largest, 900 * GB, {})], ["100 premium", false]);
+  deepStrictEqual([describeChoice(largest), isEnough(largest, 900 * GB, {})], ["100 premium", false]);
 });
 
 Deno.test("suggested time-limited tier must also cover the current plan's storage", () => {
   const offer: Offer = { tiers: TIMED_TIERS, plan: { storageBytes: String(10 * GB), tierId: "year", quantity: 1 } };
-  assertEquals([0, 1, 11, 41].map((gb) => describeChoice(suggestChoice(gb * GB, offer))), [
+  deepStrictEqual([0, 1, 11, 41].map((gb) => describeChoice(suggestChoice(gb * GB, offer))), [
     "1 year",
     "2 month",
     "1 large",
@@ -51,7 +51,7 @@ Deno.test("discontinued tier is replaced by one with enough storage and the near
   const after = (gb: number, days: number, tiers: StorageTier[]) =>
     describeChoice(findReplacement({ storageBytes: String(gb * GB), days }, { tiers }));
   const all = [...PERMANENT_TIERS, ...TIMED_TIERS];
-  assertEquals([after(40, 31, all), after(5, 360, all), after(4, 30, PERMANENT_TIERS)], [
+  deepStrictEqual([after(40, 31, all), after(5, 360, all), after(4, 30, PERMANENT_TIERS)], [
     "1 large",
     "1 year",
     "2 premium",
@@ -65,11 +65,11 @@ Deno.test("plan forecast extends the plan, starts after a larger one, or credits
     const { begins, until, creditedDays } = forecastPeriod(choice, { sources }, payments, 6 * DAY_MS);
     return [begins, Math.round(until.getTime() / DAY_MS), creditedDays];
   });
-  assertEquals(told, [["at the end", 60, 0], ["after a larger one", 60, 0], ["now", 56, 20]]);
+  deepStrictEqual(told, [["at the end", 60, 0], ["after a larger one", 60, 0], ["now", 56, 20]]);
 });
 
 Deno.test("total price is the tier price times the quantity, capped at the demo amount", () => {
-  assertEquals(chargedXaf(makeChoice(MONTH, 3), { tiers: TIMED_TIERS }), 1500);
-  assertEquals(chargedXaf(makeChoice(MONTH, 3), { tiers: [{ ...MONTH, amountXaf: 10 }] }), 10);
-  assertEquals(TIMED_TIERS.map((each) => savedPercent(makeChoice(each), { tiers: TIMED_TIERS })), [0, 17, 0]);
+  deepStrictEqual(chargedXaf(makeChoice(MONTH, 3), { tiers: TIMED_TIERS }), 1500);
+  deepStrictEqual(chargedXaf(makeChoice(MONTH, 3), { tiers: [{ ...MONTH, amountXaf: 10 }] }), 10);
+  deepStrictEqual(TIMED_TIERS.map((each) => savedPercent(makeChoice(each), { tiers: TIMED_TIERS })), [0, 17, 0]);
 });

@@ -68,7 +68,7 @@ export function useScrolling(body: RefObject<HTMLElement | null>, months: Month[
       savedAnchor = place.current = now() > 0 ? anchorAt(layout, now()) : undefined;
       measure();
       clearTimeout(timer.current);
-      timer.current = setTimeout(write, URL_DEBOUNCE_MS);
+      timer.current = self.setTimeout(write, URL_DEBOUNCE_MS);
     };
     const write = () => {
       const { month, skip } = place.current ?? { skip: 0 };

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import { parseSearch } from "./search_terms.ts";
 
 const VOCABULARY = {
@@ -18,20 +18,20 @@ function describeParsed(typed: string): string {
 Deno.test("date search parses a day in each language and in numeric formats", () => {
   const named = ["14 June 2025", "June 14th, 2025", "14 JUIN 2025", "14 de junho de 2025", "14 czerwca 2025"];
   for (const typed of [...named, "2025年6月14日", "14/06/2025", "6/14/2025", "2025-06-14"]) {
-    assertEquals(describeParsed(typed), "2025-6-14");
+    deepStrictEqual(describeParsed(typed), "2025-6-14");
   }
-  assertEquals(["5.6.2025", "2025-06-05", "1er aout"].map(describeParsed), ["2025-6-5", "2025-6-5", "0-8-1"]);
+  deepStrictEqual(["5.6.2025", "2025-06-05", "1er aout"].map(describeParsed), ["2025-6-5", "2025-6-5", "0-8-1"]);
 });
 
 Deno.test("date search parses abbreviated and numeric months", () => {
   for (const typed of ["mars 2024", "March 2024", "2024 mar", "03/2024", "2024-3"]) {
-    assertEquals(describeParsed(typed), "2024-3-0");
+    deepStrictEqual(describeParsed(typed), "2024-3-0");
   }
-  assertEquals(["Août", "févr. 1999", "2024"].map(describeParsed), ["0-8-0", "1999-2-0", "2024-0-0"]);
+  deepStrictEqual(["Août", "févr. 1999", "2024"].map(describeParsed), ["0-8-0", "1999-2-0", "2024-0-0"]);
 });
 
 Deno.test("search treats words that aren't dates or media types as keywords", () => {
-  assertEquals(["3", "marseille", "13/2024", "videos d'Ada du 14 juin", "captures d'ecran"].map(describeParsed), [
+  deepStrictEqual(["3", "marseille", "13/2024", "videos d'Ada du 14 juin", "captures d'ecran"].map(describeParsed), [
     "0-0-0 3",
     "0-0-0 marseille",
     "2024-0-0 13",
@@ -41,5 +41,5 @@ Deno.test("search treats words that aren't dates or media types as keywords", ()
 });
 
 Deno.test("search treats a name that also matches a month as both a keyword and a month", () => {
-  assertEquals(parseSearch("Marc", VOCABULARY).map(({ search }) => search!.month ?? search!.words), [3, "Marc"]);
+  deepStrictEqual(parseSearch("Marc", VOCABULARY).map(({ search }) => search!.month ?? search!.words), [3, "Marc"]);
 });

@@ -1,5 +1,5 @@
+import { deepStrictEqual } from "node:assert";
 import { ApiError } from "../../lib/api.ts";
-import { assertEquals } from "../../lib/testing.ts";
 import type { Drive, ExistingItem } from "../files/index.ts";
 import { Folders } from "./folders.ts";
 
@@ -37,28 +37,28 @@ Deno.test("conflict check lists only existing folders, once each, and reports on
   const drive = fakeDrive("a/", "a/x.txt", "a/b/", "y.txt");
   const folders = new Folders("", drive);
   const taken = await folders.survey(["a/x.txt", "a/new.txt", "a/b/z.txt", "c/d/e.txt", "y.txt"], ["empty", "a/b"]);
-  assertEquals([...taken.keys()].sort(), ["a/x.txt", "y.txt"]);
-  assertEquals(taken.get("y.txt"), { id: "y.txt", isFolder: false, version: 3 });
-  assertEquals(drive.calls, ["find /", "find a/", "find a/b/"]);
-  assertEquals(await folders.idOf("a/b"), "a/b/");
-  assertEquals(drive.calls.length, 3);
+  deepStrictEqual([...taken.keys()].sort(), ["a/x.txt", "y.txt"]);
+  deepStrictEqual(taken.get("y.txt"), { id: "y.txt", isFolder: false, version: 3 });
+  deepStrictEqual(drive.calls, ["find /", "find a/", "find a/b/"]);
+  deepStrictEqual(await folders.idOf("a/b"), "a/b/");
+  deepStrictEqual(drive.calls.length, 3);
 });
 
 Deno.test("folder creation creates each folder once, parents first", async () => {
   const drive = fakeDrive();
   const folders = new Folders("", drive);
   await Promise.all([folders.idOf("a/b"), folders.idOf("a/b"), folders.idOf("a/c"), folders.idOf("a")]);
-  assertEquals(drive.calls, ["create a", "create a/b", "create a/c"]);
+  deepStrictEqual(drive.calls, ["create a", "create a/b", "create a/c"]);
 });
 
 Deno.test("folder creation reuses a folder that someone else has just created", async () => {
   const folders = new Folders("", fakeDrive("a/"));
-  assertEquals(await folders.idOf("a/b"), "a/b/");
+  deepStrictEqual(await folders.idOf("a/b"), "a/b/");
 });
 
 Deno.test("folder creation adds a number if a file has the same name", async () => {
   const folders = new Folders("", fakeDrive("a"));
-  assertEquals(await folders.idOf("a"), "a (2)/");
+  deepStrictEqual(await folders.idOf("a"), "a (2)/");
 });
 
 Deno.test("folder creation recreates a deleted folder once its cache entry is cleared", async () => {
@@ -67,11 +67,11 @@ Deno.test("folder creation recreates a deleted folder once its cache entry is cl
   await folders.survey(["a/b/x.txt"]);
   drive.paths.clear();
   folders.forget("a/b");
-  assertEquals(await folders.idOf("a/b"), "a/b/");
-  assertEquals([...drive.paths], ["a/", "a/b/"]);
+  deepStrictEqual(await folders.idOf("a/b"), "a/b/");
+  deepStrictEqual([...drive.paths], ["a/", "a/b/"]);
 });
 
 Deno.test("file name conflicts are resolved with the next available numbers", async () => {
   const folders = new Folders("", fakeDrive("a.txt", "a (2).txt", "b", "b (2)/"));
-  assertEquals(await folders.freeNames("", ["a.txt", "b", "a.txt"]), ["a (3).txt", "b (3)", "a (4).txt"]);
+  deepStrictEqual(await folders.freeNames("", ["a.txt", "b", "a.txt"]), ["a (3).txt", "b (3)", "a (4).txt"]);
 });

@@ -34,7 +34,7 @@ export function removeFromList(those: Iterable<Upload>): void {
 }
 
 export function notifyChanged(): void {
-  timer ||= setTimeout(() => {
+  timer ||= self.setTimeout(() => {
     timer = 0;
     changeCount.value++;
   }, RENDER_THROTTLE_MS);

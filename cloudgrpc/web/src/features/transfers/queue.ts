@@ -224,7 +224,7 @@ let refreshTimer = 0;
 
 function refreshIfShown({ target }: Batch): void {
   if (refreshTimer || listing.peek().id !== target.folderId) return;
-  refreshTimer = setTimeout(async () => {
+  refreshTimer = self.setTimeout(async () => {
     await refresh();
     refreshTimer = 0;
   }, REFRESH_MS + listing.peek().entries.length * MS_PER_ENTRY);

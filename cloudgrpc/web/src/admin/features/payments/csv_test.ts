@@ -1,8 +1,8 @@
-import { assertEquals } from "../../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import { escapeCell, toCsv } from "./csv.ts";
 
 Deno.test("CSV export escapes user input so spreadsheets treat it as text", () => {
-  assertEquals(["=1+1", "+a@b.cm", " @x", "a;-1", 'say "no"\n', "a-b@c.cm"].map(escapeCell), [
+  deepStrictEqual(["=1+1", "+a@b.cm", " @x", "a;-1", 'say "no"\n', "a-b@c.cm"].map(escapeCell), [
     "'=1+1",
     "'+a@b.cm",
     `"' @x"`,
@@ -14,6 +14,6 @@ Deno.test("CSV export escapes user input so spreadsheets treat it as text", () =
 
 Deno.test("CSV export uses a decimal comma for fees in French spreadsheets", () => {
   const rows = [{ amount: 1010, fee: 20.2 }];
-  assertEquals(toCsv(rows, ["amount", "fee"], ","), "\ufeffamount,fee\r\n1010,20.2\r\n");
-  assertEquals(toCsv(rows, ["amount", "fee"], ";"), "\ufeffamount;fee\r\n1010;20,2\r\n");
+  deepStrictEqual(toCsv(rows, ["amount", "fee"], ","), "\ufeffamount,fee\r\n1010,20.2\r\n");
+  deepStrictEqual(toCsv(rows, ["amount", "fee"], ";"), "\ufeffamount;fee\r\n1010;20,2\r\n");
 });

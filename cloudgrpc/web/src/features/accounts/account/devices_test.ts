@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import { deviceName } from "./devices.ts";
 
 Deno.test("device name shows browser and OS, even with a user agent cut to 100 characters", () => {
@@ -10,5 +10,5 @@ Deno.test("device name shows browser and OS, even with a user agent cut to 100 c
       "Safari, iPhone",
     "grpc-python-asyncio/1.85.1 grpc-c/53.0.0 (linux; chttp2)": "Shell",
   };
-  assertEquals(Object.keys(agents).map(deviceName), Object.values(agents));
+  deepStrictEqual(Object.keys(agents).map(deviceName), Object.values(agents));
 });

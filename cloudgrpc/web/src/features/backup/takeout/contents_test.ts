@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import type { Item } from "../staged_files.ts";
 import { readContents } from "./contents.ts";
 
@@ -26,9 +26,9 @@ Deno.test("album title comes from its metadata, and album photos are listed afte
     "Sans titre/metadata.json": '{"title": ""}',
     "Sans titre/c.jpg": "c",
   });
-  assertEquals(albums.map(({ title }) => title), ["L'été", "Old"]);
-  assertEquals(paths(photos), ["Photos de 2019/a.jpg", "Sans titre/c.jpg", "L_été/a.jpg", "Old/b.jpg"]);
-  assertEquals(others, []);
+  deepStrictEqual(albums.map(({ title }) => title), ["L'été", "Old"]);
+  deepStrictEqual(paths(photos), ["Photos de 2019/a.jpg", "Sans titre/c.jpg", "L_été/a.jpg", "Old/b.jpg"]);
+  deepStrictEqual(others, []);
 });
 
 Deno.test("trashed photo includes its edits and motion video, but not files with own sidecars", async () => {
@@ -41,8 +41,8 @@ Deno.test("trashed photo includes its edits and motion video, but not files with
     "2019/a.mov.json": SIDECAR,
     "2019/a(1).jpg": "",
   });
-  assertEquals(paths(trashed), ["2019/a-effects.jpg", "2019/a.jpg", "2019/a.mp4"]);
-  assertEquals([paths(photos), others], [["2019/a(1).jpg", "2019/a.mov"], []]);
+  deepStrictEqual(paths(trashed), ["2019/a-effects.jpg", "2019/a.jpg", "2019/a.mp4"]);
+  deepStrictEqual([paths(photos), others], [["2019/a(1).jpg", "2019/a.mov"], []]);
 });
 
 Deno.test("trashed flag in a sidecar doesn't apply to another photo with the same long prefix", async () => {
@@ -56,8 +56,8 @@ Deno.test("trashed flag in a sidecar doesn't apply to another photo with the sam
     "2023/l_été-edited(1).jpg": "",
     "2023/l_été.jpg(1).json": trashedAs("l'été.jpg"),
   });
-  assertEquals(paths(trashed), [`2023/${start}p.a.jpg`, "2023/l_été-edited(1).jpg"]);
-  assertEquals(paths(photos), [`2023/${start}p.b.jpg`]);
+  deepStrictEqual(paths(trashed), [`2023/${start}p.a.jpg`, "2023/l_été-edited(1).jpg"]);
+  deepStrictEqual(paths(photos), [`2023/${start}p.b.jpg`]);
 });
 
 Deno.test("unreadable sidecar file is reported, and its photo is still imported", async () => {
@@ -69,8 +69,12 @@ Deno.test("unreadable sidecar file is reported, and its photo is still imported"
     "x/elsewhere.jpg.json": SIDECAR,
     "x/metadata.json": "",
   });
-  assertEquals(paths(unreadable), ["x/a.jpg.json", "x/b.json", "x/metadata.json"]);
-  assertEquals([paths(photos), paths(others), sideFiles.size], [["x/a.jpg", "x/b.jpg"], ["x/elsewhere.jpg.json"], 0]);
+  deepStrictEqual(paths(unreadable), ["x/a.jpg.json", "x/b.json", "x/metadata.json"]);
+  deepStrictEqual([paths(photos), paths(others), sideFiles.size], [
+    ["x/a.jpg", "x/b.jpg"],
+    ["x/elsewhere.jpg.json"],
+    0,
+  ]);
 });
 
 Deno.test("album metadata file is recognised by its fields, regardless of its name", async () => {
@@ -81,8 +85,8 @@ Deno.test("album metadata file is recognised by its fields, regardless of its na
     "Keep/b.jpg": "",
     "Keep/note.json": '{"title": "Shopping", "textContent": "rice"}',
   });
-  assertEquals(albums.map(({ title }) => title), ["旅行"]);
-  assertEquals(paths(others), ["Keep/note.json", "旅行/elsewhere.jpg.json"]);
+  deepStrictEqual(albums.map(({ title }) => title), ["旅行"]);
+  deepStrictEqual(paths(others), ["Keep/note.json", "旅行/elsewhere.jpg.json"]);
 });
 
 Deno.test("locked flag in a large sidecar covers edited copies, not photos with their own", async () => {
@@ -93,7 +97,7 @@ Deno.test("locked flag in a large sidecar covers edited copies, not photos with 
     "x/a-beach.jpg.json": SIDECAR,
     "x/a.jpg.json": JSON.stringify({ ...JSON.parse(SIDECAR), inLockedFolder: true, description: "x".repeat(100_000) }),
   });
-  assertEquals(paths([...locked]), ["x/a-bewerkt.jpg", "x/a.jpg"]);
+  deepStrictEqual(paths([...locked]), ["x/a-bewerkt.jpg", "x/a.jpg"]);
 });
 
 Deno.test("truncated sidecar name matching several photos applies only to the one in its title", async () => {
@@ -101,6 +105,6 @@ Deno.test("truncated sidecar name matching several photos applies only to the on
   const photos = { [`x/${start}p1.jpg`]: "", [`x/${start}p2.jpg`]: "" };
   for (const [title, expected] of [[undefined, []], [`${start}p2.jpg`, [`x/${start}p2.jpg`]]]) {
     const { facts } = await read({ ...photos, [`x/${start}.json`]: JSON.stringify({ ...JSON.parse(SIDECAR), title }) });
-    assertEquals(paths([...facts.keys()]), expected);
+    deepStrictEqual(paths([...facts.keys()]), expected);
   }
 });

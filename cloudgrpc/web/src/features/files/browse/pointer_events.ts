@@ -68,7 +68,7 @@ export const pointerHandlers = {
     clearTimeout(longPressTimer);
     if (!entry || event.button) return;
     if (isTouch) {
-      longPressTimer = setTimeout(() => {
+      longPressTimer = self.setTimeout(() => {
         ignoreNextClick = true;
         selection.value = toggleSelection(selection.value, entry.id);
         startDragSelect(event, entry);

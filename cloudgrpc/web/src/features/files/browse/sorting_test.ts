@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import type { Entry } from "../entries.ts";
 import { BY_NAME, createComparator, mergeSorted, nextSortOrder, sortEntries, sortIncrementally } from "./sorting.ts";
 
@@ -12,21 +12,21 @@ const names = (entries: Entry[]) => entries.map(({ name }) => name);
 Deno.test("sorting by name uses natural order, with folders first", () => {
   const entries = ["photo 10", "Zoé", "été", "photo 2", "Eté 2"].map((name) => makeEntry(name));
   const all = [...entries, makeEntry("zz", { isFolder: true })].sort(compare);
-  assertEquals(names(all), ["zz", "été", "Eté 2", "photo 2", "photo 10", "Zoé"]);
+  deepStrictEqual(names(all), ["zz", "été", "Eté 2", "photo 2", "photo 10", "Zoé"]);
 });
 
 Deno.test("re-sorting a refreshed listing keeps its order and positions new and renamed files", () => {
   const known = ["a", "b", "c", "d"].map((name) => makeEntry(name));
   const fresh = [makeEntry("d"), makeEntry("bb"), makeEntry("a"), { ...makeEntry("zz"), id: "c" }];
-  assertEquals(names(sortIncrementally(known, fresh, compare)), ["a", "bb", "d", "zz"]);
+  deepStrictEqual(names(sortIncrementally(known, fresh, compare)), ["a", "bb", "d", "zz"]);
 });
 
 Deno.test("incremental sorting gives the same result as a full sort", () => {
   const random = (n: number) => `${(n * 7919) % 1009} ${n % 3 ? "é" : "E"}`;
   const all = [...Array(500).keys()].map((n) => makeEntry(random(n), { isFolder: n % 7 === 0 }));
   const first = all.slice(0, 200).sort(compare);
-  assertEquals(names(sortIncrementally(first, all, compare)), names(all.toSorted(compare)));
-  assertEquals(names(mergeSorted(first, all.slice(200).sort(compare), compare)), names(all.toSorted(compare)));
+  deepStrictEqual(names(sortIncrementally(first, all, compare)), names(all.toSorted(compare)));
+  deepStrictEqual(names(mergeSorted(first, all.slice(200).sort(compare), compare)), names(all.toSorted(compare)));
 });
 
 Deno.test("sorting by size keeps folders first and breaks ties by name", () => {
@@ -36,15 +36,15 @@ Deno.test("sorting by size keeps folders first and breaks ties by name", () => {
     makeEntry("b", { size: 5 }),
     makeEntry("c", { size: 1 }),
   ];
-  assertEquals(names(sortEntries(all, { column: "size", isDown: true })), ["y", "b", "a", "c"]);
-  assertEquals(names(sortEntries(all, { column: "name", isDown: true })), ["y", "c", "b", "a"]);
+  deepStrictEqual(names(sortEntries(all, { column: "size", isDown: true })), ["y", "b", "a", "c"]);
+  deepStrictEqual(names(sortEntries(all, { column: "name", isDown: true })), ["y", "c", "b", "a"]);
 });
 
 Deno.test("column header click sorts newest or largest first, and a second click reverses it", () => {
   const newest = nextSortOrder(BY_NAME, "changed");
-  assertEquals([newest, nextSortOrder(newest, "changed")], [{ column: "changed", isDown: true }, {
+  deepStrictEqual([newest, nextSortOrder(newest, "changed")], [{ column: "changed", isDown: true }, {
     column: "changed",
     isDown: false,
   }]);
-  assertEquals(nextSortOrder(newest, "name"), BY_NAME);
+  deepStrictEqual(nextSortOrder(newest, "name"), BY_NAME);
 });

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import { type Entry, OWN_ROOT, toEntry } from "../entries.ts";
 import {
   applyCounts,
@@ -49,14 +49,14 @@ function loadRange(months: Month[], range: PhotoRange, photos: Entry[]): Month[]
 }
 
 function assertTimeline(months: Month[], photos: Entry[]): void {
-  assertEquals(toListingFields(months).entries.map(keyOf), sortPhotos(photos).map(keyOf));
-  assertEquals(months.map(({ count }) => count), countByMonth(photos).map(({ count }) => count));
+  deepStrictEqual(toListingFields(months).entries.map(keyOf), sortPhotos(photos).map(keyOf));
+  deepStrictEqual(months.map(({ count }) => count), countByMonth(photos).map(({ count }) => count));
 }
 
 Deno.test("timeline jump loads only photos near the target month, and the rest load later", () => {
   const photos = makePhotos({ 1: 2, 3: 1500, 4: 1, 8: 700 });
   const months = loadRange(countByMonth(photos), { month: "2024-03", from: 0, to: 20 }, photos);
-  assertEquals(months.map(({ entries }) => entries.length), [0, 0, 80, 0]);
+  deepStrictEqual(months.map(({ entries }) => entries.length), [0, 0, 80, 0]);
   assertTimeline(loadRange(months, ALL, photos), photos);
 });
 

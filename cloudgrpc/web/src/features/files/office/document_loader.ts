@@ -22,7 +22,7 @@ export async function readOffice(entry: Entry, reader: Reader, signal: AbortSign
     const wording = { language: language.value, pictureMark: t("[image]"), equationMark: t("[equation]") };
     const question: ReadRequest = { bytes: await fetchBytes(contentUrl(entry), { signal }), wording };
     worker.postMessage(question, [question.bytes.buffer]);
-    return new Promise((resolve) => timer = setTimeout(() => resolve({ refusal: "large" }), TIMEOUT_MS));
+    return new Promise((resolve) => timer = self.setTimeout(() => resolve({ refusal: "large" }), TIMEOUT_MS));
   };
   try {
     return await Promise.race([answer, ask()]);

@@ -1,13 +1,13 @@
-import { assertEquals } from "../../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import { parseLink } from "./links.ts";
 
 Deno.test("links can point to websites, email addresses and files in the same folder", () => {
-  assertEquals(["https://a.example/b?c#d", "HTTP://a.example", "mailto:ngo@a.example"].map(parseLink), [
+  deepStrictEqual(["https://a.example/b?c#d", "HTTP://a.example", "mailto:ngo@a.example"].map(parseLink), [
     { outside: "https://a.example/b?c#d" },
     { outside: "http://a.example/" },
     { outside: "mailto:ngo@a.example" },
   ]);
-  assertEquals(["Notes.md", "./Mont%20Cameroun.jpg#top", "100%.txt"].map(parseLink), [
+  deepStrictEqual(["Notes.md", "./Mont%20Cameroun.jpg#top", "100%.txt"].map(parseLink), [
     { sibling: "Notes.md" },
     { sibling: "Mont Cameroun.jpg" },
     { sibling: "100%.txt" },
@@ -29,5 +29,5 @@ Deno.test("links to scripts, other URL schemes and other paths on this site are 
     "#top",
     "",
   ];
-  assertEquals(urls.filter((url) => parseLink(url)), []);
+  deepStrictEqual(urls.filter((url) => parseLink(url)), []);
 });

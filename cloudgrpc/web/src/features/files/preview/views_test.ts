@@ -1,5 +1,5 @@
+import { deepStrictEqual } from "node:assert";
 import { fileKind } from "../../../lib/kinds.ts";
-import { assertEquals } from "../../../lib/testing.ts";
 import { chooseView } from "./views.ts";
 
 function chooseViews(files: Record<string, string>): string[] {
@@ -8,12 +8,12 @@ function chooseViews(files: Record<string, string>): string[] {
 
 Deno.test("preview uses a dedicated viewer for images, video, audio, PDF and Markdown", () => {
   const files = { "a.JPG": "", "b": "video/mp4", "c.mp3": "", "d.pdf": "", "Notes.md": "", "e": "text/markdown" };
-  assertEquals(chooseViews(files), ["picture", "video", "audio", "pdf", "markdown", "markdown"]);
+  deepStrictEqual(chooseViews(files), ["picture", "video", "audio", "pdf", "markdown", "markdown"]);
 });
 
 Deno.test("preview shows code, CSV and unknown file types as text", () => {
   const files = { "a.py": "", "b.csv": "text/csv", "Makefile": "", ".env": "", "c": "application/octet-stream" };
-  assertEquals(chooseViews(files), ["text", "text", "text", "text", "text"]);
+  deepStrictEqual(chooseViews(files), ["text", "text", "text", "text", "text"]);
 });
 
 Deno.test("preview shows files that may contain scripts as text, regardless of name or type", () => {
@@ -24,10 +24,19 @@ Deno.test("preview shows files that may contain scripts as text, regardless of n
     "d.SVG": "image/png",
     "e": "text/html",
   };
-  assertEquals(chooseViews(files), ["text", "text", "text", "text", "text"]);
+  deepStrictEqual(chooseViews(files), ["text", "text", "text", "text", "text"]);
 });
 
 Deno.test("preview supports Office files, but not archives or executables", () => {
-  assertEquals(chooseViews({ "a.zip": "", "b.docx": "", "c.ods": "", "d.exe": "" }), ["none", "word", "none", "none"]);
-  assertEquals(chooseViews({ "a.XLSM": "", "b.ppsx": "application/zip", "c.pot": "" }), ["sheets", "slides", "text"]);
+  deepStrictEqual(chooseViews({ "a.zip": "", "b.docx": "", "c.ods": "", "d.exe": "" }), [
+    "none",
+    "word",
+    "none",
+    "none",
+  ]);
+  deepStrictEqual(chooseViews({ "a.XLSM": "", "b.ppsx": "application/zip", "c.pot": "" }), [
+    "sheets",
+    "slides",
+    "text",
+  ]);
 });

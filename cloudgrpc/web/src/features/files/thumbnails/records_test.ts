@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import { readRecords } from "./records.ts";
 
 const BODY = '{"id": "a.1", "length": 4, "final": true}\n\n{}\n{"id": "b.2", "length": 0, "error": "not_found"}\n';
@@ -19,10 +19,14 @@ async function parsePieces(pieces: string[]): Promise<unknown[]> {
 
 Deno.test("thumbnail records parse the same wherever the response is split into chunks", async () => {
   for (let at = 0; at <= BODY.length; at++) {
-    assertEquals(await parsePieces([BODY.slice(0, at), BODY.slice(at)]), [["a.1", "\n{}\n", true], ["b.2", "", false]]);
+    deepStrictEqual(await parsePieces([BODY.slice(0, at), BODY.slice(at)]), [["a.1", "\n{}\n", true], [
+      "b.2",
+      "",
+      false,
+    ]]);
   }
 });
 
 Deno.test("truncated thumbnail isn't shown", async () => {
-  assertEquals(await parsePieces([BODY.slice(0, BODY.indexOf("\n") + 3)]), []);
+  deepStrictEqual(await parsePieces([BODY.slice(0, BODY.indexOf("\n") + 3)]), []);
 });

@@ -1,13 +1,13 @@
-import { assertEquals } from "../../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import { resultText } from "./rewind_result.ts";
 
 Deno.test("rewind result reports partial completion if items were skipped or failed", () => {
-  assertEquals(resultText({ trashed: 2 }, 0), "Rewind complete.");
-  assertEquals(
+  deepStrictEqual(resultText({ trashed: 2 }, 0), "Rewind complete.");
+  deepStrictEqual(
     resultText({ trashed: 2, withheld: 3 }, 0),
     "Rewind partly completed. Items skipped to keep them private: 3.",
   );
-  assertEquals(resultText({ lost: 1 }, 0), "Rewind partly completed. Items that couldn't be restored: 1.");
-  assertEquals(resultText(undefined, 4), "Rewind partly completed. Changes that failed: 4.");
-  assertEquals(resultText({ kept: 5 }, 0), "Rewind complete. New photos and videos were kept.");
+  deepStrictEqual(resultText({ lost: 1 }, 0), "Rewind partly completed. Items that couldn't be restored: 1.");
+  deepStrictEqual(resultText(undefined, 4), "Rewind partly completed. Changes that failed: 4.");
+  deepStrictEqual(resultText({ kept: 5 }, 0), "Rewind complete. New photos and videos were kept.");
 });

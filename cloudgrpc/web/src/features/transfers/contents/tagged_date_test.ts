@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import { taggedDate } from "./tagged_date.ts";
 
 const JPEG = new Uint8Array([0xff, 0xd8]);
@@ -41,6 +41,6 @@ const CASES: [string, BlobPart[], string | null][] = [
 
 for (const [name, parts, expected] of CASES) {
   Deno.test(`the date in the tags of ${name} is ${expected}`, async () => {
-    assertEquals(new Date(await taggedDate(new Blob(parts))).toJSON(), expected);
+    deepStrictEqual(new Date(await taggedDate(new Blob(parts))).toJSON(), expected);
   });
 }

@@ -35,7 +35,7 @@ function watchDropAndPaste(): () => void {
     isDraggingOver.value = true;
     // Browsers fire this event repeatedly during a drag, but don't report when the drag leaves the page.
     clearTimeout(timer);
-    timer = setTimeout(() => isDraggingOver.value = false, 600);
+    timer = self.setTimeout(() => isDraggingOver.value = false, 600);
   };
   const drop = (event: DragEvent) => {
     if (!event.dataTransfer?.types.includes("Files")) return;

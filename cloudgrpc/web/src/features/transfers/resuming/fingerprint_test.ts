@@ -1,12 +1,12 @@
-import { assertEquals } from "../../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import { fileFingerprint, isWebFingerprint } from "./fingerprint.ts";
 
 const identity = { path: "Boutique/Reçu.jpg", size: 840_000, time: 1_796_000_000_000 };
 
 Deno.test("fingerprint is the same regardless of the file name's Unicode normalisation", () => {
   const same = { ...identity, path: identity.path.normalize("NFD") };
-  assertEquals(fileFingerprint(same), fileFingerprint(identity));
-  assertEquals(isWebFingerprint(fileFingerprint(identity)), true);
+  deepStrictEqual(fileFingerprint(same), fileFingerprint(identity));
+  deepStrictEqual(isWebFingerprint(fileFingerprint(identity)), true);
 });
 
 Deno.test("fingerprint changes with the path, size or time", () => {
@@ -16,5 +16,5 @@ Deno.test("fingerprint changes with the path, size or time", () => {
     prints.add(fileFingerprint({ ...identity, size: n }));
     prints.add(fileFingerprint({ ...identity, time: n }));
   }
-  assertEquals(prints.size, 60_001);
+  deepStrictEqual(prints.size, 60_001);
 });

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/testing.ts";
+import { deepStrictEqual } from "node:assert";
 import { fileFingerprint } from "./fingerprint.ts";
 import { matchFiles } from "./matching.ts";
 
@@ -16,16 +16,16 @@ Deno.test("upload resume matches unchanged files but not modified ones", () => {
     a,
     b,
   ]);
-  assertEquals([...found.keys()], [a]);
+  deepStrictEqual([...found.keys()], [a]);
 });
 
 Deno.test("upload resume matches individually selected files from a folder upload", () => {
   const a = previousUpload("Boutique/2026/a.jpg", 10);
-  assertEquals(matchFiles([item("a.jpg", 10)], [a]).get(a)?.path, "a.jpg");
-  assertEquals(matchFiles([item("a.jpg", 11)], [a]).size, 0);
+  deepStrictEqual(matchFiles([item("a.jpg", 10)], [a]).get(a)?.path, "a.jpg");
+  deepStrictEqual(matchFiles([item("a.jpg", 11)], [a]).size, 0);
 });
 
 Deno.test("upload resume matches an upload from another browser by fingerprint alone", () => {
   const a = { ...previousUpload("Boutique/a.jpg", 10), path: "a.jpg", time: 0 };
-  assertEquals(matchFiles([item("Boutique/a.jpg", 10)], [a]).size, 1);
+  deepStrictEqual(matchFiles([item("Boutique/a.jpg", 10)], [a]).size, 1);
 });

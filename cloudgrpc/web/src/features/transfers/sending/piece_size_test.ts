@@ -1,5 +1,5 @@
+import { deepStrictEqual } from "node:assert";
 import { ApiError, connectionError } from "../../../lib/api.ts";
-import { assertEquals } from "../../../lib/testing.ts";
 import { CHUNK_BYTES, PieceSizer } from "./piece_size.ts";
 import type { Transmit } from "./transmit.ts";
 import { sendFile } from "./tus.ts";
@@ -69,47 +69,47 @@ const connection = (limits: Partial<FakeConnection>) => Object.assign(new FakeCo
 Deno.test("fast connection sends whole chunks after the first piece, and photos in one request", async () => {
   const fast = connection({});
   await fast.upload(80 * MIB);
-  assertEquals(fast.requests.map(([, bytes]) => bytes / MIB), [1, 63, 16]);
+  deepStrictEqual(fast.requests.map(([, bytes]) => bytes / MIB), [1, 63, 16]);
   await fast.upload(3 * MIB);
-  assertEquals(fast.requests, [["PUT", 3 * MIB]]);
+  deepStrictEqual(fast.requests, [["PUT", 3 * MIB]]);
 });
 
 Deno.test("slow upload never hits a 60-second limit", async () => {
   for (const bytes of [6_000_000, 3_500_000]) {
-    assertEquals(await connection({ bytesPerS: 50_000, maxS: 60 }).upload(bytes), 0);
+    deepStrictEqual(await connection({ bytesPerS: 50_000, maxS: 60 }).upload(bytes), 0);
   }
 });
 
 Deno.test("pieces shrink after a timeout, even if the browser reported everything as sent", async () => {
-  assertEquals(await connection({ bytesPerS: 5000, maxS: 60 }).upload(6_000_000), 1);
-  assertEquals(await connection({ bytesPerS: 5000, maxS: 60, bufferBytes: MIB }).upload(MIB), 3);
+  deepStrictEqual(await connection({ bytesPerS: 5000, maxS: 60 }).upload(6_000_000), 1);
+  deepStrictEqual(await connection({ bytesPerS: 5000, maxS: 60, bufferBytes: MIB }).upload(MIB), 3);
 });
 
 Deno.test("pieces shrink when a fast connection becomes slow", async () => {
   const changing = connection({ maxS: 60 });
   await changing.upload(2 * MIB);
   changing.bytesPerS = 50_000;
-  assertEquals(await changing.upload(4 * MIB), 1);
+  deepStrictEqual(await changing.upload(4 * MIB), 1);
 });
 
 Deno.test("size limit is learned from 413 responses and remembered", async () => {
   const limited = connection({ maxBytes: MIB });
-  assertEquals(await limited.upload(10 * MIB), 0);
+  deepStrictEqual(await limited.upload(10 * MIB), 0);
   await limited.upload(3 * MIB);
-  assertEquals(limited.requests, [["PATCH", MIB], ["PATCH", MIB], ["PATCH", MIB]]);
-  assertEquals(await connection({ maxBytes: 100_000 }).upload(500_000), 0);
+  deepStrictEqual(limited.requests, [["PATCH", MIB], ["PATCH", MIB], ["PATCH", MIB]]);
+  deepStrictEqual(await connection({ maxBytes: 100_000 }).upload(500_000), 0);
 });
 
 Deno.test("upload fails if the proxy rejects even the smallest piece", async () => {
-  assertEquals(await connection({ maxBytes: 1000 }).upload(MIB).catch((error) => error.code), "http_413");
+  deepStrictEqual(await connection({ maxBytes: 1000 }).upload(MIB).catch((error) => error.code), "http_413");
 });
 
 Deno.test("file whose response was lost is retried in one request, which the server recognises", async () => {
   const lossy = connection({ bytesPerS: 30_000, losesNextResponse: true });
   await lossy.upload(MIB);
-  assertEquals(lossy.requests, [["PUT", MIB], ["PUT", MIB]]);
+  deepStrictEqual(lossy.requests, [["PUT", MIB], ["PUT", MIB]]);
 });
 
 Deno.test("whole chunks are sent if the server can't keep another incomplete one", async () => {
-  assertEquals(await connection({ bytesPerS: 50_000, keepsIncompleteChunks: false }).upload(6_000_000), 0);
+  deepStrictEqual(await connection({ bytesPerS: 50_000, keepsIncompleteChunks: false }).upload(6_000_000), 0);
 });

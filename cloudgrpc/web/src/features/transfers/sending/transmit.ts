@@ -51,7 +51,7 @@ function sendWithProgress(
     let timer = 0;
     const expect = (ms: number) => {
       clearTimeout(timer);
-      timer = setTimeout(stop, ms);
+      timer = self.setTimeout(stop, ms);
     };
     request.open(method, url);
     for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);

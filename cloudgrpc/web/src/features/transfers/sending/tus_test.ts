@@ -1,5 +1,5 @@
+import { deepStrictEqual } from "node:assert";
 import { ApiError } from "../../../lib/api.ts";
-import { assertEquals } from "../../../lib/testing.ts";
 import { CHUNK_BYTES, PieceSizer } from "./piece_size.ts";
 import type { Transmit } from "./transmit.ts";
 import { type Progress, sendFile, type TusFile } from "./tus.ts";
@@ -47,11 +47,11 @@ Deno.test("tus upload is sent in parts, and progress never exceeds the confirmed
     begun: (url) => begun.push(url),
     moved: (kept) => moves.push(kept / MB),
   });
-  assertEquals(stored, { fileId: "id1", version: 2 });
-  assertEquals(begun, ["/uploads/u1?expected_version=0"]);
-  assertEquals(moves[0], 0);
-  assertEquals(moves.at(-1), 10);
-  assertEquals(server.calls[0], `POST /uploads ${10 * MB}`);
+  deepStrictEqual(stored, { fileId: "id1", version: 2 });
+  deepStrictEqual(begun, ["/uploads/u1?expected_version=0"]);
+  deepStrictEqual(moves[0], 0);
+  deepStrictEqual(moves.at(-1), 10);
+  deepStrictEqual(server.calls[0], `POST /uploads ${10 * MB}`);
 });
 
 Deno.test("tus upload resumes after a disconnect and sends only the missing bytes", async () => {
@@ -59,23 +59,23 @@ Deno.test("tus upload resumes after a disconnect and sends only the missing byte
   const progress = { begun: () => {}, moved: () => {} };
   server.cutAfter = 9 * MB;
   const failed = await sendByTus(file(), server.transmit, progress).catch((error) => error.code);
-  assertEquals([failed, server.kept], ["gateway_unreachable", 8 * MB]);
+  deepStrictEqual([failed, server.kept], ["gateway_unreachable", 8 * MB]);
   server.cutAfter = Infinity;
   server.calls = [];
   await sendByTus(file("/uploads/u1"), server.transmit, progress);
-  assertEquals(server.calls, ["HEAD /uploads/u1", `PATCH /uploads/u1 ${8 * MB}`, `PATCH /uploads/u1 ${9 * MB}`]);
+  deepStrictEqual(server.calls, ["HEAD /uploads/u1", `PATCH /uploads/u1 ${8 * MB}`, `PATCH /uploads/u1 ${9 * MB}`]);
 });
 
 Deno.test("tus upload is detected as complete if its final response was lost", async () => {
   const server = new FakeServer();
   server.kept = 10 * MB;
   const stored = await sendByTus(file("/uploads/u1"), server.transmit, { begun: () => {}, moved: () => {} });
-  assertEquals([stored.fileId, server.calls.length], ["id1", 1]);
+  deepStrictEqual([stored.fileId, server.calls.length], ["id1", 1]);
 });
 
 Deno.test("tus upload restarts if the server has deleted it", async () => {
   const server = new FakeServer();
   server.isForgotten = true;
   await sendByTus(file("/uploads/old"), server.transmit, { begun: () => {}, moved: () => {} });
-  assertEquals(server.calls.slice(0, 2), ["HEAD /uploads/old", `POST /uploads ${10 * MB}`]);
+  deepStrictEqual(server.calls.slice(0, 2), ["HEAD /uploads/old", `POST /uploads ${10 * MB}`]);
 });
