@@ -1,6 +1,6 @@
 """Create or repair .venv, the virtual environment next to pyproject.toml, and install the packages.
 
-    .venv/cloudgrpc-setup.json   records the installed lock files; if it's up to date, nothing is installed
+    .venv/cloudgrpc-setup.json   records the lock files and packages; if it's up to date, nothing is installed
     .venv/cloudgrpc-unfinished   exists while pip is running; if it's found at start-up, .venv is recreated
 
 There are three sets of packages, called flavours. "run" is what CloudGrpc itself needs, "build" adds the tools for
@@ -122,11 +122,32 @@ def say(words: str) -> None:
 
 
 def _is_ready(flavour: str) -> bool:
+    record = _read_record()
+    return "packages" in record and _is_intact() and _expected_setup(flavour).items() <= record.items()
+
+
+def _read_record() -> dict[str, str]:
     try:
-        record = json.loads(SETUP_RECORD.read_text(encoding="utf-8"))
+        return dict(json.loads(SETUP_RECORD.read_text(encoding="utf-8")))
     except (OSError, ValueError):
-        return False
-    return not UNFINISHED.exists() and PYTHON.exists() and record == {**record, **_expected_setup(flavour)}
+        return {}
+
+
+def _is_intact() -> bool:
+    """Return whether .venv has Python, pip and every package that we installed.
+
+    Another tool, such as `uv sync`, may have removed or replaced some. Packages that it only added can stay.
+    """
+    packages = _list_packages()
+    has_pip = any(package.startswith("pip-") for package in packages)
+    has_ours = packages.issuperset(_read_record().get("packages", "").split())
+    return not UNFINISHED.exists() and PYTHON.exists() and has_pip and has_ours
+
+
+def _list_packages() -> set[str]:
+    """Return the packages in .venv, each as "name-version"."""
+    folder = "Lib/site-packages" if IS_WINDOWS else "lib/python*/site-packages"
+    return {path.stem for path in VENV.glob(f"{folder}/*.dist-info")}
 
 
 def _expected_setup(flavour: str) -> dict[str, str]:
@@ -150,7 +171,7 @@ def lock_path(flavour: str) -> Path:
 
 def _set_up(flavour: str, lock: int) -> None:
     say("Setting up .venv. This one-time step takes about a minute.")
-    if UNFINISHED.exists() or _is_outdated() or not PYTHON.exists():
+    if not _is_intact() or _is_outdated():
         _make_venv(lock)
     installed = {pin for name in FLAVOURS if _is_ready(name) for pin in pins(name)}
     # If the following steps are interrupted, `UNFINISHED` is left behind and the next run recreates .venv.
@@ -169,7 +190,8 @@ def _set_up(flavour: str, lock: int) -> None:
             pinned += ["--no-index", "--find-links", wheels]
         _run([*pip, *pinned], "pip couldn't install the dependencies", lock)
     _run([*pip, "check"], f"{lock_path(flavour).relative_to(ROOT)} isn't compatible with this Python", lock)
-    SETUP_RECORD.write_text(json.dumps(_expected_setup(flavour), indent=1), encoding="utf-8")
+    record = {**_expected_setup(flavour), "packages": " ".join(sorted(_list_packages()))}
+    SETUP_RECORD.write_text(json.dumps(record, indent=1), encoding="utf-8")
     UNFINISHED.unlink()
 
 
@@ -207,10 +229,8 @@ def _is_outdated() -> bool:
     If so, .venv must be recreated, because pip wouldn't remove packages that are no longer in the lock files. Return
     False if cloudgrpc-setup.json is missing.
     """
-    try:
-        record = json.loads(SETUP_RECORD.read_text(encoding="utf-8"))
-    except (OSError, ValueError):
-        return False
+    record = _read_record()
+    record.pop("packages", None)
     return not record.items() <= _expected_setup(FLAVOURS[-1]).items()
 
 

@@ -151,6 +151,26 @@ def test_environment_is_replaced_when_lock_file_changes(checkout: ProjectCheckou
     assert checkout.installed_packages() == {"parser-2.0"}
 
 
+@pytest.mark.sample
+@pytest.mark.parametrize(
+    "change", ["pip uninstall parser", "pip install --no-index ../index/parser-2.0-py3-none-any.whl", "venv --clear"]
+)
+def test_environment_is_repaired_after_uv_changes_it(checkout: ProjectCheckout, change: str) -> None:
+    checkout.lock(checkout.publish("parser", "1.0"))
+    checkout.publish("parser", "2.0")
+    assert checkout.set_up().returncode == 0
+    assert checkout.set_up().stderr == ""
+
+    python = sys.executable if change.startswith("venv") else ".venv"
+    uv = Path(sys.executable).with_name("uv")
+    subprocess.run([uv, *change.split(), "--offline", "--python", python], cwd=checkout.folder, check=True)
+    assert checkout.installed_packages() != {"parser-1.0"}
+
+    result = checkout.set_up()
+    assert result.returncode == 0, result.stderr
+    assert checkout.installed_packages() == {"parser-1.0"}
+
+
 def test_dependency_missing_from_lock_file_is_reported(checkout: ProjectCheckout) -> None:
     checkout.lock(checkout.publish("viewer", "1.0", "Requires-Dist: parser"))
     result = checkout.set_up()
