@@ -70,8 +70,7 @@ def list_checks() -> dict[str, list[str]]:
     """Return each check's command, keyed by name."""
     buf = str(BIN / "buf")
     proto = str(ROOT / "proto")
-    deno = str(BIN / "deno")
-    page = ["--quiet", "-c", "cloudgrpc/web/deno.json"]
+    deno_task = [str(BIN / "deno"), "task", "--quiet", "-c", "cloudgrpc/web/deno.json"]
     scripts = [path.stem for path in ROOT.glob("scripts/*.py") if path.stem != "bench"]
     return {
         "ruff format": [str(BIN / "ruff"), "format", "--check"],
@@ -85,11 +84,11 @@ def list_checks() -> dict[str, list[str]]:
         "generated docs": [str(environment.PYTHON), "scripts/docs.py", "--check"],
         "translations": [str(environment.PYTHON), "scripts/languages.py", "--check"],
         "page bundle": [str(environment.PYTHON), "scripts/page.py", "--check"],
-        "page types": [deno, "check", *page, "cloudgrpc/web/src"],
+        "page types": [*deno_task, "check:types"],
         "page layers": [str(environment.PYTHON), "scripts/page_layers.py"],
-        "page lint": [deno, "lint", *page],
-        "page format": [deno, "fmt", "--check", *page],
-        "page tests": [deno, "test", "--no-check", *page],  # "page types" already type-checks them
+        "page lint": [*deno_task, "check:lint"],
+        "page format": [*deno_task, "check:format"],
+        "page tests": [*deno_task, "test"],
         "buf lint": [buf, "lint", proto, "--config", BUF_LINT],
         "dependencies": [str(environment.PYTHON), "-m", "deptry", "."],
         "lock files": [str(environment.PYTHON), "scripts/lock.py", "--check"],
@@ -279,10 +278,12 @@ def build_parser() -> argparse.ArgumentParser:
         allow_abbrev=False,
     )
     parser.set_defaults(tiers=[])
-    changed = "the checks, and all tests for topics with uncommitted changes"
+    changed = "the checks, and all tests for topics with uncommitted changes, or with any changes since BASE"
     part = "with --release, run only this part; each takes less than an hour"
     parser.add_argument("--part", choices=topics.RELEASE_PARTS, help=part)
-    parser.add_argument("--changed", action="store_true", help=changed)
+    parser.add_argument("--changed", nargs="?", const="HEAD", metavar="BASE", help=changed)
+    minutes = "with --samples, stop after this time and list the files that were left"
+    parser.add_argument("--minutes", type=float, help=minutes)
     for name, tier in TIERS.items():
         flag = f"--{name}"
         parser.add_argument(flag, dest="tiers", action="append_const", const=flag, help=tier.description)
@@ -294,15 +295,24 @@ def main(words: list[str]) -> int:
     options, pytest_args = parser.parse_known_args(words)
     if options.part and (options.tiers != ["--release"] or options.changed or pytest_args):
         parser.error("--part needs --release, and no other arguments")
+    if options.minutes is not None and (options.tiers != ["--samples"] or options.changed or pytest_args):
+        parser.error("--minutes needs --samples, and no other arguments")
+    try:
+        changed_paths = topics.changed_paths(options.changed) if options.changed else []
+    except subprocess.CalledProcessError:
+        parser.error(f"--changed needs a commit or branch, but Git couldn't compare with {options.changed}")
     environment.ensure("dev")
     started = time.perf_counter()
     with closing(Reaper(environment.PYTHON)) as reaper, tempfile.TemporaryDirectory() as folder:
         reaper.remove_if_killed(Path(folder))
         if options.changed:
-            results = run_changed([*options.tiers, *pytest_args], Path(folder))
+            results = run_changed(changed_paths, [*options.tiers, *pytest_args], Path(folder))
         elif pytest_args:
             # Selected tests run one at a time, so that their output stays in order.
             results = run_tests([*options.tiers, *expand_topics(pytest_args)], Path(folder))
+        elif options.tiers == ["--samples"]:
+            time_limit = [] if options.minutes is None else [f"--minutes={options.minutes}"]
+            results = run_tests(["--samples", *time_limit, *PARALLEL_ARGS], Path(folder))
         elif options.tiers == ["--release"]:
             results = run_release([options.part] if options.part else list(topics.RELEASE_PARTS), Path(folder))
         else:
@@ -333,9 +343,8 @@ def run_release(parts: list[str], folder: Path) -> Counter[str]:
     return results
 
 
-def run_changed(words: list[str], folder: Path) -> Counter[str]:
+def run_changed(paths: list[str], words: list[str], folder: Path) -> Counter[str]:
     """Run the checks and the affected topics, plus the default tier if a changed file has no topic."""
-    paths = topics.changed_paths()
     touched = topics.affected_topics(paths)
     shared = [path for path in paths if not topics.topics_for_path(path)]
     print(f"Changed topics: {', '.join(touched) or 'none'}.", flush=True)

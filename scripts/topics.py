@@ -96,9 +96,12 @@ def affected_topics(paths: Iterable[str]) -> list[str]:
     return sorted({topic for path in paths for topic in topics_for_path(path)})
 
 
-def changed_paths() -> list[str]:
-    """Return the files of the working tree that differ from the last commit, including new and deleted ones."""
-    changed = _git("diff", "--name-only", "--no-renames", "-z", "HEAD")
+def changed_paths(base: str = "HEAD") -> list[str]:
+    """Return the files that were edited, added or deleted since this branch left `base`, whether committed or not.
+
+    Raises: CalledProcessError if `base` isn't a commit.
+    """
+    changed = _git("diff", "--name-only", "--no-renames", "-z", "--merge-base", base, "--")
     untracked = _git("ls-files", "--others", "--exclude-standard", "-z")
     return sorted({*changed, *untracked})
 

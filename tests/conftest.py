@@ -8,6 +8,7 @@ import gc
 import os
 import shutil
 import signal
+import sys
 import tempfile
 from contextlib import closing, contextmanager
 from pathlib import Path
@@ -19,7 +20,7 @@ from hypothesis.internal.conjecture import providers
 from xdist.scheduler import LoadFileScheduling
 
 from cloudgrpc.system import clock as program_clock
-from support import cpu_time, migrated_database, row_limit, tiers
+from support import cpu_time, migrated_database, row_limit, samples, tiers
 from support.clients.file_transfers import new_user
 from support.cluster import LocalCluster
 from support.moved_clock import MovedClock
@@ -40,7 +41,7 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import GrpcUser
     from support.servers.postgres import Database
 
-pytest_plugins = ["support.metadata.fixtures"]
+pytest_plugins = ["support.metadata.fixtures", "support.samples"]
 
 CLUSTERS = pytest.StashKey[list[LocalCluster]]()
 SHARED_CLUSTERS = pytest.StashKey[dict[LocalCluster, SharedCluster]]()
@@ -102,16 +103,24 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     # Workers take one file at a time. Run the quick files last, so that all workers finish at about the same time.
     items.sort(key=lambda item: bool(item.get_closest_marker("quick")))
-    levels = get_selected_levels(config)
-    selected = {item: level for item, level in assign_levels(items) if level in levels}
+    levels = dict(assign_levels(items))
+    if config.getoption("--samples"):
+        selected = samples.choose_samples(levels)
+    else:
+        selected = select_by_level(levels, get_selected_levels(config))
     config.hook.pytest_deselected(items=list(set(items) - set(selected)))
+    items[:] = selected
+
+
+def select_by_level(levels: dict[pytest.Item, tiers.SuiteLevel], wanted: set[tiers.SuiteLevel]) -> list[pytest.Item]:
+    selected = {item: level for item, level in levels.items() if level in wanted}
     # Start the longest tests early, so that the other workers aren't left waiting at the end.
     long_files = {
         item.path
         for item, level in selected.items()
         if level in tiers.LONG or item.nodeid.startswith(tiers.MODEL_TEST_PATH)
     }
-    items[:] = sorted(selected, key=lambda item: item.path not in long_files)
+    return sorted(selected, key=lambda item: item.path not in long_files)
 
 
 def get_selected_levels(config: pytest.Config) -> set[tiers.SuiteLevel]:
@@ -130,20 +139,44 @@ def get_selected_levels(config: pytest.Config) -> set[tiers.SuiteLevel]:
 
 def assign_levels(items: list[pytest.Item]) -> Iterator[tuple[pytest.Item, tiers.SuiteLevel]]:
     sampled: set[str] = set()
+    files_with_postgres_case: set[Path] = set()
     for item in items:
         marks = {mark.name for mark in item.iter_markers()}
         test = item.nodeid.partition("[")[0]
         is_sample = "sample" in marks and "soak" not in marks and test not in sampled
         if is_sample:
             sampled.add(test)
-        yield item, tiers.get_level(test, marks, needs_postgres=needs_postgres(item), is_sample=is_sample)
+        level = tiers.get_level(test, marks, needs_postgres=needs_postgres(item), is_sample=is_sample)
+        # The metadata tests check the queries on both databases, so one such case per file is enough for CI.
+        if (
+            level is tiers.SuiteLevel.CI
+            and is_postgres_cluster_case(item)
+            and not test.startswith(tiers.CRITICAL_PATHS)
+        ):
+            if item.path in files_with_postgres_case:
+                level = tiers.SuiteLevel.SLOW
+            files_with_postgres_case.add(item.path)
+        yield item, level
 
 
 def needs_postgres(item: pytest.Item) -> bool:
-    """Return whether a test uses the `postgres` fixture or has a parameter with the value "postgres"."""
+    return has_postgres_parameter(item) or "postgres" in getattr(item, "fixturenames", [])
+
+
+def is_postgres_cluster_case(item: pytest.Item) -> bool:
+    """Return whether this is the PostgreSQL case of a cluster test that runs on both databases."""
+    has_cluster = not {"make_cluster", "make_shared_cluster"}.isdisjoint(getattr(item, "fixturenames", []))
+    return has_cluster and has_postgres_parameter(item)
+
+
+def has_postgres_parameter(item: pytest.Item) -> bool:
     parameters = item.callspec.params.values() if hasattr(item, "callspec") else []
-    is_engine = any(isinstance(value, str) and value == "postgres" for value in parameters)
-    return is_engine or "postgres" in getattr(item, "fixturenames", [])
+    return any(isinstance(value, str) and value in {"postgres", "idle_postgres_cluster"} for value in parameters)
+
+
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    if item.get_closest_marker("linux") and sys.platform != "linux":
+        pytest.skip("needs Linux")
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:

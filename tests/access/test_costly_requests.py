@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import select
 import socket
-import sys
 import time
 from contextlib import suppress
 from functools import partial
@@ -31,7 +30,7 @@ if TYPE_CHECKING:
 
     from support.cluster import LocalCluster
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
+pytestmark = [pytest.mark.slow, pytest.mark.linux]
 
 MAX_MS = 50
 # The length of a loop that an ordinary processor runs in about half of `MAX_MS`.

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import sys
 from typing import TYPE_CHECKING
 
 import pytest
@@ -16,7 +15,7 @@ from support.waiting import async_wait_until
 if TYPE_CHECKING:
     from starlette.types import Receive, Scope, Send
 
-pytestmark = [pytest.mark.quick, pytest.mark.skipif(sys.platform != "linux", reason="only Linux gathers")]
+pytestmark = [pytest.mark.quick, pytest.mark.linux]
 PACKET = bytes(4096)
 
 

@@ -87,7 +87,7 @@ def test_sweep_keeps_folder_while_its_loader_is_running(own_folder: Path, sleepe
     assert remove_leftovers(own_folder.parent, own_folder) == []
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells when a process began, and whether it is a zombie")
+@pytest.mark.linux
 def test_sweep_removes_folder_if_pid_was_reused_or_is_zombie(
     own_folder: Path, sleeper: subprocess.Popen[bytes]
 ) -> None:

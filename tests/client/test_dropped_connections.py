@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
@@ -172,7 +171,7 @@ def test_shell_in_terminal_shows_waiting_message_and_resumes(person: ShellUser, 
     assert user.download(user.resolve("/film.bin").file.file_id) == content
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="needs 0.0.0.0 as a name for this machine that is no loopback")
+@pytest.mark.linux
 def test_shell_in_terminal_waits_for_first_connection_to_known_remote_gateway(
     idle_cluster: LocalCluster, tmp_path: Path, line: TcpProxy, user: GrpcUser
 ) -> None:

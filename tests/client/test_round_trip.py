@@ -25,7 +25,6 @@ pytestmark = pytest.mark.slow
 
 MIB = 1 << 20
 MODIFIED_NS = 1_234_567_890_123_456_789
-ON_LINUX = pytest.mark.skipif(not Path("/proc/self/io").exists(), reason="needs Linux")
 
 
 @pytest.fixture(autouse=True)
@@ -233,7 +232,7 @@ def test_sync_detects_files_that_swapped_names(alice: ShellUser) -> None:
         assert contents("copy") == {"a": b"2", "b": b"1"}
 
 
-@ON_LINUX
+@pytest.mark.linux
 def test_repeated_sync_does_not_read_unchanged_files(alice: ShellUser) -> None:
     def bytes_read_by(*lines: str) -> int:
         before = int(Path("/proc/thread-self/io").read_text().split()[1])
@@ -248,7 +247,7 @@ def test_repeated_sync_does_not_read_unchanged_files(alice: ShellUser) -> None:
     assert bytes_read_by(*sync_commands) < MIB <= bytes_read_by("sync --checksum docs drive:/docs")
 
 
-@ON_LINUX
+@pytest.mark.linux
 def test_unsupported_names_do_not_block_sync(alice: ShellUser, user: GrpcUser) -> None:
     old = write("docs/old", b"old")
     alice.run_in_process("sync", "docs", "drive:/docs")
@@ -345,7 +344,7 @@ def test_last_upload_argument_is_target_only_if_unambiguous(alice: ShellUser, us
     assert "uploaded as /media/srv" in alice.run_in_process("upload", "-r", ".", "--to", "/media")
 
 
-@ON_LINUX
+@pytest.mark.linux
 def test_upload_reads_to_end_of_file_regardless_of_reported_size(alice: ShellUser, user: GrpcUser) -> None:
     alice.script_in_process("upload /proc/version", "upload /proc/filesystems /sys/devices/system/cpu/possible")
     for path in map(Path, ("/proc/version", "/proc/filesystems", "/sys/devices/system/cpu/possible")):

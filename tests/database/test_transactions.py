@@ -8,7 +8,6 @@ import functools
 import os
 import socket
 import sqlite3
-import sys
 import threading
 import time
 from typing import TYPE_CHECKING
@@ -447,7 +446,7 @@ def _set_busy_timeout(*, milliseconds: int) -> None:
     DATABASE.connection().execute(f"PRAGMA busy_timeout = {milliseconds}")
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="asks Linux for a socket's settings")
+@pytest.mark.linux
 def test_unreachable_database_host_is_detected_within_a_minute(postgres_database: Database, tmp_path: Path) -> None:
     """An unanswered query and an idle connection must both fail within a minute.
 

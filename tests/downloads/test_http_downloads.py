@@ -7,7 +7,6 @@ from __future__ import annotations
 import asyncio
 import email.utils
 import io
-import sys
 import time
 import zipfile
 from pathlib import Path
@@ -167,7 +166,7 @@ def test_download_aborts_on_missing_chunk(make_cluster: Callable[..., LocalClust
     assert browser.get(path(file), headers={"Range": f"bytes=0-{CHUNK - 1}"}).content == data[:CHUNK]
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="peaks of memory are read from /proc")
+@pytest.mark.linux
 def test_stalled_readers_block_no_other_download_use_little_memory_and_time_out(
     make_cluster: Callable[..., LocalCluster],
 ) -> None:
@@ -188,7 +187,7 @@ def test_stalled_readers_block_no_other_download_use_little_memory_and_time_out(
     assert all(len(rest(sock)) < size for sock in sockets)
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells how much a client has received")
+@pytest.mark.linux
 def test_slow_reader_is_not_dropped_when_one_piece_exceeds_inactivity_timeout(movable_cluster: LocalCluster) -> None:
     user, data = new_user(movable_cluster), content(3 * CHUNK)
     browser, file = CookieClient(user), {"fileId": user.upload("film.mp4", data).file_id}

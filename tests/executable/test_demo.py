@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import sys
 from typing import TYPE_CHECKING
 
 import grpc
@@ -31,7 +30,7 @@ def test_demo_screen_shows_commands_with_program_name_as_typed(demo: ExecutableD
     assert f"  {demo.program} shell --gateway {demo.address} ls" in demo.screen
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="looks into /proc")
+@pytest.mark.linux
 def test_child_processes_share_one_unpacked_folder(demo: ExecutableDemoCluster) -> None:
     (folder,) = demo.folders()
     children = demo.main.children()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import random
-import sys
 
 import psutil
 import pytest
@@ -18,7 +17,7 @@ from support.media_files import video
 from support.program import PATIENCE_S, free_port
 from support.settings import IDLE
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="counts the bytes of read calls")]
+pytestmark = [pytest.mark.slow, pytest.mark.linux]
 
 HOUR_S = 3600
 DAY_S = 24 * HOUR_S

@@ -8,7 +8,6 @@ import json
 import os
 import random
 import subprocess
-import sys
 from contextlib import closing, suppress
 from pathlib import Path
 
@@ -168,7 +167,7 @@ def read_open_files(processes, prefix):
     return info
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+@pytest.mark.linux
 @pytest.mark.parametrize("ending", ["mp4", "webm", "ts", "avi"])
 def test_original_is_buffered_encrypted_on_disk_during_conversion(tmp_path, ending):
     installed("ffmpeg")
@@ -242,7 +241,7 @@ def test_heic_converts_to_full_size_jpeg_with_date_and_no_other_tags(user):
         assert CookieClient(user).get(f"/jpegs/{user.upload(name, b'words').file_id}").status_code == 404
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+@pytest.mark.linux
 def test_converted_jpeg_is_cached_encrypted_on_disk_and_respects_link_settings(cluster):
     user = new_user(cluster)
     link = user.link(user.upload("a.heic", heic()).file_id)

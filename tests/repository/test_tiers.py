@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 from typing import TYPE_CHECKING
@@ -46,18 +47,23 @@ FULL = DEFAULT | {"plain", "lengthy", "quick[postgres]", "sample[1]"}
 RELEASE = {"slow", "sample[2]", "executable", "wine"}
 
 
-def collect(folder, words):
-    """Return the names of the tests in `folder` that these pytest arguments select, in run order."""
-    command = [sys.executable, "-m", "pytest", "-c", ROOT / "pyproject.toml", "--rootdir=.", "-p", "conftest", "--co"]
+def run_pytest(folder, words):
+    command = [sys.executable, "-m", "pytest", "-c", ROOT / "pyproject.toml", "--rootdir=.", "-p", "conftest"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "tests")}
-    result = subprocess.run(
+    return subprocess.run(
         [*command, "-o", "testpaths=.", *words],
         cwd=folder,
         env=environment,
         capture_output=True,
         text=True,
-        check=True,
+        check=False,
     )
+
+
+def collect(folder, words):
+    """Return the names of the tests in `folder` that these pytest arguments select, in run order."""
+    result = run_pytest(folder, ["--co", *words])
+    assert result.returncode == 0, result.stdout + result.stderr
     return [line.partition("::test_")[2] for line in result.stdout.splitlines() if "::" in line]
 
 
@@ -84,6 +90,41 @@ def test_ci_runs_the_slow_tests_of_critical_topics(tmp_path):
     (tmp_path / "tests" / "payments").mkdir(parents=True)
     (tmp_path / "tests" / "payments" / "test_marked.py").write_text(MARKED_TESTS)
     assert set(collect(tmp_path, ["--rest"])) == FULL - DEFAULT | {"slow", "sample[2]"}
+
+
+def write_tests(path, mark, *functions):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text("\n".join(["import pytest, threading", f"pytestmark = pytest.mark.{mark}", *functions]))
+
+
+def test_ci_keeps_one_postgresql_case_per_cluster_file_outside_critical_paths(tmp_path):
+    for topic in ("links", "payments"):
+        cluster_tests = [f"def test_{topic}_{number}(anna): ..." for number in (1, 2)]
+        others = ["def test_metadata(database): ...", "def test_only_on_postgresql(cluster, postgres): ..."]
+        write_tests(tmp_path / "tests" / topic / "test_both.py", "on_disk", *cluster_tests, *others)
+    assert collect(tmp_path, ["--release"]) == ["links_2[postgres]"]
+
+
+def test_samples_are_one_case_of_each_file_that_ci_would_never_run(tmp_path):
+    (tmp_path / "test_marked.py").write_text(MARKED_TESTS)
+    write_tests(tmp_path / "test_long.py", "release", "def test_long(): ...")
+    slow_tests = ["def test_machine(world): ...", "def test_first(): ...", "def test_second(): ..."]
+    write_tests(tmp_path / "test_slow.py", "slow", "@pytest.mark.soak\ndef test_soak(): ...", *slow_tests)
+    write_tests(tmp_path / "tests" / "docker" / "test_engine.py", "release", "def test_engine(): ...")
+    assert collect(tmp_path, ["--samples"]) == ["first", "long"]
+
+
+def test_samples_stop_at_time_limit_and_list_the_files_left(tmp_path):
+    write_tests(tmp_path / "test_endless.py", "slow", "def test_endless(): threading.Event().wait()")
+    write_tests(tmp_path / "test_later.py", "slow", "def test_later(): ...")
+    result = run_pytest(tmp_path, ["--samples", "--minutes=0.05", "-rs"])
+    assert result.returncode == 0, result.stdout
+    assert re.findall(r"(test_\w+)\.py.*time ran out", result.stdout) == ["test_endless", "test_later"]
+
+
+def test_sample_that_fails_in_time_fails_the_run(tmp_path):
+    write_tests(tmp_path / "test_broken.py", "slow", "def test_broken(): assert False")
+    assert run_pytest(tmp_path, ["--samples", "--minutes=9"]).returncode == 1
 
 
 def test_files_with_longest_tests_run_first_and_are_not_split(tmp_path):

@@ -7,6 +7,7 @@ import sys
 import pytest
 
 from support.program import ROOT
+from support.samples import SPECIAL_PATHS
 from support.tiers import CRITICAL_PATHS
 
 pytestmark = pytest.mark.quick
@@ -73,8 +74,11 @@ def test_ci_script_offers_every_release_part():
     assert usage.stderr.rpartition(":")[2].split() == evaluate_with_topics(ROOT, "topics.RELEASE_PARTS")
 
 
-def test_critical_paths_exist():
-    assert [path for path in CRITICAL_PATHS if not (ROOT / path).exists()] == []
+def test_critical_and_special_paths_exist():
+    for prefix in (*CRITICAL_PATHS, *SPECIAL_PATHS):
+        path, _, test = prefix.partition("::")
+        assert (ROOT / path).exists()
+        assert not test or f"def {test}" in (ROOT / path).read_text(encoding="utf-8")
 
 
 def test_topic_is_found_when_all_its_tests_are_in_subfolders(tmp_path):
@@ -98,3 +102,10 @@ def test_edited_new_and_deleted_files_count_as_changed(tmp_path):
     (tmp_path / "deleted").unlink()
     (tmp_path / "new").touch()
     assert evaluate_with_topics(tmp_path, "topics.changed_paths()") == ["deleted", "edited", "new"]
+
+    # The base branch moves on too, but its changes aren't ours.
+    commit = ["commit", "-q", "--no-gpg-sign", "-m", "Change"]
+    for args in (["switch", "-qc", "base"], ["rm", "-q", "untouched"], commit, ["switch", "-q", "-"], [*commit, "-a"]):
+        subprocess.run([*git, *args], check=True)
+    assert evaluate_with_topics(tmp_path, "topics.changed_paths()") == ["new"]
+    assert evaluate_with_topics(tmp_path, "topics.changed_paths('base')") == ["deleted", "edited", "new"]

@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-pytestmark = [pytest.mark.quick, pytest.mark.skipif(sys.platform != "linux", reason="needs seccomp")]
+pytestmark = [pytest.mark.quick, pytest.mark.linux]
 
 # The system call numbers of adjtimex and clock_adjtime.
 SYSCALL_NUMBERS = {"x86_64": (159, 305), "aarch64": (171, 266)}

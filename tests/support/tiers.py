@@ -29,7 +29,8 @@ class SuiteTier:
 # The model test, whose histories are the longest tests in CI.
 MODEL_TEST_PATH = "tests/drive_model/"
 
-# A bug in these areas can cost users their files, privacy or money, so CI runs their slow tests too.
+# A bug in these areas can cost users their files, privacy or money, so CI runs their slow tests too, and all their
+# cases on both databases.
 CRITICAL_PATHS = (
     MODEL_TEST_PATH,
     # Access control
@@ -38,7 +39,17 @@ CRITICAL_PATHS = (
     "tests/api/test_console_calls.py",
     "tests/api/test_session_cookie.py",
     "tests/nodes/test_joining.py",
+    "tests/page/files/test_audience_scenario.py",
     "tests/sharing/test_grantees.py",
+    # Shared and lost phones
+    "tests/page/accounts/test_lost_phones.py",
+    "tests/page/accounts/test_signing_in.py::test_sign_in_link_of_another_user",
+    "tests/page/files/test_editing.py::test_draft_is_kept_for_its_author",
+    "tests/page/files/test_round_trips.py::test_cached_page_does_not_hide_sign_out",
+    "tests/page/files/test_scanning_and_share_sheet.py::test_file_shared_after_session_ended",
+    "tests/page/files/test_scanning_and_share_sheet.py::test_unsaved_files_are_kept_for_their_owner",
+    "tests/page/phone_backup/test_backing_up.py::test_sign_out_or_account_switch",
+    "tests/page/photos/test_thumbnails.py::test_sign_out_clears",
     # Payments
     "tests/payments/",
     "tests/page/payments/test_buying.py",
@@ -71,9 +82,10 @@ SELECTED_BY_PATH = {*SELECTED_BY_KEYWORD, SuiteLevel.EXECUTABLE}
 
 TIERS = {
     "quick": SuiteTier({SuiteLevel.QUICK}, "all the checks, and the tests that need no cluster and no PostgreSQL"),
-    "full": SuiteTier(FULL, "all the checks and tests that CI runs"),
+    "full": SuiteTier(FULL, "the default run and --rest together"),
     "rest": SuiteTier(FULL - DEFAULT, "the slower checks and tests, which CI runs after the default run"),
-    "release": SuiteTier(SELECTED_BY_PATH - FULL, "the tests that CI leaves out, which must pass before a release"),
+    "samples": SuiteTier({SuiteLevel.SLOW, *LONG}, "one case of each file that --full leaves out; CI runs these last"),
+    "release": SuiteTier(SELECTED_BY_PATH - FULL, "the tests that --full leaves out, which must pass before a release"),
     "soak": SuiteTier({*SELECTED_BY_KEYWORD, SuiteLevel.SOAK}, "the slow tests and the long runs too"),
 }
 

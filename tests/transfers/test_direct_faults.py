@@ -10,7 +10,6 @@ import re
 import signal
 import socket
 import ssl
-import sys
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
@@ -261,7 +260,7 @@ def test_interrupted_upload_and_download_commands_resume(
 
 
 @SOAK
-@pytest.mark.skipif(sys.platform != "linux", reason="needs a second loopback address")
+@pytest.mark.linux
 @pytest.mark.parametrize("host", ["127.1", "127.2"], ids=["in reach", "silent"])
 def test_nodes_on_other_machines_are_used_if_reachable(tmp_path: Path, film: Path, host: str) -> None:
     """Clients don't recognise "127.1" and "127.2" as loopback addresses, so the nodes look remote."""

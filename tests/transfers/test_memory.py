@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -27,7 +26,7 @@ PIECE = os.urandom(MIB)
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.skipif(sys.platform != "linux", reason="peaks of memory are read from /proc"),
+    pytest.mark.linux,
 ]
 
 
