@@ -42,3 +42,21 @@ jobs:
       - run: .ci/run ${PART:+--release "$PART"}
         env:
           PART: ${{ inputs.part }}
+
+  # The README's two commands. This job has never run, so it can't block a release yet.
+  macos:
+    if: ${{ !inputs.part }}
+    runs-on: macos-15
+    continue-on-error: true
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - run: python3 scripts/run.py demo-cluster --self-test
+      # Without CI, a test that needs a missing program is skipped, as it is for a new contributor.
+      - run: env -u CI python3 scripts/test.py
