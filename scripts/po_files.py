@@ -36,7 +36,7 @@ TAG = re.compile(r"</?\w+>")
 # A command that isn't in a placeholder. A path to the program, such as ./cloudgrpc, is the same everywhere.
 LITERAL_COMMAND = re.compile(rf"(?<![\w/-])cloudgrpc (?:{'|'.join((*SERVER_ROLES, *SETUP_ROLES))})\b")
 
-HEADER = r"""# The texts that the {audience} of CloudGrpc read. See "Translating" in docs/CONTRIBUTING.md.
+HEADER = r"""# The texts that the {audience} of CloudGrpc read. See docs/developing/translating.md.
 msgid ""
 msgstr ""
 "Project-Id-Version: CloudGrpc\n"

@@ -273,7 +273,16 @@ def test_quoted_messages_are_found_in_manual() -> None:
 
 
 @pytest.mark.parametrize(
-    "page", ["docs/developing/architecture.md", "docs/CONTRIBUTING.md", "docs/developing/tuning.md"]
+    "page",
+    [
+        "docs/CONTRIBUTING.md",
+        "docs/developing/architecture.md",
+        "docs/developing/recipes.md",
+        "docs/developing/releasing.md",
+        "docs/developing/testing.md",
+        "docs/developing/translating.md",
+        "docs/developing/tuning.md",
+    ],
 )
 def test_modules_mentioned_in_manual_exist(page: str) -> None:
     """A module's path may be relative to the package or to the repository root."""
