@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from cloudgrpc.core.backups.key_check import ACCOUNT, StoredKey
 from cloudgrpc.meta.accounts import account_admin, closed_accounts
+from cloudgrpc.meta.encryption import stored_keys
 from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing import contacts, sharing
+from support.metadata.backups import distrust_clock
 from support.metadata.credentials import add_credentials
 from support.metadata.meta_database import visitor
 from support.metadata.purchases import buy
@@ -46,3 +49,27 @@ def test_removal_aborts_only_uploads_by_that_account_or_into_its_drive(database,
     unrelated_id = database.begin(bob, "film", 10)
     remove(database, alice)
     assert database.rows("SELECT upload_id FROM upload WHERE state = 'open'") == [(unrelated_id,)]
+
+
+def test_next_holder_of_removed_address_inherits_blocks_but_no_shares_or_consent(database, alice, bob):
+    database.run(sharing.share, bob, database.mkdir(bob, "shared"), alice.email, sharing.Terms("read", None))
+    database.run(contacts.set_consent, alice.email, bob.email, "accepted")
+    database.run(contacts.set_consent, bob.email, alice.email, "accepted")
+    database.run(contacts.set_consent, "carol@example.org", alice.email, "blocked")
+    remove(database, alice)
+    assert not database.rows("SELECT 1 FROM share")
+    assert database.rows("SELECT email FROM contact") == [("carol@example.org",)]
+
+
+def test_key_repair_does_not_bring_back_key_of_removed_account(database, alice):
+    database.sql("UPDATE account SET wrapped_key = 'damaged'")
+    remove(database, alice)
+    database.run(stored_keys.replace, {StoredKey(ACCOUNT, alice.account_id, alice.account_id, "damaged"): "repaired"})
+    assert database.rows("SELECT wrapped_key FROM account") == [("",)]
+
+
+def test_closed_account_is_not_removed_while_time_is_unconfirmed(database, alice):
+    database.sql("UPDATE account SET closes_at = 1")
+    database.run(distrust_clock)
+    assert not database.run(closed_accounts.list_due, 10)
+    assert not database.run(closed_accounts.remove, alice.account_id)

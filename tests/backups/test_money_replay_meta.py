@@ -11,11 +11,12 @@ import pytest
 
 from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
 from cloudgrpc.meta.accounts import account_admin
+from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.backups import journal, money_replay
-from cloudgrpc.meta.payments import claims, payments, vouchers
+from cloudgrpc.meta.payments import claims, payment_admin, payments, vouchers
 from cloudgrpc.meta.payments.claims import ClaimConfirmation
 from cloudgrpc.meta.payments.incoming import transactions
-from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
+from cloudgrpc.meta.payments.models import IncomingTransaction, Payment, Voucher
 from support.metadata.backups import journal_records
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY
@@ -155,3 +156,44 @@ def test_late_payment_gets_a_new_receipt_number_if_its_own_was_issued_again(data
         database.run(money_replay.replay, records)
         assert dict(database.rows("SELECT payment_id, receipt_number FROM payment")) == {kept_id: 1, lost_id: 102}
         assert database.rows("SELECT quota_bytes FROM account") == [(2100,)]
+
+
+def test_another_clusters_payments_are_not_replayed(database, alice):
+    buy(database, alice)
+    records = lose_payments(database)
+    records.cluster_id = "another"
+    database.run(money_replay.replay, records)
+    assert not database.rows("SELECT 1 FROM payment")
+
+
+def test_replay_credits_customer_who_signed_up_again_after_restore(database):
+    customer = database.enroll(100)
+    payment_id = buy(database, customer, PERMANENT_OFFER)
+    records = roll_back_purchases(database)
+    records.rows[Account]["lost"] = records.rows[Account].pop(customer.account_id)
+    records.rows[Payment][payment_id]["account_id"] = "lost"
+    database.run(money_replay.replay, records)
+    assert database.rows("SELECT account_id, quota_bytes FROM account") == [(customer.account_id, 1100)]
+
+
+def test_replay_credits_payment_that_failed_here_but_does_not_undo_refund(database):
+    payment_id = buy(database, database.enroll(100), PERMANENT_OFFER)
+    records = journal_records(database)
+    database.sql("DELETE FROM storage_grant")
+    database.sql("UPDATE payment SET state = 'failed', completed_at = NULL, receipt_number = NULL")
+    database.sql("UPDATE account SET quota_bytes = 100")
+    database.run(money_replay.replay, records)
+    assert database.rows("SELECT quota_bytes FROM account") == [(1100,)]
+    database.run(payment_admin.refund, payment_id, "a mistake", visitor(), "boss")
+    database.run(money_replay.replay, records)
+    assert database.rows("SELECT quota_bytes FROM account") == [(100,)]
+
+
+def test_voucher_stays_with_its_customer_whatever_another_timeline_did_with_it(database, alice):
+    database.run(vouchers.add, ["a" * 64], MONTH, "", "boss")
+    records = journal_records(database)
+    payment_id = redeem_voucher(database, alice)
+    for change in ({}, {"payment_id": "another"}, {"payment_id": "", "is_revoked": True}):
+        records.rows[Voucher]["a" * 64] |= change
+        database.run(money_replay.replay, records)
+        assert database.rows("SELECT payment_id, is_revoked FROM voucher") == [(payment_id, False)]

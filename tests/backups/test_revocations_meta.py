@@ -20,6 +20,7 @@ from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations, sessions
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.backups import journal, money_replay, restored_access, restoring, revocation_replay, revocations
+from cloudgrpc.meta.backups.models import Revocation
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.links import albums, links, reports
@@ -517,3 +518,76 @@ def test_replay_signs_out_session_that_older_database_still_has(database, alice,
     database.run(lambda: Session.insert(**row).execute())
     database.run(revocation_replay.replay, records)
     assert database.rows("SELECT session_id FROM session ORDER BY 1") == remaining
+
+
+def replay_late(database, records, forked_at=1):
+    """Replay another timeline's revocations, after each of their subjects has changed again in this database."""
+    for row in records.rows[Revocation].values():
+        database.run(revocations.store, RevocationKind(row["kind"]), row["subject"], row["recorded_at"] + 1)
+    database.run(revocation_replay.replay, records, unseen_after_at=forked_at)
+
+
+@pytest.mark.parametrize(
+    ("kind", "table", "column", "loose", "strict"),
+    [
+        (RevocationKind.ACCOUNT, "account", "closes_at", "NULL", "5"),
+        (RevocationKind.ACCOUNT, "account", "disabled_at", "NULL", "5"),
+        (RevocationKind.ACCOUNT, "account", "are_links_suspended", "FALSE", "TRUE"),
+        (RevocationKind.BLOCK_LIST, "contact", "consent", "'accepted'", "'blocked'"),
+        (RevocationKind.SHARE, "share", "permission", "'write'", "'read'"),
+        (RevocationKind.TAKEDOWN, "report", "is_taken_down", "FALSE", "TRUE"),
+    ],
+)
+def test_late_timeline_adds_restriction_but_never_lifts_one(database, *, kind, table, column, loose, strict):
+    alice = database.enroll()
+    folder_id = database.mkdir(alice, "shared")
+    share_id = database.run(sharing.share, alice, folder_id, "a@example.org", sharing.Terms("write", None))
+    database.sql("DELETE FROM contact")
+    database.run(contacts.set_consent, alice.email, "b@example.org", "blocked")
+    link_id = link_folder(database, alice, "reported")
+    moderate_link(database, link_id, "take_down")
+    subject = {"share": share_id, "report": link_id}.get(table, alice.account_id)
+    for theirs, ours in ((strict, loose), (loose, strict)):
+        database.sql(f"UPDATE {table} SET {column} = {theirs}")
+        records = lose_revocations(database, (kind, subject))
+        database.sql(f"UPDATE {table} SET {column} = {ours}")
+        replay_late(database, records)
+        (value,) = database.rows(f"SELECT {column} FROM {table}")
+        assert [value] != database.rows(f"SELECT {loose}"), theirs
+
+
+def test_late_timeline_disables_account_only_if_it_was_removed_after_the_split(database, alice):
+    records = lose_revocations(database, (RevocationKind.ACCOUNT, alice.account_id))
+    del records.rows[Account][alice.account_id]
+    for forked_at, reason in ((database.run(now) + DAY_US, ""), (1, revocation_replay.REMOVED_REASON)):
+        replay_late(database, records, forked_at)
+        assert database.rows("SELECT disabled_reason FROM account") == [(reason,)]
+
+
+@pytest.mark.parametrize("is_taken", [False, True])
+def test_replayed_email_change_locks_out_holder_of_old_address(database, alice, bob, is_taken):
+    records = lose_revocations(database, (RevocationKind.ACCOUNT, alice.account_id))
+    records.rows[Account][alice.account_id]["email"] = bob.email if is_taken else "new@example.org"
+    database.run(revocation_replay.replay, records)
+    assert database.rows("SELECT account_id FROM session") == [(bob.account_id,)]
+    assert (alice.email,) not in database.rows("SELECT email FROM account WHERE disabled_at IS NULL")
+
+
+@pytest.mark.parametrize("source", ["another cluster", "before the oldest kept revocation"])
+def test_foreign_or_outdated_journal_does_not_enable_account(database, alice, source):
+    records = lose_revocations(database, (RevocationKind.ACCOUNT, alice.account_id))
+    if source == "another cluster":
+        records.cluster_id = "another"
+    else:
+        (row,) = records.rows[Revocation].values()
+        row["recorded_at"] -= 91 * DAY_US
+    database.sql("UPDATE account SET disabled_at = 1")
+    database.run(revocation_replay.replay, records)
+    assert database.rows("SELECT disabled_at FROM account") == [(1,)]
+
+
+def test_revocation_is_newer_than_the_previous_one_even_if_clock_went_back(database):
+    tomorrow = database.run(now) + DAY_US
+    database.run(revocations.store, RevocationKind.LINK, "link", tomorrow)
+    database.run(revocations.record, RevocationKind.LINK, "link")
+    assert database.run(revocations.recorded_at, RevocationKind.LINK, "link") > tomorrow

@@ -471,3 +471,17 @@ def test_restore_applies_later_revocations_and_payments_if_newest_backup_is_dama
     assert not cluster.rows("SELECT 1 FROM link")
     alice = cluster.login(alice.email)
     cluster.wait(lambda: cluster.run_round("timelines") or alice.quota() == paid_quota, what="the voucher's storage")
+
+
+def test_abandoned_timeline_stays_restorable_after_retention_drops_its_backup(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster()
+    ((first_backup,),) = cluster.rows("SELECT name FROM node_backup")
+    snapshot = take_snapshot()
+    upload_and_log(alice, "lost")
+    boot_from(cluster, snapshot)
+    upload_and_log(alice, "later")
+    (abandoned,) = abandoned_points(cluster)
+    admin(cluster, "backups", "--now")
+    cluster.change(f"DELETE FROM node_backup WHERE name = '{first_backup}'")
+    compare_nodes(cluster)
+    assert recover_and_list(cluster, abandoned["name"]) == ["lost", "old"]

@@ -15,7 +15,7 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import media_files
 from support.clients.admin_cli import admin_key
-from support.clients.file_transfers import MIB, content, new_user
+from support.clients.file_transfers import MIB, content, digest, new_user
 from support.clients.grpc_user import rejected, small_file
 from support.exports import export, export_args, tree
 from support.usb_drives import mounted_stick
@@ -246,3 +246,21 @@ def test_export_from_unreadable_node_folder_suggests_sudo(idle_cluster, out, tmp
     )
     unreadable.rmdir()
     assert f"only the owner of {unreadable} can read it; run the command with sudo" in result.stderr
+
+
+def test_export_keeps_earlier_copy_if_digest_differs_unless_it_was_only_claimed(user, out):
+    store(user, "thesis", b"draft")
+    export_user(user, out)
+    file_ids = [user.upload(name, name.encode()).file_id for name in ("thesis", "claimed")]
+    for file_id, claimed_by in zip(file_ids, ("", user.user_id), strict=True):
+        user.cluster.change(
+            f"UPDATE version SET digest = '{digest(b'other')}', claimed_by = '{claimed_by}' "
+            f"WHERE version_id = (SELECT version_id FROM entry WHERE entry_id = '{file_id}')",
+            owner=user,
+        )
+    result = export_user(user, out, exit_code=Exit.FAILED)
+    # Other tests share this cluster.
+    for file_id in file_ids:
+        user.delete(file_id, permanent=True)
+    assert [failure["path"] for failure in result["failures"]] == [f"{user.email}/thesis"]
+    assert tree(out / user.email) == {"thesis": b"draft", "claimed": b"claimed"}

@@ -302,3 +302,20 @@ def test_urgent_attempt_skips_wait_but_does_not_take_running_job(database):
     assert take_job(database) is None
     assert database.run(queue.claim, VIDEO_COPY, SUBJECT, is_urgent=True)
     assert database.run(queue.claim, VIDEO_COPY, SUBJECT, is_urgent=True) is None
+
+
+def test_attempt_that_lost_its_lease_cannot_change_rescheduled_job(database):
+    database.run(queue.add, VIDEO_COPY, SUBJECT)
+    stale = take_job(database)
+    database.run(queue.schedule, VIDEO_COPY, SUBJECT, 1, account_id="")
+    rescheduled = database.run(queue.get_state, VIDEO_COPY, SUBJECT)
+    database.run(queue.renew, stale)
+    database.run(queue.fail, stale, "too late", is_fault=True)
+    assert database.run(queue.get_state, VIDEO_COPY, SUBJECT) == rescheduled
+
+
+def test_jobs_that_keep_drives_consistent_are_never_given_up(database):
+    for kind in (jobs.DIGEST, jobs.MASS_CHANGE, jobs.CONTINUATION, jobs.COPY, jobs.DELETION):
+        database.run(queue.add, kind, SUBJECT)
+        database.sql("UPDATE job SET faults = 1000")
+        assert database.run(queue.claim, kind, SUBJECT), kind.name

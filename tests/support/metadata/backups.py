@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import io
 from contextlib import contextmanager
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import config
 from cloudgrpc.core.backups.backup_format import BackupDigestCheck
+from cloudgrpc.core.clock import ClockState
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.backups import backup, journal, restoring
+from cloudgrpc.meta.clock.models import Clock
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import DATABASE, new_id
 from cloudgrpc.meta.payments.models import Payment, StorageGrant
@@ -115,3 +118,8 @@ def find_faults(meta: Meta, limit: int = consistency.PAGE) -> list[str]:
                 break
             after = page.last
     return faults
+
+
+def distrust_clock() -> None:
+    """Mark the time as unconfirmed, as after a clock jump. Call this in a transaction."""
+    Clock.create(name="clock", **asdict(ClockState(now(), is_confirmed=False)))

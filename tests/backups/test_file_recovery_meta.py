@@ -1,0 +1,158 @@
+"""Test which of another timeline's files count as missing, and that recovering them exposes nothing."""
+
+from __future__ import annotations
+
+import io
+
+import pytest
+
+from cloudgrpc.errors import AccountDisabled, NameTaken
+from cloudgrpc.meta.accounts import account_admin, closed_accounts
+from cloudgrpc.meta.backups import recovered_files
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.export.snapshot import open_snapshot
+from cloudgrpc.meta.export.timeline_files import PathPart, TimelineSnapshot, iter_missing
+from cloudgrpc.meta.files import actors, changes
+from cloudgrpc.meta.links import takedowns
+from cloudgrpc.meta.transfers import upload_commit
+from support.metadata.backups import back_up
+from support.metadata.meta_database import KEEP, LIMITS, visitor
+
+pytestmark = pytest.mark.quick
+
+SIZE = 10
+DIGEST = "blake3:01"
+OTHER_DIGEST = "blake3:02"
+
+
+def send(database, person, name, digest=DIGEST, claimed_by=""):
+    upload_id = database.begin(person, name, SIZE)
+    database.send(upload_id, 0, SIZE)
+    return upload_commit.StoredUpload(upload_id, [], digest, 1, claimed_by=claimed_by)
+
+
+def store(database, person, name, **options):
+    return database.run(upload_commit.commit_one, send(database, person, name, **options), KEEP).file_id
+
+
+def open_state(data):
+    return open_snapshot(TimelineSnapshot, io.BytesIO(data))
+
+
+def purge(database, person, file_id):
+    database.run(changes.purge, person, file_id)
+    database.sweep()
+
+
+def strand_photo(database, person, **options):
+    """Return a backup with a photo that the database doesn't have."""
+    file_id = store(database, person, "photo", **options)
+    timeline = back_up(database)
+    purge(database, person, file_id)
+    return timeline
+
+
+def list_missing(database, timeline, shared=None):
+    with open_state(timeline) as theirs, open_state(back_up(database)) as ours:
+        return [file.entry.name for file in iter_missing(theirs, ours, shared, sealing.keyring())]
+
+
+def recover(database, person, timeline, name="recovered"):
+    """Recover the timeline's only file, and return the copy's ID."""
+    with open_state(timeline) as theirs:
+        (file,) = (file for owner in theirs.owners() for file in theirs.iter_files(owner))
+        original, origin = theirs.describe_entry(file.entry), theirs.get_origin(file.entry.version_id)
+    return database.run(recovered_files.commit, file, original, origin, send(database, person, name), KEEP).file_id
+
+
+@pytest.mark.parametrize(
+    ("stranded", "live", "missing"),
+    [
+        pytest.param({}, {}, [], id="same content"),
+        pytest.param({}, {"digest": OTHER_DIGEST}, ["photo"], id="other content"),
+        pytest.param({"claimed_by": "app"}, {}, ["photo"], id="stranded is unverified"),
+        pytest.param({}, {"claimed_by": "app"}, ["photo"], id="live is unverified"),
+        pytest.param({"claimed_by": "app"}, {"claimed_by": "app"}, ["photo"], id="neither is verified"),
+    ],
+)
+def test_file_of_same_size_is_skipped_only_if_verified_digests_match(database, alice, stranded, live, missing):
+    timeline = strand_photo(database, alice, **stranded)
+    store(database, alice, "photo", **live)
+    assert list_missing(database, timeline) == missing
+
+
+def test_file_is_missing_if_its_duplicates_are_lost_trashed_replaced_or_in_another_drive(database, alice, bob):
+    timeline = strand_photo(database, alice)
+    database.mark_copy_bad(*database.chunks_of(store(database, alice, "lost")), "pool")
+    database.run(changes.trash, alice, store(database, alice, "trashed"))
+    store(database, alice, "replaced")
+    store(database, alice, "replaced", digest=OTHER_DIGEST)
+    store(database, bob, "photo")
+    assert list_missing(database, timeline) == ["photo"]
+
+
+def test_file_deleted_after_timelines_split_is_not_missing(database, alice):
+    timeline = strand_photo(database, alice)
+    with open_state(timeline) as shared:
+        assert not list_missing(database, timeline, shared)
+
+
+def test_erased_accounts_file_is_not_missing_even_after_its_row_is_deleted(database, alice):
+    timeline = strand_photo(database, alice)
+    database.run(account_admin.remove, alice.email, alice.email, "boss", visitor())
+    database.sweep()
+    database.run(closed_accounts.delete_emptied, 10)
+    assert not database.rows("SELECT 1 FROM account")
+    assert not list_missing(database, timeline)
+
+
+@pytest.mark.parametrize("claimed_by", ["", "app"])
+def test_file_taken_down_on_either_timeline_is_not_missing(database, alice, claimed_by):
+    before_takedown = strand_photo(database, alice, claimed_by=claimed_by)
+    file_id = store(database, alice, "photo", claimed_by=claimed_by)
+    database.run(takedowns.set_blocked, alice.account_id, "link", [takedowns.TakedownContent(SIZE, DIGEST)])
+    after_takedown = back_up(database)
+    purge(database, alice, file_id)
+    assert not list_missing(database, before_takedown)
+    database.run(takedowns.set_blocked, alice.account_id, "link", [])
+    assert not list_missing(database, after_takedown)
+
+
+def test_file_is_recovered_once_even_if_owner_deletes_the_copy(database, alice):
+    timeline = strand_photo(database, alice)
+    copy_id = recover(database, alice, timeline)
+    with pytest.raises(NameTaken):
+        recover(database, alice, timeline, "by another gateway")
+    purge(database, alice, copy_id)
+    assert not list_missing(database, timeline)
+
+
+def test_file_and_folder_hidden_after_timelines_split_are_recovered_hidden(database, alice):
+    store(database, alice, "photo")
+    folder = PathPart(database.mkdir(alice, "folder"), "recovered folder", is_hidden=None, is_foreign=False)
+    timeline = back_up(database)
+    database.sql("UPDATE entry SET is_hidden = TRUE WHERE parent_id IS NOT NULL")
+    recover(database, alice, timeline)
+    database.run(recovered_files.create_folder, alice, alice.root_id, folder, LIMITS)
+    hidden = {name for (name,) in database.rows("SELECT name FROM entry WHERE is_hidden")}
+    assert hidden == {"photo", "folder", "recovered", "recovered folder"}
+
+
+@pytest.mark.parametrize("is_erased", [False, True])
+def test_recovered_file_stays_foreign_and_names_its_author_unless_erased(database, alice, bob, is_erased):
+    file_id = store(database, alice, "photo")
+    database.sql(f"UPDATE version SET is_foreign = TRUE, made_by = '{bob.email}'")
+    database.sql("UPDATE entry SET is_foreign = TRUE WHERE name = 'photo'")
+    timeline = back_up(database)
+    purge(database, alice, file_id)
+    if is_erased:
+        database.run(account_admin.remove, bob.email, bob.email, "boss", visitor())
+    recover(database, alice, timeline)
+    query = "SELECT entry.is_foreign, version.is_foreign, version.made_by FROM entry JOIN version USING (version_id)"
+    assert database.rows(query) == [(True, True, "" if is_erased else bob.email)]
+
+
+def test_nothing_is_recovered_into_disabled_account(database, alice):
+    database.run(account_admin.disable, alice.email, "fraud", "boss", visitor())
+    with pytest.raises(AccountDisabled):
+        database.run(recovered_files.create_top_folder, database.run(actors.find, alice.account_id), "boss", LIMITS)
