@@ -45,6 +45,8 @@ def test_acknowledgement_is_valid_only_for_its_chunk_until_end_of_next_day():
     assert make_node(later_ms=KEY_ROTATION_MS).has_acknowledged(text, "chunk", 10, "sum")
     assert not make_node(later_ms=KEY_ROTATION_MS + 1).has_acknowledged(text, "chunk", 10, "sum")
     assert not make_node().has_acknowledged(text, "chunk", 10, "another sum")
+    assert not make_node().has_acknowledged(text, "another chunk", 10, "sum")
+    assert not make_node().has_acknowledged(text, "chunk", 11, "sum")
     assert not make_node().has_acknowledged("é", "chunk", 10, "sum")
 
 
@@ -67,3 +69,11 @@ def test_session_lasts_over_a_year_only_if_user_cannot_receive_codes(email, give
 def test_session_token_with_key_prefix_is_not_an_access_key():
     assert is_access_key("cgk_" + "0" * 32)
     assert not is_access_key("cgk_".ljust(43, "0"))
+
+
+def test_ticket_lasts_two_minutes_and_cannot_be_extended():
+    text = make_node().issue_ticket(READ, "chunk", 10, "account")
+    length, expires_ms, holder, signature = text.split(".")
+    assert not make_node(later_ms=120_000).verify_ticket(text, READ, "chunk")
+    for changed in (f"{int(expires_ms) + 1}.{holder}", f"{expires_ms}.{'0' * 16}"):
+        assert not make_node().verify_ticket(f"{length}.{changed}.{signature}", READ, "chunk")

@@ -232,6 +232,7 @@ def test_rejected_recipient_is_logged_with_server_response(server: SmtpServer, l
 
 
 @pytest.mark.parametrize("security", ["ssl", "starttls"])
+@pytest.mark.sample
 def test_password_is_not_sent_to_server_with_untrusted_certificate(
     certificate: SelfSignedCertificate, tmp_path_factory: pytest.TempPathFactory, security: str, log: list[str]
 ) -> None:
@@ -244,6 +245,7 @@ def test_password_is_not_sent_to_server_with_untrusted_certificate(
     assert server.passwords == []
 
 
+@pytest.mark.sample
 def test_password_is_not_sent_to_server_with_certificate_for_other_host(tmp_path: Path, log: list[str]) -> None:
     with SmtpServer(SelfSignedCertificate.make(tmp_path, names="DNS:mail.example.org")) as server:
         expect_failure(server.settings())
@@ -251,6 +253,7 @@ def test_password_is_not_sent_to_server_with_certificate_for_other_host(tmp_path
     assert "IP address mismatch" in log[0]
 
 
+@pytest.mark.sample
 def test_password_is_not_sent_without_starttls(certificate: SelfSignedCertificate, log: list[str]) -> None:
     """A man-in-the-middle may have stripped STARTTLS from the server's response."""
     with SmtpServer(certificate, "plain") as server:
@@ -272,6 +275,7 @@ def test_unresolvable_hostname_is_logged(log: list[str]) -> None:
     assert "connecting to mail.invalid:465: " in log[0]
 
 
+@pytest.mark.sample
 def test_code_and_password_echoed_by_server_are_redacted_in_log(server: SmtpServer, log: list[str]) -> None:
     server.quotes = "mail"
     expect_failure(server.settings())

@@ -9,7 +9,19 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.encryption.sealing import KEY_BYTES, TAG_BYTES, ContentCipher, Keyring, master_id
+from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX, BackupPiece
+from cloudgrpc.core.encryption.sealing import (
+    KEY_BYTES,
+    TAG_BYTES,
+    ZSTD,
+    AccountKey,
+    ContentCipher,
+    Keyring,
+    decrypt_text,
+    encrypt_text,
+    master_id,
+)
+from cloudgrpc.core.search.index_cipher import NONCE_BYTES, IndexCipher
 from cloudgrpc.errors import ChunkCorrupt, KeyDamaged, MasterKeyMissing
 
 pytestmark = pytest.mark.quick
@@ -171,3 +183,62 @@ def test_data_key_cannot_be_unwrapped_by_another_account() -> None:
     first, second = (ring.account_key(ring.make_account_key(os.urandom(KEY_BYTES))) for _ in range(2))
     with pytest.raises(KeyDamaged):
         second.unwrap(first.wrap(KEY))
+
+
+def test_derived_keys_and_photo_hashes_differ_between_accounts() -> None:
+    first, second = AccountKey(KEY), AccountKey(KEY[::-1])
+    assert len({first.derive(b"index"), first.derive(b"other"), second.derive(b"index")}) == 3
+    assert first.keyed_digest(DIGEST) != second.keyed_digest(DIGEST)
+
+
+# Nonces and associated data
+
+
+def test_chunk_nonce_uses_96_bits_of_its_id() -> None:
+    chunk_ids = [f"{1 << bit:032x}" for bit in range(32, 128)]
+    assert len({encrypt(ContentCipher(KEY), DATA, chunk_id=chunk_id)[:16] for chunk_id in chunk_ids}) == 96
+
+
+def test_backup_pieces_never_share_a_keystream() -> None:
+    fields = itertools.product((BACKUP_PREFIX, SEGMENT_PREFIX), ("0" * 12, "0" * 11 + "1"), (2, 3), (0, 1))
+    pieces = list(itertools.starmap(BackupPiece, fields))
+    keystreams = {
+        encrypt(piece.seal(key), DATA, chunk_id=piece.chunk_id, position=piece.position)[:16]
+        for piece in pieces
+        for key in (KEY, KEY[::-1])
+    }
+    assert len(keystreams) == 2 * len(pieces)
+
+
+def test_chunk_cannot_pass_as_compressed_or_as_a_preview() -> None:
+    seal = ContentCipher(KEY)
+    sealed = encrypt(seal, DATA, position=1)
+    for position, codec in ((1, ZSTD), (-1, b"")):
+        with pytest.raises(ChunkCorrupt):
+            seal.open(CHUNK_ID, position, sealed, memoryview(bytearray(len(DATA))), codec=codec)
+
+
+def test_encrypted_field_only_opens_as_its_own_kind_and_at_its_own_offset() -> None:
+    seal = ContentCipher(KEY)
+    decryptors = {
+        seal.encrypt_digest("a").removeprefix("sealed:"): lambda text: seal.decrypt_digest(f"sealed:{text}"),
+        seal.encrypt_thumbnail(b"b"): seal.decrypt_thumbnail,
+        seal.encrypt_location(b"c"): seal.decrypt_location,
+        seal.encrypt_tail(0, b"d"): lambda text: seal.decrypt_tail(0, text),
+        seal.encrypt_tail(1, b"e"): lambda text: seal.decrypt_tail(1, text),
+    }
+    for own, other in itertools.permutations(decryptors, 2):
+        assert decryptors[own](own)
+        with pytest.raises(KeyDamaged):
+            decryptors[own](other)
+
+
+def test_encrypted_phone_number_only_opens_for_its_account_and_secret() -> None:
+    sealed = encrypt_text(KEY, "alice", "670000000")
+    assert decrypt_text(KEY, "alice", sealed) == "670000000"
+    assert decrypt_text(KEY, "bob", sealed) == decrypt_text(KEY[::-1], "alice", sealed) == ""
+
+
+def test_search_row_only_reveals_its_size_to_the_nearest_256_bytes() -> None:
+    rows = [IndexCipher(KEY).seal("version", "words", DATA[:size], bytes(NONCE_BYTES)) for size in range(600)]
+    assert {len(row) for row in rows} == {256, 512, 768}

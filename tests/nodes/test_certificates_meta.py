@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import time
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -23,6 +24,7 @@ from cloudgrpc.errors import (
     JoinCodeForOther,
     JoinCodeUnknown,
     JoinCodeUsed,
+    PapersExpired,
     TooManyCertificates,
     TooManyTries,
 )
@@ -31,6 +33,7 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.nodes import certificates, node_admin
 from cloudgrpc.meta.nodes.certificates import NewCertificate
 from cloudgrpc.meta.nodes.models import Certificate, Invite
+from cloudgrpc.trust import key_proof
 from cloudgrpc.trust.ca_bundle import bundle_digest
 from cloudgrpc.trust.certificate_authority import CertificateAuthority
 from cloudgrpc.trust.credentials import Credentials
@@ -286,7 +289,8 @@ class NodeJoinHarness:
         meta.run(schema.cluster_id)
         self.meta = meta
         self.folder = folder
-        self.authority = CertificateAuthority.create(folder / "authority") if has_authority else None
+        self.days_ahead = 0
+        self.authority = CertificateAuthority.create(folder / "authority", clock=self._now) if has_authority else None
         self.joining = NodeCertificates(
             meta.database,
             self.authority,
@@ -295,6 +299,9 @@ class NodeJoinHarness:
             cluster_place=("", 50052),
             tries_per_hour=TRIES,
         )
+
+    def _now(self) -> float:
+        return time.time() + self.days_ahead * 86400
 
     def run(self, coroutine: Coroutine[Any, Any, Any], host: str = "192.0.2.9") -> Any:
         async def call() -> Any:
@@ -500,3 +507,45 @@ def test_unrenewed_certificate_is_reported_once(database: Meta) -> None:
     assert asyncio.run(CertificateExpiry(database.database, None).list_expiring()) == []  # ignored without TLS
     database.set_offline("node4")  # offline nodes are already reported separately
     assert asyncio.run(expiry.list_expiring()) == []
+
+
+def join_node(office: NodeJoinHarness, name: str = "node4") -> Credentials:
+    credentials = office.credentials(name)
+    issued, _, _ = office.join(office.invite(name), credentials)
+    credentials.accept(issued.certificate, issued.authorities)
+    return credentials
+
+
+def rejoin(office: NodeJoinHarness, node: Credentials, signer: Credentials | None = None) -> Any:
+    request = node.create_csr()
+    signature = key_proof.sign((signer or node).tls.key, request)
+    return office.run(office.joining.rejoin(node.tls.certificate, request, signature))
+
+
+def test_expired_certificate_only_renews_with_its_key_and_our_ca(office: NodeJoinHarness, tmp_path: Path) -> None:
+    node, neighbour = join_node(office), join_node(office, "node5")
+    stranger = join_node(NodeJoinHarness(office.meta, tmp_path / "another CA"))
+    office.days_ahead = 100
+    with pytest.raises(InvalidField, match="certificate's key"):
+        rejoin(office, node, signer=neighbour)
+    with pytest.raises(InvalidField, match="any node in this cluster"):
+        rejoin(office, stranger)
+    assert identity_from_pem(rejoin(office, node).certificate) == node_identity("node4")
+
+
+def test_expired_certificate_does_not_renew_if_too_old_replaced_or_revoked(office: NodeJoinHarness) -> None:
+    node, revoked = join_node(office), join_node(office, "node5")
+    office.days_ahead = 500
+    with pytest.raises(PapersExpired):
+        rejoin(office, node)
+
+    office.days_ahead = 100
+    rejoin(office, node)
+    office.meta.add_node("node4")
+    office.meta.sql(f"UPDATE node SET last_heartbeat_at = {office.meta.run(now) + 100 * DAY}")
+    with pytest.raises(PapersExpired):
+        rejoin(office, node)
+
+    office.run(office.joining.revoke("bob", "node5"))
+    with pytest.raises(CertificateRevoked):
+        rejoin(office, revoked)

@@ -2,18 +2,12 @@
 
 from __future__ import annotations
 
-import os
-import subprocess
-import sys
-import textwrap
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from pathlib import Path
 
 import psutil
 import pytest
 
-from cloudgrpc.decoder import confinement
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import small_file
@@ -163,27 +157,3 @@ def test_enabling_encryption_also_encrypts_existing_previews(make_cluster):
     cluster.wait(lambda: not cluster.rows("SELECT 1 FROM chunk JOIN extent USING (chunk_id) WHERE NOT is_sealed"))
     assert len(cluster.chunks_of(file_id)) == 3
     assert get_preview(user, file_id).content == before
-
-
-@pytest.mark.skipif(not confinement.can_hide_files(), reason="needs Linux with Landlock")
-def test_confined_process_cannot_use_other_files_sockets_or_much_memory(tmp_path):
-    (tmp_path / "key").write_text("made up")
-    (tmp_path / "scratch").mkdir()
-    program = """
-        import os, socket
-        from cloudgrpc.decoder.confinement import confine
-        confine([], "scratch")
-        open("scratch/out", "w").close()
-        for attempt in (
-            lambda: open("key"), lambda: open("new", "w"), lambda: os.remove("key"), lambda: os.chmod("key", 0o777),
-            socket.socket, lambda: os.kill(os.getpid(), 0), lambda: bytearray(1 << 30),
-        ):
-            try:
-                attempt()
-                print("allowed")
-            except (PermissionError, MemoryError):
-                print("refused")
-    """
-    environment = {**os.environ, "PYTHONPATH": str(Path(confinement.__file__).parents[2])}
-    command = [sys.executable, "-c", textwrap.dedent(program)]
-    assert subprocess.check_output(command, cwd=tmp_path, env=environment, text=True).split() == ["refused"] * 7

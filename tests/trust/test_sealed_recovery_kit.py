@@ -5,6 +5,7 @@ import itertools
 from random import Random
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
@@ -59,3 +60,10 @@ def test_open_kit_prefers_newest_authentic_over_older_damaged_and_forged(tmp_pat
         open_kit(tmp_path)
     with pytest.raises(SealedKitMissing):
         open_kit(tmp_path / "cut")
+
+
+def test_keys_kept_on_the_server_depend_on_the_code_and_cannot_open_a_kit():
+    other = recovery_kit_sealing.derive_sealing_key(OTHER_CODE, 1)
+    assert len({KEY.public_key, KEY.hmac_key, other.public_key, other.hmac_key}) == 4
+    assert X25519PrivateKey.from_private_bytes(KEY.hmac_key).public_key().public_bytes_raw() != KEY.public_key
+    assert recovery_kit_sealing.kit_id({"key": b"a"}, KEY) != recovery_kit_sealing.kit_id({"key": b"a"}, other)

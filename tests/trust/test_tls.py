@@ -176,6 +176,7 @@ def test_upload_download_and_node_to_node_repair_work_over_tls(tls: TlsCluster) 
     ],
 )
 @pytest.mark.parametrize("where", ["gateway", "node1"])
+@pytest.mark.sample
 def test_bad_client_certificate_is_rejected_and_explained_on_both_sides(
     tls: TlsCluster, tmp_path: Path, where: str, kind: str, ours: str, theirs: str
 ) -> None:
@@ -194,6 +195,7 @@ def test_bad_client_certificate_is_rejected_and_explained_on_both_sides(
     wait_for_event(tls, "refused.handshake_refused", f"(port {port})", theirs)
 
 
+@pytest.mark.sample
 def test_client_rejects_untrusted_expired_or_misnamed_server_certificate(tls: TlsCluster, tmp_path: Path) -> None:
     bundle, node1 = tls.authority.bundle, tls.get_tls(node_identity("node1"))
     other_ca = CertificateAuthority.create(tmp_path / "stranger")
@@ -270,6 +272,7 @@ def test_node_with_another_nodes_certificate_exits_with_explanation(tls: TlsClus
     assert "node2" in node.err.read_text()
 
 
+@pytest.mark.sample
 def test_call_to_node_presenting_another_nodes_certificate_explains_why_it_fails(tls: TlsCluster) -> None:
     async def fetched() -> None:
         store = RemoteStore(
@@ -304,6 +307,7 @@ def test_plaintext_call_to_tls_port_is_explained_and_recorded(tls: TlsCluster) -
     assert ".cc:" not in tls.gateway.err.read_text()  # gRPC's own log messages would contain this
 
 
+@pytest.mark.sample
 def test_client_never_downgrades_known_tls_gateway_to_plaintext(tls: TlsCluster) -> None:
     key: dict[str, Any] = {"admin_key": admin_key(tls)}
     known = tls.folder / "home" / ".config" / "cloudgrpc" / "gateways.json"
@@ -329,6 +333,7 @@ def test_plaintext_to_remote_host_is_rejected_unless_allowed(tmp_path: Path) -> 
     connect(trusting, "192.0.2.14:50051").close()
 
 
+@pytest.mark.sample
 def test_revoked_node_is_rejected_by_gateway_and_other_nodes(tls: TlsCluster) -> None:
     node3 = tls.get_tls(node_identity("node3"))
     reply = tls.admin.RevokeNode(pb.RevokeNodeRequest(admin_key=admin_key(tls), node_id="node3"), timeout=CALL_S)

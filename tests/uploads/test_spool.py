@@ -1,15 +1,16 @@
-"""Tests that data spooled to the gateway's disk never fills it, and needs few thread switches."""
+"""Tests that data spooled to the gateway's disk is encrypted, never fills it, and needs few thread switches."""
 
 from __future__ import annotations
 
 import asyncio
+import io
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from cloudgrpc.actions.transfers.budget import MemoryBudget
-from cloudgrpc.actions.transfers.spool import MEMORY_BYTES, open_spool
+from cloudgrpc.actions.transfers.spool import MEMORY_BYTES, SpoolFile, open_spool
 from cloudgrpc.actions.transfers.upload_buffer import UploadBuffer
 from cloudgrpc.errors import BodyTooLarge
 
@@ -57,3 +58,12 @@ def test_spooled_chunk_needs_one_disk_call_to_write_and_one_to_read(tmp_path: Pa
 
     assert b"".join(asyncio.run(receive())) == content
     assert threads.calls == 2
+
+
+def test_spools_never_write_plaintext_or_reuse_a_keystream(tmp_path: Path) -> None:
+    files = io.BytesIO(), io.BytesIO()
+    for file in files:
+        spool = SpoolFile(file, tmp_path, reserve_bytes=0, min_reserve_bytes=0)
+        spool.write_sync(bytes(32))
+        spool.write_sync(bytes(32))
+    assert len({file.getvalue()[start : start + 16] for file in files for start in range(0, 64, 16)}) == 8

@@ -438,3 +438,16 @@ def test_removal_that_was_planned_before_transfer_is_not_reported_as_done(office
     office.transfer()
     with pytest.raises(ShareUnknown):
         database.run(sharing.unshare_many, office.owner, [office.viewer_share])
+
+
+def test_transfer_revokes_every_key_and_invitation_at_or_below_the_folder(office, database):
+    for entry_id, path in ((office.clients, ("Office", "Clients")), (office.mbarga, ("Office", "Clients", "Mbarga"))):
+        for access in ("join_read", "join_write"):
+            office.link(entry_id, access=access)
+            options = AccessKeyOptions(f"{path[-1]} {access}", path, is_read_only=access == "join_read")
+            database.run(access_keys.create, office.owner.email, options, options.name, LIMITS)
+
+    office.transfer()
+
+    assert database.rows("SELECT name FROM access_key") == []
+    assert office.link_states(office.owner) == office.link_states(office.editor) == {}
