@@ -23,6 +23,7 @@ def test_crowd_options_are_rejected_for_other_benchmarks(option: str, capsys: py
     assert "need --only crowd" in capsys.readouterr().err
 
 
+@pytest.mark.linux
 def test_missing_peers_folder_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     missing = tmp_path / "bin"
     assert main(["--tiny", "--parts", "peers", "--peers", str(missing)]) == 1

@@ -11,6 +11,7 @@ from cloudgrpc.system.tcp_counters import TcpCounters
 pytestmark = pytest.mark.quick
 
 
+@pytest.mark.linux
 def test_overlong_hostname_is_never_resolved(monkeypatch):
     """Encoding a megabyte of combining marks would freeze the node for minutes."""
     resolved = []

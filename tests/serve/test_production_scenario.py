@@ -9,7 +9,7 @@ from cloudgrpc.errors import Exit, RecoveryCodeExists, RecoveryCodeWrong
 from support.servers.served import OWNER, PATIENCE_S, RUNNING, served_server
 from support.waiting import wait_until
 
-pytestmark = pytest.mark.story
+pytestmark = [pytest.mark.story, pytest.mark.linux]
 
 
 def test_served_files_survive_loss_of_data_folder(tmp_path):

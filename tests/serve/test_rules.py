@@ -82,6 +82,7 @@ def test_invalid_or_unsafe_url_is_rejected(typed: str) -> None:
         parse_url(typed)
 
 
+@pytest.mark.linux
 def test_first_start_without_url_creates_nothing(tmp_path: Path) -> None:
     previous_umask = os.umask(0o022)
     try:
@@ -132,6 +133,7 @@ def test_restart_keeps_changed_settings(tmp_path: Path) -> None:
     assert (config.web.host, config.site.join) == ("10.0.0.5", "closed")
 
 
+@pytest.mark.linux
 def test_two_folders_on_one_disk_get_one_node(tmp_path: Path) -> None:
     state = ServerState(folders=[str(tmp_path / name) for name in "ab"])
     for name in "ab":
@@ -140,6 +142,7 @@ def test_two_folders_on_one_disk_get_one_node(tmp_path: Path) -> None:
     assert [disk.folder for disk in state.disks] == [str(tmp_path / "a")]
 
 
+@pytest.mark.linux
 def test_data_folder_is_only_used_if_no_disk_was_given(tmp_path: Path) -> None:
     with pytest.raises(errors.ServeFailed):
         disks.add_new(ServerState(folders=[str(tmp_path / "typo")]), tmp_path)
@@ -169,6 +172,7 @@ def test_swapped_disks_are_followed(tmp_path: Path) -> None:
     assert (first.folder, second.folder) == (str(tmp_path / "b"), str(tmp_path / "a"))
 
 
+@pytest.mark.linux
 def test_disk_that_returns_after_a_recovery_keeps_its_node(tmp_path: Path) -> None:
     state = ServerState(folders=[make_store(tmp_path / "b", "local2").folder], cluster_id="ours")
     disks.add_new(state, tmp_path)
@@ -192,6 +196,7 @@ def test_export_is_due_from_half_past_two(hour: int, day: int) -> None:
 
 
 @pytest.mark.usefixtures("container")
+@pytest.mark.linux
 def test_container_rejects_folder_that_is_not_a_mount() -> None:
     with pytest.raises(errors.ServeFailed):
         check_persistent(ROOT / "not-a-mount")

@@ -90,6 +90,7 @@ def test_same_size_disks_are_ordered_by_name_not_mount_order():
     assert [str(candidate.folder) for candidate in candidates] == ["/mnt/a", "/mnt/b"]
 
 
+@pytest.mark.linux
 def test_folder_on_data_disk_leaves_space_for_database():
     data_disk = disks.find_disk(HOME / "chunks")
     assert data_disk.capacity_bytes == int(data_disk.free_bytes * disks.SYSTEM_DISK_FRACTION)

@@ -53,12 +53,14 @@ def show(monkeypatch, capsys, tmp_path):
         ([], "cloudgrpc doctor"),
     ],
 )
+@pytest.mark.linux
 def test_summary_survives_gateway_stall(show, outputs, expected):
     output = show(outputs)
     assert expected in output
     assert "no storage nodes" not in output
 
 
+@pytest.mark.linux
 def test_summary_confirms_disks_once_all_are_back(show, monkeypatch):
     working_ids = ["disk1"]
     monkeypatch.setattr(local_nodes, "read_installed", lambda: {"disk1": {}, "disk2": {}})
