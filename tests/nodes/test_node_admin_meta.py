@@ -291,3 +291,10 @@ def test_repair_now_skips_delay_for_nodes_already_offline(database: Meta, alice:
     assert database.read(meta_database.shortages, 2, HOUR, 10) == []  # node2 went offline after the request
     assert database.events("repair.asked") == 2
     assert database.run(Node.select().count) == 3
+
+
+def test_removal_preview_does_not_rely_on_distrusted_node(database: Meta, alice: Caller) -> None:
+    put(database, alice, "node1", "node2")
+    assert database.read(node_admin.calculate_loss, "node1").files == 0
+    database.sql("UPDATE node SET distrusted_at = 1 WHERE node_id = 'node2'")
+    assert database.read(node_admin.calculate_loss, "node1").files == 1

@@ -121,3 +121,29 @@ def test_lost_node_removal_reports_copies_from_all_batches(site: InventoryHarnes
     )
     assert (lost.copies, lost.chunks, lost.files) == (CHUNKS, 1, 1)
     assert database.rows("SELECT DISTINCT node_id FROM copy") == [("node2",)]
+
+
+@pytest.mark.parametrize(("unknown", "is_collecting"), [(1, True), (2, False)])
+def test_inventory_stops_deletions_above_one_percent_unknown_files_on_any_page(
+    site: InventoryHarness, database: Meta, unknown: int, is_collecting: bool
+) -> None:
+    for chunk_id in ["0" * 31 + "1", "8" * 32][:unknown]:
+        site.node.chunks[chunk_id] = ChunkData(chunk_id, b"", "")
+    database.age("node", "inventory_at", HOUR, "node_id = 'node1'")
+    site.run_inventories()
+    database.age("stray", "first_seen_at", 100 * HOUR)
+    asyncio.run(site.collector.collect())
+    assert len(site.node.chunks) == (CHUNKS if is_collecting else CHUNKS + unknown)
+
+
+@pytest.mark.parametrize("pause", ["damaged database", "stopped server"])
+def test_paused_garbage_collection_keeps_copies_already_marked_for_deletion(
+    site: InventoryHarness, database: Meta, pause: str
+) -> None:
+    database.sql(f"UPDATE copy SET state = 'doomed' WHERE chunk_id = '{site.ids[0]}'")
+    if pause == "damaged database":
+        database.database.damage = "invalid page"
+    else:
+        database.sql("UPDATE cluster SET is_stopped = TRUE")
+    asyncio.run(site.collector.collect())
+    assert sorted(site.node.chunks) == site.ids

@@ -219,3 +219,16 @@ def test_chunk_being_stored_by_background_encryption_is_never_reclaimed(database
     database.compare("pool", chunk_id)
     database.run(reclaiming.reclaim, 1 << 62, "boss", 100)
     assert not free_space(database)
+
+
+def test_reclaiming_keeps_unencrypted_chunk_longer_for_running_downloads(database: Meta, alice: Caller) -> None:
+    encrypted, plain = database.orphan(alice), database.orphan(alice)
+    database.sql(f"UPDATE chunk SET is_sealed = FALSE WHERE chunk_id = '{plain}'")
+    assert free_space(database, holds=replace(HOLDS, unsealed_us=HOUR)) == {encrypted}
+
+
+def test_reclaiming_keeps_referenced_chunk_even_if_flagged_unused(database: Meta, alice: Caller) -> None:
+    database.put(alice, "needed", 1)
+    database.sql("UPDATE chunk SET unreferenced_at = 1")
+    assert database.run(reclaiming.reclaim, database.run(now), "boss", 100) == 0
+    assert not free_space(database)

@@ -279,3 +279,21 @@ def test_copy_turning_bad_during_surplus_deletion_never_loses_data(database: Met
         # deletion ("doomed") and so never read.
         assert database.state(chunk_id, "node1") == "bad"
         assert database.state(chunk_id, "node2") in {"good", "doomed"}
+
+
+def test_verified_copy_on_distrusted_node_does_not_make_another_surplus(database: Meta, alice: Caller) -> None:
+    chunk_id = put(database, alice, *NODES[:3])
+    database.sql("UPDATE node SET distrusted_at = 1 WHERE node_id = 'node1'")
+    assert release_copies(database, SurplusCopy(chunk_id, "node3", ["node1", "node2"])) == []
+
+
+def test_surplus_copies_in_one_batch_cannot_rely_on_each_other(database: Meta, alice: Caller) -> None:
+    chunk_id = put(database, alice, *NODES[:3])
+    release_copies(database, *(SurplusCopy(chunk_id, node_id, NODES[:3]) for node_id in NODES[:3]))
+    assert [database.state(chunk_id, node_id) for node_id in NODES[:3]] == ["doomed", "good", "good"]
+
+
+def test_copy_on_distrusted_node_is_reported_as_a_shortage(database: Meta, alice: Caller) -> None:
+    chunk_id = put(database, alice, "node1", "node2")
+    database.sql("UPDATE node SET distrusted_at = 1 WHERE node_id = 'node1'")
+    assert read_shortages(database)[chunk_id].missing == 1

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import hashlib
 import itertools
 from contextlib import suppress
 from dataclasses import replace
@@ -24,12 +25,15 @@ from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import (
     AccountDisabled,
+    ChecksumWrong,
+    CloudError,
     CopiesUnreachable,
     DataLost,
     InvalidField,
     Missing,
     NodeUnavailable,
     PartSizeWrong,
+    QuorumMissed,
     SessionEnded,
 )
 from cloudgrpc.meta.accounts import account_admin, sessions
@@ -38,7 +42,7 @@ from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import copies
 from cloudgrpc.meta.transfers import upload_start, uploads
 from cloudgrpc.meta.transfers.upload_sessions import ChunkSpan
-from cloudgrpc.meta.transfers.uploads import UploadResult
+from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
 from cloudgrpc.system.shielding import shielded
 from support.metadata.meta_database import GB, Meta, node_registration, upload_request, visitor
 from support.metadata.transfers import (
@@ -61,6 +65,7 @@ from support.waiting import async_wait_until
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from cloudgrpc.chunks.base import ChunkData
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.db import Database
 
@@ -598,3 +603,41 @@ def test_batches_waiting_for_their_drive_use_no_memory_budget(
         ] * MAX_CHUNKS_PER_ACCOUNT
 
     asyncio.run(work())
+
+
+class UnwritableNode(FakeNode):
+    async def put(self, chunk: ChunkData) -> tuple[str, ...]:
+        raise NodeUnavailable(node_id=self.name, reason="away")
+
+
+def upload_by(route: str, gateway: Gateway, request: UploadRequest, content: bytes) -> UploadResult | CloudError:
+    if route == "batch":
+        return asyncio.run(gateway.small_uploads.upload(request.person.account_id, [SmallFile(request, content)]))[0]
+    try:
+        return asyncio.run(gateway.uploads.upload(request, reader(split_into_pieces(content))))
+    except CloudError as error:
+        return error
+
+
+@pytest.mark.parametrize("route", ["stream", "batch"])
+def test_upload_is_confirmed_only_if_two_nodes_store_it(
+    database: Meta, stores: dict[str, FakeNode], alice: Caller, route: str
+) -> None:
+    for failing_id, outcome in (("node1", UploadResult), ("node2", QuorumMissed)):
+        stores[failing_id] = UnwritableNode(failing_id)
+        request = upload_request(alice, "file", 5)
+        assert isinstance(upload_by(route, Gateway(database, stores), request, b"12345"), outcome)
+    holders = database.rows("SELECT node_id FROM copy JOIN extent USING (chunk_id) ORDER BY node_id")
+    assert holders == [("node2",), ("node3",)]
+    assert database.used(alice.account_id) == (5, 0)
+
+
+@pytest.mark.parametrize("route", ["stream", "batch"])
+def test_upload_is_confirmed_only_if_it_matches_its_declared_checksum(
+    database: Meta, stores: dict[str, FakeNode], alice: Caller, route: str
+) -> None:
+    declared = (("SHA256", hashlib.sha256(b"right").hexdigest()),)
+    request = replace(upload_request(alice, "file", 5), stated_checksums=declared)
+    for content, outcome in ((b"right", UploadResult), (b"wrong", ChecksumWrong)):
+        assert isinstance(upload_by(route, Gateway(database, stores), request, content), outcome)
+    assert database.used(alice.account_id) == (5, 0)

@@ -19,6 +19,7 @@ from cloudgrpc.actions.replication.reclaiming import SpaceReclaimer
 from cloudgrpc.actions.transfers.budget import MEMORY_PER_BYTE, MemoryBudget
 from cloudgrpc.actions.transfers.chunk_writer import ChunkWriter
 from cloudgrpc.actions.transfers.downloads import Downloads
+from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.actions.transfers.small_uploads import SmallUploads
 from cloudgrpc.actions.transfers.upload_receiver import TransferContext
 from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
@@ -147,6 +148,7 @@ class Gateway:
             access_check=DownloadAccessCheck(used, PublicDownloadMeter(used, config.Links())),
         )
         self.downloads = Downloads(parts)
+        self.small_downloads = SmallDownloads(parts)
         self.uploads = Uploads(parts, config.Drive())
         self.small_uploads = SmallUploads(parts, config.Drive(), lambda _: None)
         self.sessions = UploadSessions(parts, self.downloads, config.Drive())
