@@ -39,6 +39,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.network.rpc import PIECE_BYTES, SMALL_FILE_BYTES
 from cloudgrpc.network.wire import split_data
+from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.servers.fake_gateway import DATA, FILE_ID, FakeGateway, RecordingProgressMeter, checksum_of, serving
 
 if TYPE_CHECKING:
@@ -476,3 +477,24 @@ def test_message_size_adapts_to_connection_speed_and_aligns_with_chunks(
     assert lengths[6:8] == [2048, 1024], "on a slow line they shrink again"
     ends = set(accumulate(lengths))
     assert {4096, 8192, 12288, 16384, 20480} <= ends
+
+
+class CorruptingBatchGateway(FakeGateway):
+    """A gateway that sends each file's ID as its content, but always with the checksum of "right"."""
+
+    def DownloadFiles(  # noqa: N802 - gRPC's name
+        self, request: pb.DownloadFilesRequest, context: grpc.ServicerContext
+    ) -> pb.DownloadFilesResponse:
+        info = pb.FileInfo(file_size=len(b"right"), checksum=checksum_of(b"right"), version=1)
+        files = [pb.DownloadedFile(file_id=name, info=info, content=name.encode()) for name in request.file_ids]
+        return pb.DownloadFilesResponse(files=files)
+
+
+def test_batch_download_never_replaces_file_with_corrupt_content(output: Path) -> None:
+    paths = [output / "right", output / "wrong"]
+    for path in paths:
+        path.write_bytes(b"older")
+    with serving(CorruptingBatchGateway()) as session:
+        _, corrupt = Transfers(session).download_together([(pb.FileEntry(file_id=path.name), path) for path in paths])
+    assert corrupt is None
+    assert {path.name: path.read_bytes() for path in output.iterdir()} == {"right": b"right", "wrong": b"older"}
