@@ -250,3 +250,31 @@ def test_deletion_notices_change_earlier_in_same_commit(database: Meta, alice: C
 
     with pytest.raises(PreconditionFailed):
         database.run(change_and_delete)
+
+
+def test_delete_previous_versions_spares_file_moved_out_after_check(database: Meta, alice: Caller) -> None:
+    folder_id = database.mkdir(alice, "work")
+    database.put(alice, "plan", 10, parent_id=folder_id)
+    file_id = database.put(alice, "plan", 20, parent_id=folder_id)
+    files = database.read(versions.find_files_with_previous, alice, folder_id)
+    database.run(changes.move, alice, file_id, changes.MoveTarget("", "plan"), LIMITS)
+    assert database.run(versions.delete_previous, alice, folder_id, files).versions == 0
+
+
+def test_empty_trash_rejects_folder_that_was_restored_filled_and_trashed_again(database: Meta, alice: Caller) -> None:
+    folder_id = database.mkdir(alice, "work")
+    database.run(changes.trash, alice, folder_id)
+    stale = database.read(losses.preview_trash, alice)
+    database.run(trash.restore, alice, folder_id, BACK, LIMITS)
+    database.put(alice, "unseen", 1, parent_id=folder_id)
+    database.run(changes.trash, alice, folder_id)
+    with pytest.raises(PreconditionFailed):
+        asyncio.run(Trash(database.database, config.Drive()).empty(alice, stale.change_token))
+
+
+@pytest.mark.parametrize("column", ["last_login_at", "disabled_at", "closes_at"])
+def test_account_removal_rejects_status_change_since_view(database: Meta, alice: Caller, column: str) -> None:
+    stale = database.read(users.get_user, alice.account_id)
+    database.sql(f"UPDATE account SET {column} = {database.run(now)}")
+    with pytest.raises(PreconditionFailed):
+        database.run(account_admin.remove, alice.email, alice.email, "boss", visitor(), stale.change_token)

@@ -16,7 +16,7 @@ from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.files.rewind_changes import RewindAmount, RewindChange
-from cloudgrpc.core.files.rewind_planner import RewindOptions
+from cloudgrpc.core.files.rewind_planner import REWIND_DAYS, RewindOptions
 from cloudgrpc.core.units import parse_timestamp_us, rfc3339
 from cloudgrpc.errors import (
     AccessKeyConfined,
@@ -541,3 +541,46 @@ def test_file_saved_during_rewind_is_not_trashed_with_its_new_folder(database: M
     outcome = asyncio.run(make_rewinds(database).rewind(alice, "", restore_point))
     assert (outcome.left_count, outcome.is_finished) == (0, True)
     assert set(read_tree(database, alice.root_id)) == {"/new", "/new/inner", f"/new/inner/{name}"}
+
+
+@pytest.mark.parametrize(("device", "hours"), [("", 23), ("Laptop", 6 * 24)])
+def test_version_limit_keeps_what_undo_needs_while_rewind_is_recent(
+    database: Meta, alice: Caller, device: str, hours: int
+) -> None:
+    file_id = database.put(alice, "plan", 1)
+    restore_point = database.run(now)
+    database.put(alice, "plan", 2)
+    before = read_tree(database, alice.root_id)
+    key = KeyScope("k1", device, is_confined=False, is_read_only=False) if device else None
+    rewind(database, replace(alice, key=key), "", restore_point)
+    database.age("rewind_hold", "until_at", hours * HOUR)
+    asyncio.run(make_rewinds(database).run_maintenance())
+    database.run(versions.prune_over_limit, [(file_id, alice.account_id)], keep=1)
+    rewind(database, alice, "", None)
+    assert read_tree(database, alice.root_id) == before
+
+
+def test_full_drive_keeps_versions_since_restore_point_for_another_rewind(database: Meta) -> None:
+    ada = database.enroll(quota=100)
+    database.run(auto_free.set_enabled, ada, is_on=True)
+    database.put(ada, "plan", 1)
+    restore_point = database.run(now)
+    database.put(ada, "plan", 90)
+    database.put(ada, "plan", 2)
+    rewind(database, ada, "", restore_point)
+    with pytest.raises(QuotaExceeded):
+        database.put(ada, "film", 50)
+
+
+def test_rewind_reaches_oldest_restore_point_after_maintenance(database: Meta, alice: Caller) -> None:
+    file_id = database.put(alice, "plan", 1)
+    before = read_tree(database, alice.root_id)
+    restore_point = database.run(now)
+    database.run(changes.move, alice, file_id, changes.MoveTarget("", "renamed"), LIMITS)
+    age_us = REWIND_DAYS * 24 * HOUR - HOUR
+    for table in ("entry", "version", "former_state"):
+        database.age(table, "created_at", age_us)
+    database.age("former_state", "ended_at", age_us)
+    asyncio.run(make_rewinds(database).run_maintenance())
+    rewind(database, alice, "", restore_point - age_us)
+    assert read_tree(database, alice.root_id) == before

@@ -333,3 +333,20 @@ def test_copy_keeps_its_chunks_when_source_is_purged(database: Meta, alice: Call
     database.run(changes.purge, alice, copied.entry_id)
     database.check_consistency(alice)
     assert database.unreferenced_at(chunk_id) is not None
+
+
+def test_trash_expiry_spares_item_restored_and_trashed_again_after_listing(database: Meta, alice: Caller) -> None:
+    file_id = put_in_trash(database, alice, "file", 1)
+    database.age("entry", "trashed_at", 2 * HOUR)
+    (due,) = database.run(trash.find_expired, HOUR, 10)
+    restore(database, alice, file_id)
+    database.run(changes.trash, alice, file_id)
+    assert database.run(trash.purge_expired, [due], HOUR) == 0
+    assert restore(database, alice, file_id) == "/file"
+
+
+def test_deleting_from_trash_spares_restored_item_even_without_change_token(database: Meta, alice: Caller) -> None:
+    file_id = put_in_trash(database, alice, "file", 1)
+    restore(database, alice, file_id)
+    with pytest.raises(NotInTrash):
+        database.run(trash.purge, alice, file_id)
