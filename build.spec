@@ -29,6 +29,8 @@ def find_unneeded_modules():
     They must be excluded by name, because libraries may import them.
     """
     needed = set(re.findall(r"^([\w.-]+)==", Path("scripts/locks/run.txt").read_text(), re.MULTILINE))
+    # `pip install .` leaves cloudgrpc.egg-info in the clone, which makes our own package look installed.
+    needed.add("cloudgrpc")
     for module, distributions in packages_distributions().items():
         if not needed & {re.sub(r"[-_.]+", "-", name).lower() for name in distributions}:
             yield module
