@@ -44,10 +44,14 @@ def copy_in(cursor: Any, into: str, rows: Iterable[Sequence[Any]]) -> None:
 
 def _encode_column(values: Sequence[Any]) -> list[str]:
     """Return values in COPY's text format. Escaping is slow and rarely needed, so check the whole column first."""
-    texts = list(map(str, values))
+    texts = list(map(_encode_value if bytes in map(type, values) else str, values))
     joined = "".join(texts)
     if any(chr(code) in joined for code in ESCAPES):
         texts = [text.translate(ESCAPES) for text in texts]
     if None in values:
         texts = [NULL if value is None else text for value, text in zip(values, texts, strict=True)]
     return texts
+
+
+def _encode_value(value: object) -> str:
+    return rf"\x{value.hex()}" if isinstance(value, bytes) else str(value)

@@ -29,6 +29,7 @@ from cloudgrpc.meta.sharing import contacts, sharing
 from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers.uploads import PlannedChunk
 from support.metadata.backups import add_payment, another_database, back_up, find_faults, restore
+from support.metadata.every_table import fill_empty_tables, read_tables
 from support.metadata.meta_database import KEEP, LIMITS, Meta, plan
 from support.metadata.plain_events import PlainEvent
 
@@ -43,7 +44,7 @@ class RestoreInterruptedError(Exception):
 
 
 def fill(meta: Meta) -> Caller:
-    """Create rows in every table that is backed up."""
+    """Create accounts with files, a share and a payment."""
     for node_id in ("n1", "n2"):
         meta.add_node(node_id)
     alice, bob = meta.enroll(), meta.enroll()
@@ -72,21 +73,8 @@ def fill(meta: Meta) -> Caller:
 
 
 def kept(meta: Meta, **without: str) -> dict[str, list[dict[str, Any]]]:
-    """Return the rows of every table that is backed up, by table name.
-
-    `without` maps a table name to a space-separated list of columns to omit.
-    """
-
-    def rows() -> dict[str, list[dict[str, Any]]]:
-        tables = {}
-        for table in backup.INCLUDED_TABLES:
-            dropped = without.get(backup.get_table_name(table), "").split()
-            query: Any = table.select().dicts()
-            told = [{key: value for key, value in row.items() if key not in dropped} for row in query]
-            tables[backup.get_table_name(table)] = sorted(told, key=repr)
-        return tables
-
-    return meta.read(rows)
+    """Return the rows of every table that is backed up, like `read_tables`."""
+    return meta.read(read_tables, backup.INCLUDED_TABLES, **without)
 
 
 def parse_backup(data: bytes) -> Any:
@@ -108,6 +96,7 @@ def test_backup_round_trips_on_both_engines(
     database: Meta, request: pytest.FixtureRequest, engine: str, tmp_path: Path
 ) -> None:
     fill(database)
+    fill_empty_tables(database)
     before, data = kept(database, **COLUMNS_CHANGED_BY_RESTORE), back_up(database)
     made_at = parse_backup(data)[0].made_at
     with another_database(request, engine, tmp_path) as meta:
@@ -118,7 +107,6 @@ def test_backup_round_trips_on_both_engines(
         assert after == before
         assert restored.cluster_id == before["cluster"][0]["cluster_id"]
         assert restored.rows == {name: len(rows) for name, rows in before.items()}
-        assert all(rows for rows in before.values() if rows != before["upload_chunk"] and rows != before["receipt"])
         assert meta.rows("SELECT count(*) FROM stray") == [(0,)]
         # The restored cluster doesn't trust old node states or admin keys, and event IDs continue where they left off.
         restore_state = meta.read(restore_mode.get_state)
@@ -131,6 +119,21 @@ def test_backup_round_trips_on_both_engines(
         assert {name: len(rows) for name, rows in kept(meta).items()} == meta.read(
             backup.write, io.BytesIO(), "test"
         ).rows
+
+
+@pytest.mark.lengthy
+def test_final_backup_of_a_move_restores_its_extra_tables_on_the_other_engine(
+    database: Meta, request: pytest.FixtureRequest, tmp_path: Path
+) -> None:
+    fill(database)
+    fill_empty_tables(database)
+    extra_tables = {*backup.TABLES_WITH_KEYS, *backup.MOVE_ONLY_TABLES} - {*backup.INCLUDED_TABLES}
+    before = database.read(read_tables, extra_tables)
+    file = io.BytesIO()
+    database.read(backup.write, file, "test", with_keys=True, is_last=True)
+    with another_database(request, "sqlite" if database.is_postgres else "postgres", tmp_path) as meta:
+        meta.run(restoring.restore, file, "boss", with_keys=True, is_move=True)
+        assert meta.read(read_tables, extra_tables) == before
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])

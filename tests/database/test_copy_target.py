@@ -14,6 +14,8 @@ from typing import IO, TYPE_CHECKING, Any, cast
 import psycopg2
 import pytest
 
+from backups.test_backup_meta import fill as add_accounts_and_files
+from cloudgrpc import config
 from cloudgrpc.errors import (
     CopyUnfinished,
     DatabaseInUse,
@@ -30,6 +32,8 @@ from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.meta.tables import TABLES
+from support.metadata.every_table import fill_empty_tables, read_tables
 from support.metadata.meta_database import database_settings, opened
 from support.metadata.plain_events import PlainEvent
 from support.waiting import wait_until
@@ -147,6 +151,18 @@ def test_copy_of_any_schema_version_is_complete_and_can_be_migrated(
     with opened(database_settings(postgres_database), tmp_path) as meta:
         assert meta.run(schema.migrate) == STEPS[STEPS.index(step) + 1 :]
         assert meta.run(schema.cluster_id) == before["cluster"][0][0]
+
+
+def test_copy_keeps_rows_of_every_table(postgres_database: Database, tmp_path: Path) -> None:
+    with opened(config.Database(), tmp_path) as meta:
+        meta.run(schema.migrate)
+        meta.run(schema.cluster_id)
+        add_accounts_and_files(meta)
+        fill_empty_tables(meta)
+        before = meta.read(read_tables, TABLES)
+    copy_database(tmp_path / SQLITE_FILE, postgres_database)
+    with opened(database_settings(postgres_database), tmp_path) as meta:
+        assert meta.read(read_tables, TABLES) == before
 
 
 def test_copy_has_same_indexes_and_constraints_as_migrated_database(

@@ -30,8 +30,9 @@ if TYPE_CHECKING:
 # The number of rows to read at a time, to limit memory use.
 BATCH = 10_000
 
-# A smaller batch size for thumbnails and upload tail pages, which can be up to 44 kB each.
-WIDE_ROW_BATCH_SIZE = 200
+# Smaller batches for wide rows. Thumbnails and upload tail pages can be up to 44 kB each, and a row of the search index
+# can contain 200,000 letters.
+WIDE_ROW_BATCH_SIZES = {"thumbnail": 200, "upload_tail": 200, "search_row": 50}
 
 # How long to wait for the lock, which may still be held by the connection of a killed command.
 TURN_WAIT = "15s"
@@ -117,7 +118,7 @@ def begin(source: SqliteSource, database: str, *, should_restart: bool) -> Datab
 
 def get_batch_size(heading: SqliteTableHeading) -> int:
     """Return the number of rows per batch for a table."""
-    return WIDE_ROW_BATCH_SIZE if heading.table in {"thumbnail", "upload_tail"} else BATCH
+    return WIDE_ROW_BATCH_SIZES.get(heading.table, BATCH)
 
 
 def fill(source: SqliteSource, heading: SqliteTableHeading) -> int:
@@ -169,13 +170,18 @@ def finish(source: SqliteSource) -> None:
 
 def read_in_key_order(heading: SqliteTableHeading, batch: int) -> Iterator[list[Row]]:
     """Yield all rows in batches, ordered by key, with text sorted bytewise. Call this in a transaction."""
-    text_columns = {name for name, is_text in _columns(heading.table) if is_text}
-    key = ", ".join(f'{column} COLLATE "C"' if column in text_columns else column for column in heading.key)
+    types = dict(_columns(heading.table))
+    key = ", ".join(f'{column} COLLATE "C"' if types[column] == "text" else column for column in heading.key)
     query = f"SELECT {', '.join(heading.columns)} FROM {heading.table} ORDER BY {key}"  # noqa: S608 - our own tables
     _execute(f"DECLARE compared NO SCROLL CURSOR FOR {query}")
     while rows := _query(f"FETCH {batch} FROM compared"):
-        yield rows
+        yield list(map(_convert_binary, rows)) if "bytea" in types.values() else rows
     _execute("CLOSE compared")
+
+
+def _convert_binary(row: Row) -> Row:
+    """Convert psycopg2's memory views, which never compare equal to bytes."""
+    return tuple(bytes(value) if isinstance(value, memoryview) else value for value in row)
 
 
 @contextmanager
@@ -283,10 +289,10 @@ def _first_line(error: peewee.PeeweeException) -> str:
     return next(iter(str(error).strip().splitlines()), "no reason given")
 
 
-def _columns(table: str) -> list[tuple[str, bool]]:
-    """Return the name of each column in a table, and whether it's a text column."""
+def _columns(table: str) -> list[tuple[str, str]]:
+    """Return the name and type of each column in a table."""
     return _query(
-        "SELECT column_name, data_type = 'text' FROM information_schema.columns WHERE table_name = %s"
+        "SELECT column_name, data_type FROM information_schema.columns WHERE table_name = %s"
         " AND table_schema = current_schema() ORDER BY ordinal_position",
         table,
     )
