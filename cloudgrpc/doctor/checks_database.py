@@ -12,10 +12,18 @@ from cloudgrpc.core.monitoring.admin_warnings import DatabaseExposed
 from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor.checks_machine import check_clock_skew
 from cloudgrpc.doctor.findings import DoctorFinding, failed, note, ok, wrong
-from cloudgrpc.errors import CloudError, DatabaseUnavailable, SchemaNewer, SqliteTooOld
+from cloudgrpc.errors import (
+    CloudError,
+    DatabaseUnavailable,
+    PostgresUnreachable,
+    SchemaNewer,
+    SqliteNotMoved,
+    SqliteTooOld,
+)
 from cloudgrpc.meta import connection, db, schema_steps
 from cloudgrpc.meta.backups import inspection
-from cloudgrpc.terminal.language import tr, translate_advice, trn
+from cloudgrpc.servers.database import diagnosis, unmoved_sqlite
+from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
 from cloudgrpc.trust.secrets import existing_master_keys
 
 if TYPE_CHECKING:
@@ -41,7 +49,10 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
     except SqliteTooOld as error:
         yield failed(CHECK, error)
     except DatabaseUnavailable as error:
-        yield wrong(CHECK, f"{label}: {error.facts['reason']}", _advice(config))
+        advice = (
+            translate_advice(PostgresUnreachable(reason=error.reason)) if config.database.host else _sqlite_advice()
+        )
+        yield wrong(CHECK, f"{label}: {error.facts['reason']}", advice)
 
 
 def _describe_database(config: Config) -> str:
@@ -53,11 +64,7 @@ def _describe_database(config: Config) -> str:
     return tr("SQLite database at {path}", path=path)
 
 
-def _advice(config: Config) -> str:
-    if config.database.host:
-        return tr(
-            "Start the database server, or check [database] host, port, name, user, password and sslmode (DB_HOST, …)."
-        )
+def _sqlite_advice() -> str:
     return tr(
         "If you use `serve` or the container, run `{cloudgrpc:serve --recover}`. Otherwise, stop the gateway, move "
         "the database somewhere else and start the gateway again. Then restore the backup from the nodes by running: "
@@ -79,7 +86,7 @@ def _check_sqlite(config: Config, label: str) -> Iterator[DoctorFinding]:
     info = inspection.inspect_sqlite(path, INTEGRITY_TIMEOUT_S)
     if info.faults:
         faults = "; ".join(info.faults)
-        yield wrong(CHECK, tr("{place} is damaged: {faults}", place=label, faults=faults), _advice(config))
+        yield wrong(CHECK, tr("{place} is damaged: {faults}", place=label, faults=faults), _sqlite_advice())
         return
     if info.faults is None:
         message = tr(
@@ -139,10 +146,15 @@ def _check_postgres(config: Config, label: str) -> Iterator[DoctorFinding]:
     to every table.
     """
     info = inspection.inspect_postgres(config.database)
-    yield _check_schema(tr("{place} (version {version}) is responding", place=label, version=info.version), info.steps)
+    responding = tr("{place} (version {version}) is responding", place=label, version=info.version)
+    if info.steps:
+        yield _check_schema(responding, info.steps)
+    elif not info.unusable:
+        yield _find_unmoved_sqlite(config) or _check_schema(responding, info.steps)
     yield _check_tls(config)
     yield from _check_server(info)
-    yield from _check_permissions(config, info)
+    for problem, fix in diagnosis.find_missing_permissions(config.database, info):
+        yield wrong(CHECK, problem, fix)
     yield check_clock_skew(info.asked_at - info.clock, "PostgreSQL")
     if not info.unusable:
         yield from _check_clock_jumps(config, info.steps, info.clock)
@@ -263,24 +275,13 @@ def _check_server(info: PostgresInspection) -> Iterator[DoctorFinding]:
         yield ok(CHECK, message)
 
 
-def _check_permissions(config: Config, info: PostgresInspection) -> Iterator[DoctorFinding]:
-    """Report if the database user can't create tables, or if there are tables it can't read and write."""
-    user = config.database.user
-    if not info.may_create:
-        yield wrong(
-            CHECK,
-            tr("{user} doesn't have permission to create tables, which is required for schema updates", user=user),
-            tr(
-                'Run this as the database owner: ALTER DATABASE "{database}" OWNER TO "{user}"; GRANT CREATE ON '
-                'SCHEMA public TO "{user}"',
-                database=config.database.name,
-                user=user,
-            ),
-        )
-    if info.unusable:
-        tables = ", ".join(info.unusable[:3]) + (", …" if len(info.unusable) > 3 else "")
-        yield wrong(
-            CHECK,
-            tr("{user} doesn't have read and write access to {tables}", user=user, tables=tables),
-            f'GRANT ALL ON ALL TABLES IN SCHEMA public TO "{user}"',
-        )
+def _find_unmoved_sqlite(config: Config) -> DoctorFinding | None:
+    """Report data that's still in SQLite. It's only a note, because a problem would stop `setup --recover`."""
+    try:
+        unmoved_sqlite.check(config.data_folder)
+    except SqliteNotMoved as error:
+        return note(CHECK, translate(error), translate_advice(error))
+    except OSError:
+        # The data folder check reports this error.
+        pass
+    return None

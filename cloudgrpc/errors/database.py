@@ -116,6 +116,23 @@ class DatabaseUnfit(NotNow):
     shown_in = Shown.IN_ENGLISH
     database: str
     reason: Cause
+    fix: str | None = None
+
+    @property
+    def fitting_hint(self) -> str:
+        return "{fix}" if self.fix else self.hint
+
+
+class SqliteNotMoved(NotNow):
+    code = "sqlite_not_moved"
+    words = "The PostgreSQL database is empty, but there's data in {path}, last changed on {date}."
+    hint = (
+        "To move that data to PostgreSQL, run `{cloudgrpc:admin migrate-database}`. To restore a newer backup instead, "
+        "or to start again with new nodes, rename that file and any -wal file next to it."
+    )
+    shown_in = Shown.TERMINAL
+    path: Place
+    date: str
 
 
 class DatabasePrecious(NotNow):
@@ -234,6 +251,14 @@ class DatabaseUnavailable(Unavailable):
         "The server is temporarily unavailable. Try again in a moment. If this keeps happening, contact the admin."
     )
     shown_in = Shown.PAGE | Shown.TERMINAL
+    reason: Cause
+
+
+class PostgresUnreachable(Unavailable):
+    code = "postgres_unreachable"
+    words = "The database is unavailable: {reason}."
+    hint = "Start the database server, or check [database] host, port, name, user, password and sslmode (DB_HOST, …)."
+    shown_in = Shown.TERMINAL
     reason: Cause
 
 

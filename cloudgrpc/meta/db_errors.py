@@ -1,4 +1,4 @@
-"""Convert the database drivers' errors to our own, and recognise the ones that report corruption."""
+"""Convert the database drivers' errors to our own, and recognise the ones that report corruption or a denial."""
 
 from __future__ import annotations
 
@@ -43,6 +43,20 @@ def reports_damage(error: BaseException) -> bool:
     if type(error) is sqlite3.DatabaseError or str(error).startswith(_NOT_UTF_8):
         return True
     return error.__context__ is not None and reports_damage(error.__context__)
+
+
+def is_from_sqlite(error: DatabaseUnavailable) -> bool:
+    """Return whether it was SQLite that failed during a copy to PostgreSQL."""
+    return isinstance(error.__cause__, sqlite3.Error)
+
+
+def describe_denied_permission(error: BaseException) -> str:
+    """Return PostgreSQL's message if a missing permission led to this error, or "" otherwise."""
+    # A user who isn't allowed to use any schema is told that none has been selected.
+    if getattr(error, "pgcode", None) in {errorcodes.INSUFFICIENT_PRIVILEGE, errorcodes.INVALID_SCHEMA_NAME}:
+        return _root_cause_message(error)
+    cause = error.__cause__ or error.__context__
+    return describe_denied_permission(cause) if cause else ""
 
 
 def _root_cause_message(error: BaseException) -> str:

@@ -116,6 +116,11 @@ def list_applied_migrations() -> list[str]:
     return sorted(name for (name,) in DATABASE.execute_sql("SELECT name FROM schema_step").fetchall())
 
 
+def has_tables() -> bool:
+    """Return whether a gateway or a copy from SQLite has created the tables."""
+    return bool(DATABASE.obj.table_exists("schema_step"))
+
+
 def is_new() -> bool:
     """Return whether no gateway has opened this database yet."""
     return not Cluster.select().exists()

@@ -17,6 +17,7 @@ from cloudgrpc.serve.health import open_admin_client
 from cloudgrpc.serve.options import report
 from cloudgrpc.serve.server import Server
 from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, KnownDisk, edit_state, read_state
+from cloudgrpc.servers.database import unmoved_sqlite
 from cloudgrpc.setup import machine, recovery
 from cloudgrpc.setup.disk_choice import choose_own_folders
 from cloudgrpc.setup.flags import OWN_DISKS
@@ -102,6 +103,7 @@ def _begin(options: ServeOptions, kit_path: Path) -> None:
             if name in kit and not (folder / name).exists():
                 private_files.write(folder / name, kit[name])
         secrets_backup.restore(config, kit, folder / "restored.kit")
+    unmoved_sqlite.mark_replaced(folder)
     with edit_state(folder) as saved:
         saved.folders = state.folders
         disks.adopt(saved, own_stores, folder)

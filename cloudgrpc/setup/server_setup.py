@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.doctor.checks_public import diagnose_web_app
 from cloudgrpc.errors import SetupFailed, UsageWrong
+from cloudgrpc.servers.database import unmoved_sqlite
 from cloudgrpc.servers.gateway.proxy_readiness import IN_SERVICE_PATH
 from cloudgrpc.setup import (
     address,
@@ -35,7 +36,7 @@ from cloudgrpc.setup import (
 from cloudgrpc.setup.address import ServerAccessMode
 from cloudgrpc.setup.final_summary import KIT, PENDING_ACCOUNT_FILE
 from cloudgrpc.setup.proxy import RESTART_DROP_IN, RESTART_FILE, with_options, without_welcome_page
-from cloudgrpc.setup.service_user import HOME, RECORDS, USER
+from cloudgrpc.setup.service_user import HOME, RECORDS, USER, as_user
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.terminal import terminal
 from cloudgrpc.terminal.language import tr
@@ -109,6 +110,8 @@ def set_up(args: argparse.Namespace) -> None:
     config = settings.load()
     if args.recover:
         recovery.restore_secrets(kit)
+        with as_user():
+            unmoved_sqlite.mark_replaced(HOME / Path(config.data.folder).expanduser())
     machine.run_cli("certs", "init", "--name", config.cluster.gateway_host or address.get_host(config), "--yes")
     gateways.rolling_restart(config, settings_file.PATH, DOTENV)
     if args.recover:

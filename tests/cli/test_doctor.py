@@ -236,14 +236,14 @@ def test_postgresql_is_checked_for_gateway_requirements(
         assert "doesn't flush" in report.text("database", "wrong")  # the tests start PostgreSQL with fsync off
         assert "of PostgreSQL's" in report.text("clock", "ok")
         report = doctor(**{**postgres_database.environment, "DB_USER": f"clerk_{name}"})
-        assert "permission denied" in report.text("database", "wrong")
+        assert "write access to schema_step" in report.text("database", "wrong")
         cursor.execute(f"GRANT SELECT ON schema_step TO clerk_{name}")
         report = doctor(**{**postgres_database.environment, "DB_USER": f"clerk_{name}"})
         for expected in (
             "permission to create tables",
             "write access to schema_step",
             "0 of 5 connections",
-            "GRANT ALL",
+            "the owner of these tables",
         ):
             assert expected in report.text("database", "wrong")
         cursor.execute(f"REVOKE ALL ON schema_step FROM clerk_{name}")

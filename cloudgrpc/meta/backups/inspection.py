@@ -82,7 +82,7 @@ class PostgresInspection:
 
     `clock` is the server's Unix time in seconds, and `asked_at` is this machine's time at the same instant. `taken` is
     the number of connections in use. `unusable` lists the tables that this user doesn't have full read and write access
-    to.
+    to. If the table of migrations is one of them, `steps` is empty.
     """
 
     major: int
@@ -109,6 +109,13 @@ def read_sqlite_migrations(path: Path) -> list[str]:
     """Return the migrations applied to a SQLite database. Raises: DatabaseUnavailable."""
     with _connect_sqlite(path) as connection:
         return _read_sqlite_migrations(connection)
+
+
+def is_sqlite_used(path: Path) -> bool:
+    """Return whether a SQLite database has any accounts or nodes. Raises: DatabaseUnavailable."""
+    query = "SELECT 1 FROM account UNION ALL SELECT 1 FROM node LIMIT 1"
+    with _connect_sqlite(path) as connection:
+        return bool(_read_sqlite_migrations(connection) and connection.execute(query).fetchall())
 
 
 def inspect_sqlite(path: Path, timeout_s: float) -> SqliteInspection:
@@ -195,21 +202,23 @@ def inspect_postgres(settings: config.Database) -> PostgresInspection:
         major, version, clock, encoding, has_steps, may_create, max_connections, taken, role, base, durable, standby = (
             _fetch_row(cursor, SERVER_INFO_SQL)
         )
+        # Assume the server read its clock halfway through the round trip.
+        asked_at = (before + time.time()) / 2
+        unusable = _fetch_names(cursor, UNUSABLE_TABLES_SQL) if has_steps else []
         return PostgresInspection(
             major,
             version,
             clock,
-            # Assume the server read its clock halfway through the round trip.
-            (before + time.time()) / 2,
+            asked_at,
             encoding,
-            _fetch_names(cursor, MIGRATIONS_SQL) if has_steps else [],
+            _fetch_names(cursor, MIGRATIONS_SQL) if has_steps and "schema_step" not in unusable else [],
             may_create,
             # The server, role and database each have a connection limit. -1 means unlimited.
             min(limit for limit in (max_connections, role, base) if limit >= 0),
             taken,
             durable,
             standby,
-            _fetch_names(cursor, UNUSABLE_TABLES_SQL) if has_steps else [],
+            unusable,
             _fetch_row(cursor, SORTS_IDS)[0],
         )
 

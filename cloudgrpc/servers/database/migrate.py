@@ -16,6 +16,7 @@ from cloudgrpc.meta import connection, db
 from cloudgrpc.meta.backups import comparison, copy_target
 from cloudgrpc.meta.backups.sqlite_source import SqliteSource
 from cloudgrpc.servers.data_folder import check_database, lock_data_folder
+from cloudgrpc.servers.database import diagnosis
 from cloudgrpc.terminal.terminal import ProgressLine, check_can_ask, confirm_change
 
 if TYPE_CHECKING:
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 RESUME_HINT = "The rows copied so far have been kept. Run the same command again to resume."
+START_HINT = "You can now start the gateway. Keep {path} until you're sure everything works."
 
 
 @dataclass(frozen=True)
@@ -39,14 +41,19 @@ def run(config: Config, args: argparse.Namespace) -> int | None:
     """Run `cloudgrpc admin migrate-database`.
 
     Raises: UsageWrong, LocalFile, DatabaseInUse, DatabaseNotEmpty, DatabaseUnfit, RowNotCopied, RowDiffers,
-        DatabaseUnavailable, SchemaNewer, CopyLeft.
+        PostgresUnreachable, DatabaseUnavailable, SchemaNewer, CopyLeft.
     """
     target = _resolve_target(config, args.to)
     check_can_ask(args)
     path = config.data_folder / db.SQLITE_FILE
     check_database(path, "there's no database to copy; set --data-dir to the gateway's data folder")
     try:
-        with lock_data_folder(config.data_folder), closing(SqliteSource(path)) as source, copy_target.connect(target):
+        with (
+            lock_data_folder(config.data_folder),
+            closing(SqliteSource(path)) as source,
+            diagnosis.explain_failures(target),
+            copy_target.connect(target),
+        ):
             return _copy(source, target, path, args)
     except FolderInUse as error:
         raise DatabaseInUse(database=f"SQLite in {path}", user="a gateway or another copy operation") from error
@@ -95,7 +102,7 @@ def _copy(source: SqliteSource, target: settings.Database, path: Path, args: arg
         raise
     print(f"copied {copied.rows:,} rows in {copied.copying_s:.1f} s")
     print(f"compared all {sum(counts.values()):,} rows in {copied.comparing_s:.1f} s: the databases are identical")
-    print(_next_steps(target, path))
+    print(_next_steps(target, path) if args.to else START_HINT.format(path=shlex.quote(str(path))))
     return None
 
 

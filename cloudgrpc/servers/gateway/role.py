@@ -27,6 +27,7 @@ from cloudgrpc.meta.search import index_state
 from cloudgrpc.network import home_address, rpc
 from cloudgrpc.servers import restore_folders
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER, lock_data_folder
+from cloudgrpc.servers.database import diagnosis, unmoved_sqlite
 from cloudgrpc.servers.gateway import payment_sandbox, placeholder_secrets, upgrade_backups
 from cloudgrpc.servers.gateway.components import GatewayComponents, GatewayDependencies
 from cloudgrpc.servers.gateway.credentials import GatewayCertificates
@@ -118,7 +119,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
     """Run the gateway until a signal stops it.
 
     Raises: PlaintextRefused, PortInUse, FolderInUse, SchemaNewer, CopyUnfinished, SettingsWrong, DatabaseUnavailable,
-    MasterKeyMissing, MasterKeyElsewhere, UpgradeBackupFailed.
+    MasterKeyMissing, MasterKeyElsewhere, UpgradeBackupFailed, PostgresUnreachable, DatabaseUnfit, SqliteNotMoved.
     """
     trust = GatewayCertificates.open(config)
     _check_settings(config, trust)
@@ -131,7 +132,9 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         if exit_with_parent:
             cleanup.callback(asyncio.create_task(stop_on_parent_exit(stop)).cancel)
         full_disk = FullDiskStart(config, database)
-        if (cluster_id := await _prepare_database(config, database, full_disk, stop)) is None:
+        with diagnosis.explain_failures(config.database):
+            cluster_id = await _prepare_database(config, database, full_disk, stop)
+        if cluster_id is None:
             return
         payment_sandbox.check(config, has_real_payments=await database.read(payment_lists.has_real_payments))
         secret = cluster_secret(config)
@@ -245,6 +248,8 @@ async def _prepare_database(
     logged = ""
     while not stop.is_set():
         try:
+            if settings.host and not await database.run(schema.has_tables):
+                unmoved_sqlite.check(config.data_folder)
             await database.run(upgrade_backups.back_up_and_migrate, config)
 
             # Check this before creating the cluster, or a second start would treat it as an existing server.
@@ -263,6 +268,7 @@ async def _prepare_database(
                 log.warning("waiting for %s. %s", db.describe(settings, config.data_folder), error)
             logged = str(error)
         else:
+            unmoved_sqlite.record_start(config)
             return cluster_id
         failures += 1
         await run_until_stopped(stop, asyncio.sleep(CONNECT_BACKOFF.delay_s(failures)))
