@@ -24,6 +24,7 @@ from support.waiting import wait_until
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from support.servers.postgres import Database
     from support.servers.served import ServedServer
 
 pytestmark = [pytest.mark.slow, pytest.mark.on_disk, pytest.mark.timeout(1200)]
@@ -196,6 +197,29 @@ def test_recovery_waits_for_an_answer_about_missing_nodes(server: ServedServer, 
     server.run("serve", "--recover", "--lost", "remote,local1,local2")
     server.wait_for(RUNNING)
     assert list(server.disks[1].iterdir()) == []
+    server.stop()
+
+
+def test_recovery_into_empty_postgres_ignores_old_sqlite_file(
+    server: ServedServer, postgres_database: Database
+) -> None:
+    server.start()
+    key = server.sign_in(server.wait_for(LINK))
+    code = json.loads(server.run("secrets", "code", "--json").stdout)["code"]
+    server.run("secrets", "confirm", typed=code)
+    wait_until(lambda: any(server.disks[0].glob("*/recovery.sealed")), "the sealed kit", PATIENCE_S)
+    wait_until(lambda: server.admin("--status")["backup_made_at"], "the first backup", PATIENCE_S)
+    assert server.request_file("PUT", "notes.txt", key, b"notes").ok
+    server.stop()
+
+    server.environment |= postgres_database.environment
+    server.start(until="admin .*migrate-database")
+    server.stop()
+    shutil.rmtree(server.data / "secrets")
+    server.start(until="--recover")
+    server.run("serve", "--recover", typed=code)
+    server.wait_for(RUNNING)
+    assert server.request_file("GET", "notes.txt", key).content == b"notes"
     server.stop()
 
 
