@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import Exit
+from support.executable import copy_checkout
 from support.program import ROOT, package_index_environment
 
 if TYPE_CHECKING:
@@ -24,11 +25,7 @@ def program(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Install the program, delete its source, and return the path of the `cloudgrpc` command."""
     folder = tmp_path_factory.mktemp("installed")
     source, venv = folder / "source", folder / "venv"
-    list_command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
-    for name in subprocess.run(list_command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split("\0"):
-        if name and os.path.lexists(ROOT / name):
-            (source / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(ROOT / name, source / name, follow_symlinks=False)
+    copy_checkout(source)
     subprocess.run([sys.executable, "-m", "venv", str(venv)], check=True)
     # -I makes pip ignore our PYTHONPATH, which contains the checkout.
     pip = [str(venv / "bin" / "python"), "-I", "-m", "pip", "install", "--quiet", str(source)]

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import platform
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -38,6 +40,15 @@ CHILD_PROCESSES = NODES + 2  # the nodes, the gateway and the payment sandbox
 CLAIM_TTY_SCRIPT = (
     "import fcntl, os, sys, termios; fcntl.ioctl(0, termios.TIOCSCTTY, 0); os.execv(sys.argv[1], sys.argv[1:])"
 )
+
+
+def copy_checkout(target: Path) -> None:
+    """Copy the files that a fresh clone would have, including uncommitted changes."""
+    list_command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
+    for name in subprocess.check_output(list_command, cwd=ROOT, text=True).split("\0"):
+        if name and os.path.lexists(ROOT / name):
+            (target / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / name, target / name, follow_symlinks=False)
 
 
 def released_archive(commit: str) -> Path:
