@@ -22,7 +22,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.meta import connection, db, schema_steps
 from cloudgrpc.meta.backups import inspection
-from cloudgrpc.servers.database import diagnosis, unmoved_sqlite
+from cloudgrpc.servers import postgres_diagnosis, unmoved_sqlite
 from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
 from cloudgrpc.trust.secrets import existing_master_keys
 
@@ -153,7 +153,7 @@ def _check_postgres(config: Config, label: str) -> Iterator[DoctorFinding]:
         yield _find_unmoved_sqlite(config) or _check_schema(responding, info.steps)
     yield _check_tls(config)
     yield from _check_server(info)
-    for problem, fix in diagnosis.find_missing_permissions(config.database, info):
+    for problem, fix in postgres_diagnosis.find_missing_permissions(config.database, info):
         yield wrong(CHECK, problem, fix)
     yield check_clock_skew(info.asked_at - info.clock, "PostgreSQL")
     if not info.unusable:

@@ -17,7 +17,7 @@ from cloudgrpc.serve.health import open_admin_client
 from cloudgrpc.serve.options import report
 from cloudgrpc.serve.server import Server
 from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, KnownDisk, edit_state, read_state
-from cloudgrpc.servers.database import unmoved_sqlite
+from cloudgrpc.servers import unmoved_sqlite
 from cloudgrpc.setup import machine, recovery
 from cloudgrpc.setup.disk_choice import choose_own_folders
 from cloudgrpc.setup.flags import OWN_DISKS

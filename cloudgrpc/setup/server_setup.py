@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.doctor.checks_public import diagnose_web_app
 from cloudgrpc.errors import SetupFailed, UsageWrong
-from cloudgrpc.servers.database import unmoved_sqlite
+from cloudgrpc.servers import unmoved_sqlite
 from cloudgrpc.servers.gateway.proxy_readiness import IN_SERVICE_PATH
 from cloudgrpc.setup import (
     address,

@@ -10,7 +10,7 @@ import pytest
 from cloudgrpc import config
 from cloudgrpc.doctor import checks_database
 from cloudgrpc.errors import Exit, SqliteNotMoved
-from cloudgrpc.servers.database import unmoved_sqlite
+from cloudgrpc.servers import unmoved_sqlite
 from database.test_copy_target import query_postgres, unpack_database
 from support.metadata.meta_database import database_settings
 from support.settings import IDLE

@@ -15,8 +15,8 @@ from cloudgrpc.errors import CopyLeft, DatabaseInUse, DatabaseUnavailable, Folde
 from cloudgrpc.meta import connection, db
 from cloudgrpc.meta.backups import comparison, copy_target
 from cloudgrpc.meta.backups.sqlite_source import SqliteSource
+from cloudgrpc.servers import postgres_diagnosis
 from cloudgrpc.servers.data_folder import check_database, lock_data_folder
-from cloudgrpc.servers.database import diagnosis
 from cloudgrpc.terminal.terminal import ProgressLine, check_can_ask, confirm_change
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ def run(config: Config, args: argparse.Namespace) -> int | None:
         with (
             lock_data_folder(config.data_folder),
             closing(SqliteSource(path)) as source,
-            diagnosis.explain_failures(target),
+            postgres_diagnosis.explain_failures(target),
             copy_target.connect(target),
         ):
             return _copy(source, target, path, args)

@@ -25,9 +25,8 @@ from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.payments import payment_lists
 from cloudgrpc.meta.search import index_state
 from cloudgrpc.network import home_address, rpc
-from cloudgrpc.servers import restore_folders
+from cloudgrpc.servers import postgres_diagnosis, restore_folders, unmoved_sqlite
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER, lock_data_folder
-from cloudgrpc.servers.database import diagnosis, unmoved_sqlite
 from cloudgrpc.servers.gateway import payment_sandbox, placeholder_secrets, upgrade_backups
 from cloudgrpc.servers.gateway.components import GatewayComponents, GatewayDependencies
 from cloudgrpc.servers.gateway.credentials import GatewayCertificates
@@ -132,7 +131,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         if exit_with_parent:
             cleanup.callback(asyncio.create_task(stop_on_parent_exit(stop)).cancel)
         full_disk = FullDiskStart(config, database)
-        with diagnosis.explain_failures(config.database):
+        with postgres_diagnosis.explain_failures(config.database):
             cluster_id = await _prepare_database(config, database, full_disk, stop)
         if cluster_id is None:
             return
