@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import paging
 from cloudgrpc.client.session import CALL_TIMEOUT_S
+from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.errors import PaymentUnknown, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -16,9 +17,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from cloudgrpc.client.session import Gateway, Session
-
-# Number of payment ID digits to display. Enough to tell payments apart.
-SHORT_ID_DIGITS = 12
 
 # Minimum number of payment ID digits that a user must type.
 MIN_ID_DIGITS = 6

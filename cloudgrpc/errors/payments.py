@@ -270,6 +270,17 @@ class NotClaimable(NotNow):
     )
 
 
+class SecondPayment(NotNow):
+    code = "second_payment"
+    words = "This order was already paid, and {transaction_id} is a second payment that hasn't been used."
+    hint = "Don't pay again. To use it, start a new purchase and enter the same transaction ID."
+    customer_words = (
+        "This order was already paid, and we've received a second payment. Don't pay again. To use it, start a new "
+        "purchase and enter the transaction ID {transaction_id}."
+    )
+    transaction_id: str
+
+
 class NotClaimed(NotNow):
     code = "not_claimed"
     words = "The customer hasn't submitted this transaction ID for this payment."

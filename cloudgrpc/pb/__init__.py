@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: dc0a1ab9b01febe903f061febb531be9e6da35960a223e9f87d82999df0aa43b
+# sha256 of the proto: 06e45871ba7bc8f36d2dc8e5d9fdef370f69098deaff798f64cf4b0ac60a4aa1

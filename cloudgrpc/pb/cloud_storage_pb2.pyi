@@ -10737,6 +10737,7 @@ class ShopReportResponse(_message.Message):
     PERIODS_RENEWED_FIELD_NUMBER: _builtins.int
     FREE_FIELD_NUMBER: _builtins.int
     PAYING_FIELD_NUMBER: _builtins.int
+    TEST_MONTHS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     periods_ended: _builtins.int
     """periods that expired in the last year"""
@@ -10756,6 +10757,10 @@ class ShopReportResponse(_message.Message):
     def paying(self) -> Global___AccountGroup:
         """all other accounts"""
 
+    @_builtins.property
+    def test_months(self) -> _containers.RepeatedCompositeFieldContainer[Global___ShopMonth]:
+        """test sales; see PaymentTotalsResponse"""
+
     def __init__(
         self,
         *,
@@ -10766,10 +10771,11 @@ class ShopReportResponse(_message.Message):
         periods_renewed: _builtins.int = ...,
         free: Global___AccountGroup | None = ...,
         paying: Global___AccountGroup | None = ...,
+        test_months: _abc.Iterable[Global___ShopMonth] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["free", b"free", "paying", b"paying"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["ending", b"ending", "free", b"free", "months", b"months", "paying", b"paying", "periods_ended", b"periods_ended", "periods_renewed", b"periods_renewed", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ending", b"ending", "free", b"free", "months", b"months", "paying", b"paying", "periods_ended", b"periods_ended", "periods_renewed", b"periods_renewed", "success", b"success", "test_months", b"test_months"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16619,6 +16625,8 @@ class PaymentTotalsResponse(_message.Message):
     BALANCE_FIELD_NUMBER: _builtins.int
     FEES_FIELD_NUMBER: _builtins.int
     COLLECTED_FIELD_NUMBER: _builtins.int
+    TEST_SALES_FIELD_NUMBER: _builtins.int
+    TEST_DAYS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     unclear: _builtins.int
     attention: _builtins.int
@@ -16648,6 +16656,8 @@ class PaymentTotalsResponse(_message.Message):
     balance: _builtins.int
     fees: _builtins.float
     collected: _builtins.float
+    test_sales: _builtins.int
+    """Test sales: completed payments in the gateway's current mode, if that's "sandbox" or "demo". They're never revenue."""
     @_builtins.property
     def payments(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
         """counts by status"""
@@ -16660,6 +16670,8 @@ class PaymentTotalsResponse(_message.Message):
     def other_currencies(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """other currencies used by the selected payments"""
 
+    @_builtins.property
+    def test_days(self) -> _containers.RepeatedCompositeFieldContainer[Global___RevenueDay]: ...
     def __init__(
         self,
         *,
@@ -16684,10 +16696,12 @@ class PaymentTotalsResponse(_message.Message):
         balance: _builtins.int | None = ...,
         fees: _builtins.float = ...,
         collected: _builtins.float = ...,
+        test_sales: _builtins.int = ...,
+        test_days: _abc.Iterable[Global___RevenueDay] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_balance", b"_balance", "_balance_xaf", b"_balance_xaf", "balance", b"balance", "balance_xaf", b"balance_xaf"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_balance", b"_balance", "_balance_xaf", b"_balance_xaf", "attention", b"attention", "balance", b"balance", "balance_xaf", b"balance_xaf", "bytes_sold", b"bytes_sold", "collected", b"collected", "collected_xaf", b"collected_xaf", "currency", b"currency", "days", b"days", "fees", b"fees", "fees_xaf", b"fees_xaf", "has_places", b"has_places", "mode", b"mode", "other_currencies", b"other_currencies", "payments", b"payments", "refunded", b"refunded", "refunded_xaf", b"refunded_xaf", "revenue", b"revenue", "revenue_xaf", b"revenue_xaf", "success", b"success", "success_rate", b"success_rate", "unclear", b"unclear"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_balance", b"_balance", "_balance_xaf", b"_balance_xaf", "attention", b"attention", "balance", b"balance", "balance_xaf", b"balance_xaf", "bytes_sold", b"bytes_sold", "collected", b"collected", "collected_xaf", b"collected_xaf", "currency", b"currency", "days", b"days", "fees", b"fees", "fees_xaf", b"fees_xaf", "has_places", b"has_places", "mode", b"mode", "other_currencies", b"other_currencies", "payments", b"payments", "refunded", b"refunded", "refunded_xaf", b"refunded_xaf", "revenue", b"revenue", "revenue_xaf", b"revenue_xaf", "success", b"success", "success_rate", b"success_rate", "test_days", b"test_days", "test_sales", b"test_sales", "unclear", b"unclear"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__balance: _TypeAlias = _typing.Literal["balance"]  # noqa: Y015
     _WhichOneofArgType__balance: _TypeAlias = _typing.Literal["_balance", b"_balance"]  # noqa: Y015
@@ -16918,6 +16932,8 @@ class IncomingTransaction(_message.Message):
     BALANCE_GAP_FIELD_NUMBER: _builtins.int
     IS_BEFORE_FIRST_BALANCE_FIELD_NUMBER: _builtins.int
     DISPUTED_BY_FIELD_NUMBER: _builtins.int
+    MAYBE_COUNTED_PAYMENT_ID_FIELD_NUMBER: _builtins.int
+    MAYBE_COUNTED_EMAIL_FIELD_NUMBER: _builtins.int
     transaction_id: _builtins.str
     amount: _builtins.str
     """a decimal number such as "15.15"; "" if unclear"""
@@ -16949,6 +16965,10 @@ class IncomingTransaction(_message.Message):
     """there's no trusted balance yet to check this SMS against"""
     disputed_by: _builtins.str
     """with the alarm "disputed": email address of the customer who later claimed the ID"""
+    maybe_counted_payment_id: _builtins.str
+    """A payment that was confirmed by hand under another ID, and so may already have counted this unused money."""
+    maybe_counted_email: _builtins.str
+    """email address of that payment's customer"""
     def __init__(
         self,
         *,
@@ -16967,10 +16987,12 @@ class IncomingTransaction(_message.Message):
         balance_gap: _builtins.str = ...,
         is_before_first_balance: _builtins.bool = ...,
         disputed_by: _builtins.str = ...,
+        maybe_counted_payment_id: _builtins.str = ...,
+        maybe_counted_email: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["alarm", b"alarm", "amount", b"amount", "balance_gap", b"balance_gap", "currency", b"currency", "disputed_by", b"disputed_by", "email", b"email", "hold", b"hold", "is_before_first_balance", b"is_before_first_balance", "is_reversed", b"is_reversed", "occurred_at", b"occurred_at", "payer", b"payer", "payment_id", b"payment_id", "sender", b"sender", "source", b"source", "transaction_id", b"transaction_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["alarm", b"alarm", "amount", b"amount", "balance_gap", b"balance_gap", "currency", b"currency", "disputed_by", b"disputed_by", "email", b"email", "hold", b"hold", "is_before_first_balance", b"is_before_first_balance", "is_reversed", b"is_reversed", "maybe_counted_email", b"maybe_counted_email", "maybe_counted_payment_id", b"maybe_counted_payment_id", "occurred_at", b"occurred_at", "payer", b"payer", "payment_id", b"payment_id", "sender", b"sender", "source", b"source", "transaction_id", b"transaction_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -18222,6 +18244,7 @@ class SystemStatusResponse(_message.Message):
     TASK_ERRORS_FIELD_NUMBER: _builtins.int
     INSTALLATION_FIELD_NUMBER: _builtins.int
     COMMAND_PREFIXES_FIELD_NUMBER: _builtins.int
+    TEST_SALES_TODAY_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     global_capacity_bytes: _builtins.int
     """total across all nodes"""
@@ -18297,6 +18320,8 @@ class SystemStatusResponse(_message.Message):
     """
     installation: _builtins.str
     """"systemd", "serve", "container", "cluster" or "by_hand" """
+    test_sales_today: _builtins.int
+    """see PaymentTotalsResponse"""
     @_builtins.property
     def chunks(self) -> Global___ChunkCounts: ...
     @_builtins.property
@@ -18380,10 +18405,11 @@ class SystemStatusResponse(_message.Message):
         task_errors: _abc.Iterable[Global___TaskErrors] | None = ...,
         installation: _builtins.str = ...,
         command_prefixes: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        test_sales_today: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes", "chunks", b"chunks", "disk", b"disk", "zone_safe_bytes", b"zone_safe_bytes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes", "accepted_risk", b"accepted_risk", "asked_at", b"asked_at", "backup_lag_s", b"backup_lag_s", "backup_made_at", b"backup_made_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "command_prefixes", b"command_prefixes", "concerns", b"concerns", "currency", b"currency", "database", b"database", "day", b"day", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "has_no_sales", b"has_no_sales", "has_shared_space", b"has_shared_space", "installation", b"installation", "is_backup_elsewhere", b"is_backup_elsewhere", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today", b"revenue_today", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "task_errors", b"task_errors", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings", "zone_safe_bytes", b"zone_safe_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes", "accepted_risk", b"accepted_risk", "asked_at", b"asked_at", "backup_lag_s", b"backup_lag_s", "backup_made_at", b"backup_made_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "command_prefixes", b"command_prefixes", "concerns", b"concerns", "currency", b"currency", "database", b"database", "day", b"day", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "has_no_sales", b"has_no_sales", "has_shared_space", b"has_shared_space", "installation", b"installation", "is_backup_elsewhere", b"is_backup_elsewhere", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today", b"revenue_today", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "task_errors", b"task_errors", "test_sales_today", b"test_sales_today", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings", "zone_safe_bytes", b"zone_safe_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__zone_safe_bytes: _TypeAlias = _typing.Literal["zone_safe_bytes"]  # noqa: Y015
     _WhichOneofArgType__zone_safe_bytes: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes"]  # noqa: Y015

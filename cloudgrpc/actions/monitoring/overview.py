@@ -140,6 +140,7 @@ class StatusCollector:
         get_warnings: Callable[[], Awaitable[list[AdminWarning]]],
         local_disks: LocalDisks | None = None,
         has_other_gateways: Callable[[], bool] = bool,
+        campay_mode: str = "",
     ) -> None:
         self._db = database
         self._nodes = nodes
@@ -147,6 +148,7 @@ class StatusCollector:
         self._overcommit_policy = overcommit_policy
         self._certificate_expiry = certificate_expiry
         self._settings = settings
+        self._campay_mode = campay_mode
         self._configured_site = configured_site
         self._get_warnings = get_warnings
         self._local_disks = local_disks
@@ -158,7 +160,7 @@ class StatusCollector:
 
     async def status(self) -> ClusterStatus:
         """Return the cluster status. Raises: DatabaseUnavailable."""
-        totals = await self._db.read(overview.overview)
+        totals = await self._db.read(overview.overview, self._campay_mode)
         count = await self._totals_reader.latest()
         site_settings = await self._db.read(site.get_current, self._configured_site)
         nodes = await self.nodes()

@@ -18,7 +18,7 @@ from cloudgrpc.core.payments import phone, transaction_ids
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
 from cloudgrpc.core.payments.payment_numbers import check as check_places
 from cloudgrpc.core.payments.transfers import AmountDifferenceAction
-from cloudgrpc.errors import InvalidField, PhoneWrong, TransactionIdUnclear, TransactionUsed
+from cloudgrpc.errors import InvalidField, PhoneWrong, SecondPayment, TransactionIdUnclear, TransactionUsed
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import claim_lists, claims, payment_numbers
@@ -73,7 +73,7 @@ class PaymentClaims:
         `text` is the transaction ID or a whole SMS, from which only the IDs are kept. A customer who has no ID leaves
         `text` empty and gives their phone number as `payer`.
 
-        Raises: TransactionIdUnclear, InvalidField, PhoneWrong, and anything that `claims.claim` raises.
+        Raises: TransactionIdUnclear, InvalidField, PhoneWrong, SecondPayment, and anything that `claims.claim` raises.
         """
         checked_payer = _clean_optional_line("payer", payer, MAX_PAYER_LENGTH)
         has_no_id = bool(checked_payer) and not text.strip()
@@ -84,6 +84,9 @@ class PaymentClaims:
             if has_no_id:
                 raise
             sealed_phone = ""
+        claimed_ids = [transaction_id, *other_ids[:1]]
+        if second_id := await self._db.run(claims.find_second_payment, caller, payment_id, claimed_ids):
+            raise SecondPayment(transaction_id=second_id)
         record_claim = partial(
             claims.claim,
             caller,

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.payments.incoming.balances import BalanceChange
     from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules, LearnedLayout, SmsEnvelope
-    from cloudgrpc.core.payments.incoming.matching import ClaimMatch
+    from cloudgrpc.core.payments.incoming.matching import ClaimMatch, UnlistedConfirmation
     from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
     from cloudgrpc.core.payments.statements.entries import Entry
     from cloudgrpc.meta.db import Database
@@ -57,6 +57,7 @@ class TransactionListing:
     # Each with its SMS sender.
     unconfirmed_debits: list[tuple[str, BalanceChange]]
     currency: str
+    unlisted_confirmations: list[UnlistedConfirmation]
 
 
 @dataclass(frozen=True)
@@ -179,6 +180,7 @@ def _read_listing(search: str) -> TransactionListing:
         alarms.list_disputing_emails(),
         wallets.list_unconfirmed_debits(),
         forwarder.load().rules.currency,
+        transactions.list_unlisted_confirmations(),
     )
 
 

@@ -56,9 +56,11 @@ class PaymentAdmin:
         results, cursor = await self._db.read(payment_lists.get_page, wanted, after, limit)
         return results, write_token(*cursor) if cursor else ""
 
-    async def get_totals(self, wanted: PaymentListFilter, currency: str = DEFAULT_CURRENCY) -> PaymentTotals:
+    async def get_totals(
+        self, wanted: PaymentListFilter, currency: str = DEFAULT_CURRENCY, campay_mode: str = ""
+    ) -> PaymentTotals:
         """Count the selected payments, and add up the amounts of those in `currency`."""
-        return await self._db.read(payment_lists.calculate_totals, wanted, currency)
+        return await self._db.read(payment_lists.calculate_totals, wanted, currency, campay_mode)
 
     async def get_balance(self) -> int | None:
         """Return the balance at Campay in XAF, or None if it is not available."""

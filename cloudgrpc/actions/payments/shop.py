@@ -60,6 +60,7 @@ class Shop:
         self._payments = payments
         self._promise = promise
         self._settings = config.payments
+        self._campay_mode = config.campay.mode
         self._site = from_config(config)
         self._countdown_s = COUNTDOWN_INTERVAL_RUNS * config.upkeep.round_s
         self._next_countdown_s = 0.0
@@ -156,4 +157,4 @@ class Shop:
         await self._save_changes()
 
     async def report(self) -> shop_report.ShopReport:
-        return await self._db.read(shop_report.build, self._promise.new_account_bytes)
+        return await self._db.read(shop_report.build, self._promise.new_account_bytes, self._campay_mode)

@@ -6,6 +6,7 @@ lets a script pass in every line of a statement, and safely do so again.
 
 from __future__ import annotations
 
+import sys
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ from cloudgrpc.client.payments import short
 from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, TRANSFER
+from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.payments.statements import amounts
 from cloudgrpc.core.payments.transfers import AmountDifferenceAction
@@ -26,6 +28,7 @@ from cloudgrpc.terminal.flags import add_yes
 
 if TYPE_CHECKING:
     import argparse
+    from collections.abc import Iterable
 
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -108,6 +111,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
     elif claims:
         titles = ("ID", "Claimed", "Transaction", "Amount", "To", "Customer", "Note")
         render.print_table(titles, [_row(claim) for claim in claims], right=["Amount"])
+        print_earlier_uses(item for claim in claims for item in (claim.transaction, *claim.proposals))
         print(f"\n{STATEMENT_WARNING}")
         if any(claim.proposals for claim in claims):
             common.print_status(
@@ -125,6 +129,7 @@ def _confirm(client: AdminClient, args: argparse.Namespace, *, attach: bool = Fa
     claimed = client.payment(args.payment) if args.payment else _find_claimed_payment(client, args.transaction)
     received = parse_amount(args.amount, claimed.currency)
     amount = format_money(received, claimed.currency)
+    _warn_of_earlier_use(client, args.transaction, claimed.payment_id)
     lines = [f"{claimed.email}  {receipt.format_summary(claimed)}", STATEMENT_WARNING]
     if not common.confirm_unless_yes(
         args, lines, f"Does your statement show transaction {args.transaction} for {amount}?"
@@ -135,11 +140,36 @@ def _confirm(client: AdminClient, args: argparse.Namespace, *, attach: bool = Fa
     if args.json:
         render.print_json(_payment_to_json(payment))
         return
+    if payment.status != PaymentState.COMPLETED:
+        common.print_status(f"Linked {args.transaction} to payment {short(payment)}. No storage was added.")
+        return
     state = "was already confirmed" if claimed.status == PaymentState.COMPLETED else "has been confirmed"
     size = format_size(payment.storage_bytes)
     common.print_status(f"Payment {short(payment)} from {payment.email} {state}. The customer bought {size}.")
     if payment.received_amount > payment.amount_xaf:
         print(f"Send {format_money(payment.received_amount - payment.amount_xaf, payment.currency)} back to the payer.")
+
+
+def _warn_of_earlier_use(client: AdminClient, transaction_id: str, payment_id: str) -> None:
+    """Warn on stderr, so that the admin also sees it with --yes or --json."""
+    for item in client.transactions(transaction_id).transactions:
+        is_named = transaction_ids.key(item.transaction_id) == transaction_ids.key(transaction_id)
+        if is_named and item.maybe_counted_payment_id not in {"", payment_id}:
+            print(_describe_earlier_use(item), file=sys.stderr)
+
+
+def print_earlier_uses(transactions: Iterable[pb.IncomingTransaction]) -> None:
+    lines = dict.fromkeys(_describe_earlier_use(item) for item in transactions if item.maybe_counted_payment_id)
+    if lines:
+        command = format_command("admin payment attach ID TRANSACTION --amount N")
+        print("", *lines, f"If so, link it to that payment, which adds no storage: {command}", sep="\n")
+
+
+def _describe_earlier_use(transaction: pb.IncomingTransaction) -> str:
+    return render.printable(
+        f"{transaction.transaction_id} may already have been counted for payment "
+        f"{transaction.maybe_counted_payment_id[:SHORT_ID_DIGITS]} from {transaction.maybe_counted_email}."
+    )
 
 
 def _reject(client: AdminClient, args: argparse.Namespace) -> None:
@@ -224,4 +254,9 @@ def _claim_to_json(claim: pb.PaymentClaim) -> dict[str, object]:
         "resembled_id": claim.resembled_id or None,
         "verdict": claim.verdict,
         "proposed_ids": [proposal.transaction_id for proposal in claim.proposals],
+        "maybe_counted": {
+            item.transaction_id: item.maybe_counted_payment_id
+            for item in (claim.transaction, *claim.proposals)
+            if item.maybe_counted_payment_id
+        },
     }

@@ -16,6 +16,7 @@ from cloudgrpc.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
+    from collections.abc import Sequence
 
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -61,21 +62,28 @@ def _print_receipts(client: AdminClient) -> None:
         writer.writerow(f"'{cell}" if cell.startswith(FORMULA_PREFIXES) else cell for cell in cells)
 
 
+def _show_months(months: Sequence[pb.ShopMonth], amount_title: str) -> None:
+    titles = ("Month (UTC)", "Payments", amount_title, "Refunded", "Fees")
+    rows = [
+        (
+            month.month,
+            f"{month.payments:,}",
+            format_money(month.revenue_xaf, month.currency),
+            format_money(month.refunded_xaf, month.currency),
+            format_money(month.fees_xaf, month.currency),
+        )
+        for month in months
+    ]
+    render.print_table(titles, rows, right=titles[1:])
+
+
 def _show(report: pb.ShopReportResponse) -> None:
     if report.months:
-        titles = ("Month (UTC)", "Payments", "Revenue", "Refunded", "Fees")
-        rows = [
-            (
-                month.month,
-                f"{month.payments:,}",
-                format_money(month.revenue_xaf, month.currency),
-                format_money(month.refunded_xaf, month.currency),
-                format_money(month.fees_xaf, month.currency),
-            )
-            for month in report.months
-        ]
-        render.print_table(titles, rows, right=titles[1:])
-    else:
+        _show_months(report.months, "Revenue")
+    if report.test_months:
+        _show_months(report.test_months, "Test sales")
+        print("Test sales don't count as revenue.")
+    elif not report.months:
         print("No sales yet.")
     print(f"\nRenewed: {report.periods_renewed:,} of {report.periods_ended:,} plan periods that ended in the last year")
     for name, group in (("Free", report.free), ("Other (paid, refunded or given storage)", report.paying)):
@@ -90,6 +98,7 @@ def _show(report: pb.ShopReportResponse) -> None:
 def _report_to_json(report: pb.ShopReportResponse) -> dict[str, object]:
     return {
         "months": [_month_to_json(month) for month in report.months],
+        "test_months": [_month_to_json(month) for month in report.test_months],
         "ending": [_pick(plan, "email", "storage_bytes", "until") for plan in report.ending],
         **_pick(report, "periods_ended", "periods_renewed"),
         "free": _pick(report.free, "accounts", "quota_bytes", "used_bytes"),

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.commands.claims import describe_hold
+from cloudgrpc.admin.commands.claims import describe_hold, print_earlier_uses
 from cloudgrpc.client.payments import short
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import LocalFile, StatementLocked
@@ -29,7 +29,8 @@ PROG = "cloudgrpc admin transactions"
 MAX_READ_BYTES = 800 << 10
 
 TEXT_FIELDS = (
-    "transaction_id amount currency payer occurred_at source sender hold alarm payment_id email balance_gap disputed_by"
+    "transaction_id amount currency payer occurred_at source sender hold alarm payment_id email balance_gap "
+    "disputed_by maybe_counted_payment_id"
 )
 
 
@@ -76,6 +77,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         return
     if listing.transactions:
         _print_table(listing.transactions)
+        print_earlier_uses(listing.transactions)
     else:
         print("No unused transactions found.")
     if listing.has_more:

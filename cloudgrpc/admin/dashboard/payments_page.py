@@ -108,6 +108,8 @@ def _today_totals(totals: pb.PaymentTotalsResponse) -> Iterator[tuple[str, str]]
     counts = [f"{totals.payments[state]:,} {state}" for state in PaymentState if totals.payments.get(state)]
     yield "Today (UTC)", ", ".join(counts) or "no payments yet"
     yield "Revenue", f"{format_money(totals.revenue_xaf, totals.currency)}, {format_size(totals.bytes_sold)} sold"
+    if totals.test_sales:
+        yield "Test sales", format_money(totals.test_sales, totals.currency)
     if totals.unclear:
         yield "Unclear", f"{totals.unclear:,}"
     if totals.mode:

@@ -80,7 +80,10 @@ def show(client: AdminClient, view: PaymentsOptions) -> None:
         print(f"\n{render.styled('Needs attention', render.BOLD)}")
         _show_needing_attention(client.payments(waiting))
     _show_totals(totals)
-    _show_revenue(totals, view.last_day)
+    if totals.days or not totals.test_days:
+        _show_chart("Revenue", totals.days, view.last_day, totals.currency)
+    if totals.test_days:
+        _show_chart("Test sales", totals.test_days, view.last_day, totals.currency)
 
 
 def _show_payments(client: AdminClient, view: PaymentsOptions) -> None:
@@ -137,6 +140,7 @@ def _show_totals(totals: pb.PaymentTotalsResponse) -> None:
         ("Unclear", f"{totals.unclear:,}"),
         ("To review", f"{totals.attention:,}"),
         ("Success rate", f"{totals.success_rate:.1%} of finished payments" if has_finished else "no finished payments"),
+        *([("Test sales", format_money(totals.test_sales, totals.currency))] if totals.test_sales else []),
         ("Revenue", format_money(totals.revenue_xaf, totals.currency)),
         ("Refunded", format_money(totals.refunded_xaf, totals.currency)),
         ("Storage sold", format_size(totals.bytes_sold)),
@@ -158,9 +162,9 @@ def _show_totals(totals: pb.PaymentTotalsResponse) -> None:
         print(f"{render.styled(label.ljust(LABEL_WIDTH), render.BOLD)}{text}")
 
 
-def _show_revenue(totals: pb.PaymentTotalsResponse, last: date) -> None:
-    print(f"\n{render.styled(f'Revenue by day (UTC), {CHART_DAYS} days up to {last}', render.BOLD)}")
-    for line in draw_chart(fill_missing_days(totals.days, last), terminal_width(), totals.currency):
+def _show_chart(title: str, days: Sequence[pb.RevenueDay], last: date, currency: str) -> None:
+    print(f"\n{render.styled(f'{title} by day (UTC), {CHART_DAYS} days up to {last}', render.BOLD)}")
+    for line in draw_chart(fill_missing_days(days, last), terminal_width(), currency):
         print(line)
 
 
@@ -212,11 +216,14 @@ def totals_to_json(totals: pb.PaymentTotalsResponse) -> dict[str, object]:
         **amounts,
         **{f"{name}_xaf": amount for name, amount in amounts.items()},
         "bytes_sold": totals.bytes_sold,
-        "days": [
-            {"day": day.day, "amount": day.amount_xaf, "amount_xaf": day.amount_xaf, "payments": day.payments}
-            for day in totals.days
-        ],
+        "days": [_day_to_json(day) for day in totals.days],
+        "test_sales": totals.test_sales,
+        "test_days": [_day_to_json(day) for day in totals.test_days],
     }
+
+
+def _day_to_json(day: pb.RevenueDay) -> dict[str, object]:
+    return {"day": day.day, "amount": day.amount_xaf, "amount_xaf": day.amount_xaf, "payments": day.payments}
 
 
 def fill_missing_days(days: Sequence[pb.RevenueDay], last: date, count: int = CHART_DAYS) -> list[pb.RevenueDay]:

@@ -133,9 +133,11 @@ def describe_payments(status: pb.SystemStatusResponse) -> str:
     """Describe today's payments, most important part first, because narrow terminals truncate the line."""
     today = status.payments_today
     kinds = [f"{today[kind]:,} {kind}" for kind in PaymentState if today.get(kind)]
-    summary = f"{sum(today.values()):,} today" + (
-        f", {format_money(status.revenue_today_xaf, status.currency)}" if kinds else ""
-    )
+    summary = f"{sum(today.values()):,} today"
+    if status.revenue_today_xaf or (kinds and not status.test_sales_today):
+        summary += f", {format_money(status.revenue_today_xaf, status.currency)}"
+    if status.test_sales_today:
+        summary += f", {format_money(status.test_sales_today, status.currency)} in test sales"
     waiting = status.payments_attention
     verb = "needs" if waiting == 1 else "need"
     attention_text = f"; {waiting:,} {verb} attention" if waiting else ""

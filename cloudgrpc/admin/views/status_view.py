@@ -237,6 +237,7 @@ def to_json(status: pb.SystemStatusResponse) -> dict[str, object]:
         "payments_today": dict(sorted(status.payments_today.items())),
         "revenue_today_xaf": status.revenue_today_xaf,
         "revenue_today": status.revenue_today_xaf,
+        "test_sales_today": status.test_sales_today,
         "currency": status.currency or DEFAULT_CURRENCY,
         "payments_attention": status.payments_attention,
     }

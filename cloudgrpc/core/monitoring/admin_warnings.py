@@ -734,6 +734,25 @@ class OrdersUnclaimed(RecurringWarning):
     count: int
 
 
+class MoneyWithoutOrder(RecurringWarning):
+    code = "money_without_order"
+    words = "{count} payments arrived without an order, so no storage was added."
+    singular_words = "{count} payment arrived without an order, so no storage was added."
+    counted_by = "count"
+    hint = (
+        "Ask the payer to place an order without paying again, or mark the money as not for storage. Use the admin "
+        "console, or run: {cloudgrpc:admin transactions}"
+    )
+    count: int
+
+
+class MoneyMaybeCounted(RecurringWarning):
+    code = "money_maybe_counted"
+    words = "Some money that isn't linked to an order may already have been counted (payment ID: {payment_ids})."
+    hint = "Check who paid. Use the admin console, or start by running: {cloudgrpc:admin transactions}"
+    payment_ids: str
+
+
 class PaymentsDisputed(RecurringWarning):
     code = "payments_disputed"
     words = "Some confirmed payments have since been claimed by a different customer ({count} in total)."

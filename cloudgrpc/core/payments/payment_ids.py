@@ -24,6 +24,9 @@ SALT_DIGITS = 14
 CUSTOMER_DIGITS = 10
 OFFER_DIGITS = 8
 
+# Number of payment ID digits to display. Enough to tell payments apart.
+SHORT_ID_DIGITS = 12
+
 # The positions of a UUID's version and variant, and the digits that a UUID4 has there.
 VERSION_INDEX = 12
 VERSION_DIGIT = "4"

@@ -18,7 +18,7 @@ from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.nodes.node_admin import count_stuck_copies, estimate_copies
-from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment, Voucher
+from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment, Voucher, is_test_sale
 from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.text.collation import sort_key
 
@@ -49,6 +49,7 @@ class ClusterOverview:
     payments_today: dict[str, int]
     # Revenue from payments completed today, by currency.
     revenue_today: dict[str, int]
+    test_sales_today: dict[str, int]
     payments_attention: int
     restored_at: int | None
     last_event_id: int
@@ -77,7 +78,7 @@ class NodeRecord:
     unproven_us: int
 
 
-def overview() -> ClusterOverview:
+def overview(campay_mode: str = "") -> ClusterOverview:
     """Read the top-level totals and states shown to admins. "Today" starts at midnight UTC.
 
     `allocated_bytes` is the sum of all quotas. `promised_bytes` also includes pending payments and anything that
@@ -99,7 +100,8 @@ def overview() -> ClusterOverview:
         sessions=Session.select().where(Session.expires_at > now_us).count(),
         uploads=Upload.select().where((Upload.state == "open") & (Upload.lease_until_at > now_us)).count(),
         payments_today=_count_payments_since(today),
-        revenue_today=_revenue_since(today),
+        revenue_today=_sum_sales_since(today, IS_REAL_MONEY),
+        test_sales_today=_sum_sales_since(today, is_test_sale(campay_mode)),
         payments_attention=Payment.select().where(SQL("attention <> ''")).count(),
         restored_at=cluster.restored_at,
         last_event_id=cluster.last_event_number,
@@ -148,7 +150,7 @@ def _count_payments_since(moment: int) -> dict[str, int]:
     return dict(rows(query.group_by(Payment.state)))
 
 
-def _revenue_since(moment: int) -> dict[str, int]:
-    completed = (Payment.state == PaymentState.COMPLETED) & (Payment.completed_at >= moment) & IS_REAL_MONEY
+def _sum_sales_since(moment: int, condition: Any) -> dict[str, int]:
+    completed = (Payment.state == PaymentState.COMPLETED) & (Payment.completed_at >= moment) & condition
     query = Payment.select(Payment.currency, fn.SUM(Payment.amount_xaf)).where(completed).group_by(Payment.currency)
     return {currency: int(amount) for currency, amount in rows(query)}

@@ -8,19 +8,20 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.incoming import matching
-from cloudgrpc.core.payments.incoming.matching import ClaimedPayment, MatchVerdict, UnlistedConfirmation
-from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction, TransactionSource
+from cloudgrpc.core.payments.incoming.matching import ClaimedPayment, MatchVerdict
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.payments import unclaimed_money
 from cloudgrpc.meta.payments.claims import IS_OPEN_CLAIM, LAST_CLAIMED_AT
 from cloudgrpc.meta.payments.incoming import transactions, wallets
-from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
+from cloudgrpc.meta.payments.models import Payment
 
 if TYPE_CHECKING:
     from collections.abc import Collection
     from decimal import Decimal
+
+    from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
 
 # The maximum number of open claims shown to the admin, oldest first.
 MAX_LISTED = 1000
@@ -78,7 +79,7 @@ def _describe(is_wanted: Any, currency: str) -> list[OpenClaim]:
     claimants = Payment.select(Payment.account_id).where(is_wanted)
     names = dict(rows(Account.select(Account.account_id, Account.full_name).where(Account.account_id.in_(claimants))))
     claimed_at = dict(rows(Payment.select(Payment.payment_id, LAST_CLAIMED_AT).where(is_wanted)))
-    unlisted = _unlisted_confirmations()
+    unlisted = transactions.list_unlisted_confirmations()
     open_ids_by_key, rejected_keys = _group_claims(Payment.select(Payment.transaction_key).where(is_wanted))
     resembled_ids = _find_similar_ids(open_ids_by_key.keys())
     listed = transactions.get_by_keys(open_ids_by_key)
@@ -145,12 +146,3 @@ def _find_similar_ids(claimed_keys: Collection[str]) -> dict[str, str]:
         key: used_ids[used_key]
         for key, used_key in transaction_ids.find_overlaps(claimed_keys, used_ids.keys()).items()
     }
-
-
-def _unlisted_confirmations() -> list[UnlistedConfirmation]:
-    query = (
-        Payment.select(Payment.account_id, Payment.payer, Payment.received_amount, IncomingTransaction.created_at)
-        .join(IncomingTransaction, on=IncomingTransaction.payment_id == Payment.payment_id)
-        .where(IncomingTransaction.source == TransactionSource.TYPED)
-    )
-    return [UnlistedConfirmation(*row) for row in rows(query)]

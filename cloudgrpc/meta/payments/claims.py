@@ -22,6 +22,7 @@ from cloudgrpc.core.accounts.notifications import ClaimRejected
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_day
 from cloudgrpc.core.monitoring.admin_warnings import ClaimsWaiting
 from cloudgrpc.core.payments import reasons, transaction_ids, transfers
+from cloudgrpc.core.payments.incoming import matching
 from cloudgrpc.core.payments.incoming.balances import PLACEHOLDER_PREFIX
 from cloudgrpc.core.payments.incoming.transactions import (
     PaymentAlarm,
@@ -157,6 +158,29 @@ def claim(
     return payments.get_payment(payment_id)
 
 
+def find_second_payment(caller: Caller, payment_id: str, claimed_ids: list[str]) -> str:
+    """Return the ID of the different, unused transaction that a customer has submitted for a paid order, or "".
+
+    Run this in its own transaction. A guess must count against the rate limit even if the claim is then rejected,
+    because anyone who finds an unused ID can claim its money.
+
+    Raises: PaymentUnknown, TooManyPayments.
+    """
+    payment = payments.get_own_payment(caller, payment_id)
+    keys = [key for key in map(transaction_ids.key, claimed_ids) if key]
+    is_paid = payment.mode == TRANSFER and payment.state == PaymentState.COMPLETED
+    if not (is_paid and keys) or transactions.find_payment_ids(keys):
+        return ""
+    _count_claim(payment)
+    own_confirmations = [
+        item for item in transactions.list_unlisted_confirmations() if item.account_id == payment.account_id
+    ]
+    for transaction in filter(None, map(transactions.find, keys)):
+        if transaction.is_available and not matching.find_earlier_use(transaction, own_confirmations):
+            return transaction.transaction_id
+    return ""
+
+
 def _is_undecided(payment: Payment) -> bool:
     """Return whether a payment is a transfer that the admin has neither credited nor refunded."""
     return bool(payment.mode == TRANSFER and payment.received_amount is None)
@@ -193,7 +217,9 @@ def confirm(confirmation: ClaimConfirmation, visitor: PeerInfo | None, operator:
         return payment
     _check_claim(payment, confirmation)
     _check_unused(key, confirmation.transaction_id)
-    if payment.state == PaymentState.COMPLETED:
+    # Money that has since been refunded or returned can be reported late too.
+    awaits_report = any(item.payment_id == payment_id for item in transactions.list_unlisted_confirmations())
+    if payment.state == PaymentState.COMPLETED or (awaits_report and transactions.find(key)):
         _mark_used(payment, confirmation)
         record(payment, kinds.PaymentAttached, visitor=visitor, operator=operator)
         return payment
@@ -402,6 +428,10 @@ def _check_limits(payment: Payment, key: str, transaction_id: str) -> None:
     has_same_tier_claim = not payment.is_gift and payment.tier_id in own_tier_ids
     if len(others) >= transfers.MAX_OPEN_CLAIMS or has_same_tier_claim:
         raise TooManyClaims
+    _count_claim(payment)
+
+
+def _count_claim(payment: Payment) -> None:
     if wait_us := rate_limits.take([per_day(f"claims of {payment.account_id}", transfers.CLAIMS_PER_DAY)]):
         raise TooManyPayments(seconds=ceil_seconds(wait_us))
 

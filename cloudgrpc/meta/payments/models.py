@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from peewee import (
     BigIntegerField,
     BooleanField,
@@ -108,6 +110,11 @@ class Payment(Table):
 
 # The payments that can count as revenue. Those made in Campay's sandbox and demo modes are only tests.
 IS_REAL_MONEY = Payment.mode.in_(REAL_MODES)
+
+
+def is_test_sale(campay_mode: str) -> Any:
+    """Match the test payments that reports show beside the revenue. There are none once Campay leaves test mode."""
+    return (Payment.mode == campay_mode) & ~IS_REAL_MONEY
 
 
 class LastClaim(Table):

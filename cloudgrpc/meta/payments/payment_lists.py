@@ -12,7 +12,7 @@ from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.payments.models import IS_REAL_MONEY, JoinedRequest, Payment, TransactionAlias
+from cloudgrpc.meta.payments.models import IS_REAL_MONEY, JoinedRequest, Payment, TransactionAlias, is_test_sale
 
 DAY_US = 86_400_000_000
 
@@ -95,6 +95,7 @@ class PaymentTotals:
     # The amount paid (including refunded payments) and the fees in cents, per mode.
     by_mode: dict[str, tuple[int, int]]
     days: dict[int, tuple[int, int]]
+    test_days: dict[int, tuple[int, int]]
 
 
 def get_page(
@@ -111,11 +112,11 @@ def get_page(
     return results[:limit], (last.created_at, last.payment_id) if last else None
 
 
-def calculate_totals(wanted: PaymentListFilter, currency: str) -> PaymentTotals:
+def calculate_totals(wanted: PaymentListFilter, currency: str, campay_mode: str = "") -> PaymentTotals:
     """Calculate totals for the payments that match a filter.
 
     Revenue and sold storage exclude refunded payments. Amounts only include payments in `currency`. Test payments
-    are left out of every amount except `by_mode`.
+    are left out of every amount except `by_mode` and `test_days`.
     """
     condition = wanted.condition()
     is_in_currency = Payment.currency == currency
@@ -147,6 +148,7 @@ def calculate_totals(wanted: PaymentListFilter, currency: str) -> PaymentTotals:
         refunded_xaf=money.get(PaymentState.REFUNDED, 0),
         sold_bytes=sizes.get(PaymentState.COMPLETED, 0),
         days=_daily_totals(condition & is_in_currency & IS_REAL_MONEY),
+        test_days=_daily_totals(condition & is_in_currency & is_test_sale(campay_mode)),
     )
 
 

@@ -13,7 +13,7 @@ from cloudgrpc.core.units import rfc3339
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment, Plan
+from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment, Plan, is_test_sale
 
 EXPIRING_SOON_US = 14 * DAY_US
 
@@ -43,6 +43,7 @@ class ShopReport:
     """
 
     months: dict[tuple[str, str], Counter[str]]
+    test_months: dict[tuple[str, str], Counter[str]]
     ending: list[tuple[str, int, int]]
     ended: int
     renewed: int
@@ -50,7 +51,7 @@ class ShopReport:
     paying: AccountGroupTotals
 
 
-def build(free_bytes: int) -> ShopReport:
+def build(free_bytes: int, campay_mode: str = "") -> ShopReport:
     current_time = now()
     is_free = overcommit.is_free(free_bytes)
     expiring = Plan.select(Account.email, Plan.storage_bytes, Plan.until_at).join(Account)
@@ -58,7 +59,8 @@ def build(free_bytes: int) -> ShopReport:
         Plan.until_at
     )
     return ShopReport(
-        _monthly_totals(),
+        _monthly_totals(IS_REAL_MONEY),
+        _monthly_totals(is_test_sale(campay_mode)),
         rows(expiring.limit(MAX_EXPIRING_PLANS)),
         *_count_renewals(current_time),
         _sum_accounts(is_free),
@@ -66,7 +68,7 @@ def build(free_bytes: int) -> ShopReport:
     )
 
 
-def _monthly_totals() -> dict[tuple[str, str], Counter[str]]:
+def _monthly_totals(condition: Any) -> dict[tuple[str, str], Counter[str]]:
     """Total the revenue, payments, fees and refunds by UTC month and currency, e.g. ("2026-03", "KES").
 
     A refunded payment stays in its original month's revenue, and the refund counts in the month it was made.
@@ -76,7 +78,7 @@ def _monthly_totals() -> dict[tuple[str, str], Counter[str]]:
         day = column / DAY_US * DAY_US
         sums = fn.SUM(Payment.amount_xaf), fn.COUNT(Payment.payment_id), fn.SUM(Payment.fee_cents)
         query = Payment.select(day, Payment.currency, *sums).group_by(day, Payment.currency)
-        query = query.where(column.is_null(False), IS_REAL_MONEY)
+        query = query.where(column.is_null(False), condition)
         # Redeeming a gift or a free voucher has no amount and isn't a sale.
         query = query.where(Payment.amount_xaf > 0)
         for day_at, currency, amount, count, fees in rows(query):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.payments.incoming import payer_numbers
 from cloudgrpc.core.payments.incoming.matching import MAX_PREPAYMENT_US
@@ -30,6 +30,13 @@ def list_suggestions() -> dict[str, list[ReportedTransaction]]:
     orders = _list_orders()
     suggestions = payer_numbers.suggest(orders, _list_unclaimed(orders, transactions.MAX_LISTED))
     return {payment_id: matches for payment_id, matches in suggestions.items() if payment_id in pending_ids}
+
+
+def list_without_order() -> list[ReportedTransaction]:
+    """Return the forwarded payments that no one has claimed, and that aren't suggested for any open order."""
+    forwarded = _select_unclaimed(IncomingTransaction.sender != "", transactions.MAX_LISTED)
+    suggested = {item for matches in payer_numbers.suggest(_list_orders(), forwarded).values() for item in matches}
+    return [item for item in forwarded if item not in suggested]
 
 
 def match_by_number(keys: Collection[str]) -> dict[str, ReportedTransaction]:
@@ -64,13 +71,17 @@ def _list_orders() -> list[OpenOrder]:
 def _list_unclaimed(orders: list[OpenOrder], limit: int | None = None) -> list[ReportedTransaction]:
     if not orders:
         return []
+    is_recent = IncomingTransaction.created_at >= min(order.ordered_at for order in orders) - MAX_PREPAYMENT_US
+    return _select_unclaimed(is_recent, limit)
+
+
+def _select_unclaimed(condition: Any, limit: int | None) -> list[ReportedTransaction]:
     claimed = Payment.select(Payment.transaction_key).where(
         claims.IS_OPEN_CLAIM, Payment.transaction_key.is_null(False)
     )
     is_unclaimed = (IncomingTransaction.payment_id == "") & IncomingTransaction.transaction_key.not_in(claimed)
     is_usable = ~IncomingTransaction.is_reversed & (IncomingTransaction.hold != TransactionHoldReason.EXCLUDED)
-    is_recent = IncomingTransaction.created_at >= min(order.ordered_at for order in orders) - MAX_PREPAYMENT_US
-    return transactions.select(is_unclaimed & is_usable & is_recent, limit)
+    return transactions.select(is_unclaimed & is_usable & condition, limit)
 
 
 def _list_used_numbers() -> Iterator[tuple[str, str]]:

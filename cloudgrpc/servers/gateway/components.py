@@ -856,6 +856,7 @@ class MonitoringComponents:
             local_disks=LocalDisks(config.data_folder),
             has_other_gateways=lambda: bool(cluster.gateways.others),
             get_warnings=registry.get_warnings,
+            campay_mode=config.campay.mode,
         )
         self.alerts = build_alerts(
             config,

@@ -5,9 +5,9 @@ from __future__ import annotations
 from copy import copy
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.payments import SHORT_ID_DIGITS
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY
+from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import TierUnknown, UsageWrong
 from cloudgrpc.terminal import render

@@ -8,7 +8,7 @@ from cloudgrpc.client.payments import short
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.errors import PaymentUnknown, PlaceUnknown, TransactionIdUnclear, UsageWrong
+from cloudgrpc.errors import PaymentUnknown, PlaceUnknown, SecondPayment, TransactionIdUnclear, UsageWrong
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.money import format_payment_number
 
@@ -63,6 +63,9 @@ def ask_for_claim(payments: PaymentClient, order: pb.PaymentRecord, tell: Callab
             return payments.claim(order.payment_id, text)
         except TransactionIdUnclear as error:
             tell(f"{error} {error.advice}")
+        except SecondPayment as error:
+            tell(f"{error} {error.advice}")
+            return payments.check(order.payment_id).payment
     return order
 
 
@@ -76,7 +79,8 @@ def find_order_to_claim(payments: PaymentClient) -> str:
     candidates = orders or unsettled
     if not candidates:
         raise PaymentUnknown.with_message(
-            "You don't have any orders waiting for a transaction ID. To place an order, run: pay buy"
+            "You don't have any orders waiting for a transaction ID. If you have an unused payment, don't pay again: "
+            "enter its ID in a new order. To place an order, run: pay buy"
         )
     if len(candidates) > 1:
         summary = ", ".join(f"{short(payment)} ({render.printable(payment.tier_name)})" for payment in candidates)

@@ -319,3 +319,14 @@ def test_storage_is_not_offered_for_sale_without_campay(visit, user):
     tab.press("Close", "link")
     tab.sees("Previous versions")
     assert not tab.page.locator("[href^='/buy']").count()
+
+
+def test_console_labels_sandbox_purchase_as_test_sale(shop, customer, console):
+    payment = customer.buy("237670000001")
+    shop.wait(lambda: customer.payment(payment.payment_id).status == "completed")
+    tab = console(shop, "", "phone")
+    tab.sees("Test sales today")
+    tab.page.goto("/admin/payments")
+    tab.sees("Test sales by day")
+    tab.page.goto("/admin/sales")
+    tab.sees("Test sales by month")

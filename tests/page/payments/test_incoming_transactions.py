@@ -202,3 +202,45 @@ def test_customers_pay_without_id_and_seller_handles_overpayment_withdrawal_and_
     tab.press("Take back storage")
     expect(tab.page.get_by_text("Confirmed, but claimed by someone else")).to_have_count(0)
     assert jane.payment(renewal_id).status == "refunded"
+
+
+def test_late_sms_is_marked_as_counted_and_second_payment_is_explained(make_cluster, console, visit):
+    cluster = open_shop(make_cluster, "KE", "KES")
+    url = admin_json(cluster, "forwarder", "connect", "--sender", "MPESA", "--confirm", "yes", "--yes")["url"]
+    admin(cluster, "forwarder", "set", "--storage-only", "yes")
+    mpesa = FakeMpesaAccount(zone=NAIROBI)
+    claim(cluster, "john@example.org", "X4HEY21MH7L")
+    admin(cluster, "payment", "confirm", "X4HEY21MH7L", "--amount", "2000", "--yes")
+    other_payment = claim(cluster, "other@example.org", "X4HEY21MH8K")
+    forward(url, mpesa.receive("ULTABCQZXA", 2000, "JOHN OTIENO 0733000222"))
+    tab = console(cluster, "/claims", "phone")
+    expect(tab.page.locator(".claims")).to_contain_text("from john@example.org")
+    tab.press("Confirm")
+    tab.field("Transaction ID on your statement").fill("ULTABCQZXA")
+    tab.field("Amount on your statement").fill("2000")
+    tab.press("Confirm")
+    expect(tab.page.get_by_role("dialog")).to_contain_text("may already have been counted")
+    tab.press("Cancel")
+    tab.press("Mark as counted")
+    tab.field("Amount on your statement").fill("2000")
+    tab.press("Confirm")
+    expect(tab.page.locator(".claims").get_by_text("ULTABCQZXA")).to_have_count(0)
+    assert other_payment().status == "processing"
+    admin(cluster, "payment", "refuse", other_payment().payment_id, "--yes")
+
+    phone = visit(cluster.enroll("jane@example.org"), "/buy/month", "phone", "fr")
+    phone.press("Pay with {name}", name="My number")
+    phone.field("Transaction ID or confirmation SMS").fill("ULTABCQZXC")
+    forward(url, mpesa.receive("ULTABCQZXB", 2000))
+    forward(url, mpesa.receive("ULTABCQZXC", 2000))
+    payment_id = phone.page.url.rpartition("/")[2]
+
+    def confirm_first_payment(route):
+        admin(cluster, "payment", "attach", payment_id, "ULTABCQZXB", "--amount", "2000", "--yes")
+        route.continue_()
+
+    phone.page.route("**/ClaimPayment", confirm_first_payment)
+    phone.press("I've paid")
+    expect(phone.page.locator(".note.warn")).to_contain_text("ULTABCQZXC")
+    tab.page.reload()
+    expect(tab.page.get_by_text("ULTABCQZXC")).to_be_visible()

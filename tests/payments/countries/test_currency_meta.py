@@ -35,6 +35,19 @@ def test_totals_leave_out_test_payments(database, alice, mode):
     assert (totals.revenue_xaf, list(totals.days.values()), totals.by_state) == (500, [(500, 1)], {"completed": 2})
 
 
+@pytest.mark.parametrize(("campay_mode", "amounts"), [("demo", [10]), ("production", []), ("", [])])
+def test_test_sales_are_only_reported_in_test_mode(database, alice, campay_mode, amounts):
+    buy(database, alice)
+    database.sql("UPDATE payment SET mode = 'demo', amount_xaf = 10")
+    buy(database, alice)
+    today = database.read(overview.overview, campay_mode)
+    assert (list(today.test_sales_today.values()), today.revenue_today) == (amounts, {"XAF": 500})
+    months = database.read(shop_report.build, 0, campay_mode).test_months
+    assert [month["revenue_xaf"] for month in months.values()] == amounts
+    totals = database.read(payment_lists.calculate_totals, payment_lists.PaymentListFilter(), "XAF", campay_mode)
+    assert ([amount for amount, _ in totals.test_days.values()], totals.revenue_xaf) == (amounts, 500)
+
+
 def test_totals_keep_currencies_separate(database, alice):
     buy(database, alice)
     buy(database, alice, IN_SHILLINGS)

@@ -55,6 +55,25 @@ def test_forwarder_confirms_claims_automatically_until_phone_is_disconnected(mak
     admin(cluster, "forwarder", "confirm-balance", "--yes")
     assert not admin_json(cluster, "payment", "claims", "--unclaimed")
 
+    forward(url, mpesa.receive("ULTABCQZXG", 1500))
+    assert "money_without_order" in warning_codes(cluster)
+    second = ("pay", "claim", "ULTABCQZXG", "--payment-id", order["payment_id"])
+    assert "ULTABCQZXG is a second payment" in customer.run_in_process(*second, exit_code=Exit.NOT_NOW)
+    assert claim("ULTABCQZXG") == []
+
+    # The seller confirms another network's ID before its SMS arrives.
+    (by_hand,) = claim("X4HEY21MH8K")
+    admin(cluster, "payment", "confirm", "X4HEY21MH8K", "--amount", "1500", "--yes")
+    forward(url, mpesa.receive("ULTABCQZXH", 1500))
+    (waiting,) = claim("X4HEY21MH9J")
+    warning = f"ULTABCQZXH may already have been counted for payment {by_hand['payment_id'][:12]} from jane@"
+    assert warning in admin(cluster, "transactions")
+    assert warning in admin(cluster, "payment", "claims")
+    attach = ("ULTABCQZXH", "--amount", "1500")
+    assert warning in admin(cluster, "payment", "attach", waiting["payment_id"], *attach, exit_code=Exit.USAGE)
+    admin(cluster, "payment", "attach", by_hand["payment_id"], *attach, "--yes")
+    admin(cluster, "payment", "refuse", waiting["payment_id"], "--yes")
+
     # Once a statement verifies three payments in a new SMS layout, a fourth is confirmed, even with an overpayment.
     statement = tmp_path / "statement.csv"
     for transaction_id in ("ULTABCQZ01", "ULTABCQZ02", "ULTABCQZ03"):

@@ -12,7 +12,13 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import payment_ids
 from cloudgrpc.core.payments.incoming.balances import REORDERING_US, BalanceChange, RunningBalance
 from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules
-from cloudgrpc.core.payments.incoming.matching import ClaimedPayment, UnlistedConfirmation, evaluate_claim, propose
+from cloudgrpc.core.payments.incoming.matching import (
+    ClaimedPayment,
+    UnlistedConfirmation,
+    evaluate_claim,
+    find_earlier_use,
+    propose,
+)
 from cloudgrpc.core.payments.incoming.sms_meaning import list_steps
 from cloudgrpc.core.payments.incoming.transactions import ReportedReversal, ReportedTransaction, merge
 from cloudgrpc.core.payments.offers import build_offer
@@ -104,6 +110,21 @@ def test_claim_matches_only_if_there_is_no_doubt(of_claim, transaction, verdict)
 )
 def test_transaction_possibly_confirmed_under_another_id_does_not_match(confirmation, verdict):
     assert evaluate_claim(replace(CLAIM, unlisted_confirmations=[confirmation]), received(days_ago=1)) == verdict
+
+
+@pytest.mark.parametrize(
+    ("payer", "amount", "days_later", "is_named"),
+    [("", 500, 0, True), ("Otieno", 450, 0, True), ("", 450, 0, False), ("", 500, -2, False), ("", 500, 8, False)],
+)
+def test_unclaimed_money_names_similar_confirmation(payer, amount, days_later, is_named):
+    moment = NOW + days_later * DAY_US
+    confirmation = UnlistedConfirmation("other", payer, amount, confirmed_at=moment, ordered_at=moment)
+    assert bool(find_earlier_use(received(), [confirmation])) == is_named
+
+
+def test_unclaimed_money_names_confirmation_of_its_payer_first():
+    nearest, own = UnlistedConfirmation("a", "", 500, NOW), UnlistedConfirmation("b", "Otieno", 500, NOW + DAY_US)
+    assert find_earlier_use(received(), [nearest, own]) == own
 
 
 def test_suggestions_match_by_payer_or_else_by_amount_and_time():

@@ -7,6 +7,8 @@ from dataclasses import replace
 
 import pytest
 
+from cloudgrpc.core.payments.transfers import CLAIMS_PER_DAY
+from cloudgrpc.errors import TooManyPayments
 from cloudgrpc.meta.accounts import closed_accounts
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.payments import claims, payments
@@ -21,6 +23,7 @@ pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
 
 A, B = "ULTAB7Q2XA", "ULTAB7Q2XB"
 NUMBER = "254712345111"
+OTHER_NETWORK_ID = "X4HEY21MH7L"
 JOHN = "JOHN OTIENO 0733000222"
 
 
@@ -28,6 +31,8 @@ JOHN = "JOHN OTIENO 0733000222"
 def shop(database):
     seller = SellerHarness(database)
     seller.configure(is_storage_only=True, max_overpayment=60)
+    (opening_id,) = seller.unused()
+    database.run(claims.exclude, opening_id, visitor(), "boss")
     return seller
 
 
@@ -36,7 +41,7 @@ def test_number_confirms_order_and_its_renewal_without_id(shop, alice):
         payment_id = shop.order(alice, NUMBER)
         shop.forward(shop.mpesa.receive(transaction_id, PRICE, payer))
         assert (shop.outcome(payment_id), shop.warnings()) == ("completed", [])
-    assert shop.claim("X4HEY21MH7L", alice, payment_id=payment_id) == payment_id
+    assert shop.claim(OTHER_NETWORK_ID, alice, payment_id=payment_id) == payment_id
 
 
 @pytest.mark.parametrize(
@@ -158,3 +163,56 @@ def test_claim_with_id_from_payers_network_blocks_match_by_number(shop):
     balance = shop.mpesa.balance + PRICE
     shop.forward(f"TID:{A}. Received Ksh {PRICE} from JANE {NUMBER} on {when}. Bal:Ksh {balance} Sender TID:{B}.")
     assert shop.outcome(impostor) == "pending"
+
+
+def test_money_without_order_is_only_reported_on_storage_only_number(shop):
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    assert shop.warnings() == ["money_without_order"]
+    shop.configure(is_storage_only=False)
+    assert not shop.warnings()
+
+
+def test_second_payment_is_only_reported_for_different_unused_transaction(shop, alice):
+    payment_id = shop.order(alice, NUMBER)
+    reversed_id, excluded_id = "ULTAB7Q2XC", "ULTAB7Q2XD"
+    for transaction_id in (A, B, reversed_id, excluded_id):
+        shop.forward(shop.mpesa.receive(transaction_id, PRICE))
+    shop.forward(shop.mpesa.reverse("ULTAB7Q2XE", reversed_id, PRICE))
+    shop.database.run(claims.exclude, excluded_id, visitor(), "boss")
+    for claimed_id in (A, OTHER_NETWORK_ID, reversed_id, excluded_id, ""):
+        assert not shop.database.run(claims.find_second_payment, alice, payment_id, [claimed_id])
+    assert shop.database.run(claims.find_second_payment, alice, payment_id, [B]) == B
+    assert (shop.outcome(shop.claim(B, alice)), shop.warnings()) == ("completed", [])
+
+
+def test_paid_order_cannot_be_used_to_guess_unused_ids(shop, alice):
+    payment_id = shop.order(alice, NUMBER)
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    for _ in range(CLAIMS_PER_DAY):
+        shop.database.run(claims.find_second_payment, alice, payment_id, [B])
+    with pytest.raises(TooManyPayments):
+        shop.database.run(claims.find_second_payment, alice, payment_id, [B])
+
+
+@pytest.mark.parametrize("state", ["completed", "failed"])
+def test_late_sms_names_payment_decided_by_hand_until_linked(shop, alice, state):
+    payment_id = shop.claim(OTHER_NETWORK_ID, alice)
+    if state == "completed":
+        shop.confirm(payment_id, OTHER_NETWORK_ID)
+    else:
+        shop.database.run(claims.reject, payment_id, "", PRICE, visitor(), "boss")
+    shop.order()
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    shop.forward(shop.mpesa.receive(B, PRICE, JOHN))
+    (warning,) = shop.database.read(alarms.get_warnings)
+    assert f"already have been counted (payment ID: {payment_id[:12]})" in warning.message
+    assert not shop.database.run(claims.find_second_payment, alice, payment_id, [A])
+    shop.confirm(payment_id, A, claimed_id=OTHER_NETWORK_ID)
+    assert (shop.outcome(payment_id), list(shop.unused()), shop.warnings()) == (state, [B], ["orders_unclaimed"])
+
+
+def test_late_sms_does_not_confirm_next_order_of_same_payer(shop, alice):
+    shop.confirm(shop.claim(OTHER_NETWORK_ID, alice, NUMBER), OTHER_NETWORK_ID)
+    payment_id = shop.order(alice, NUMBER)
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    assert (shop.outcome(payment_id), shop.warnings()) == ("pending", ["money_maybe_counted"])

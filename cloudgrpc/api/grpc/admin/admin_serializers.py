@@ -61,6 +61,7 @@ def status(overview: ClusterStatus, speeds: SpeedMonitor, started_at: int) -> pb
         has_no_sales=overview.has_no_sales,
         revenue_today=revenue_today,
         revenue_today_xaf=revenue_today,
+        test_sales_today=figures.test_sales_today.get(overview.currency, 0),
         payments_attention=figures.payments_attention,
         warnings=[warning.message for warning in overview.warnings],
         concerns=map(_warning_message, overview.warnings),

@@ -68,6 +68,13 @@ class AdminClaims:
 
 
 def claim_message(claim: OpenClaim) -> pb.PaymentClaim:
+    unlisted = claim.claimed.unlisted_confirmations
+    transaction = None
+    if claim.transaction:
+        earlier_use = matching.find_earlier_use(claim.transaction, unlisted, claim.claimed)
+        transaction = transaction_message(
+            claim.transaction, balance_gap=claim.balance_gap, first_keys=claim.first_keys, earlier_use=earlier_use
+        )
     return pb.PaymentClaim(
         payment=views.admin_record(claim.payment),
         full_name=claim.claimed.full_name,
@@ -75,10 +82,13 @@ def claim_message(claim: OpenClaim) -> pb.PaymentClaim:
         was_refused=claim.was_refused,
         resembled_id=claim.resembled_id,
         verdict=claim.verdict,
-        transaction=transaction_message(claim.transaction, balance_gap=claim.balance_gap, first_keys=claim.first_keys)
-        if claim.transaction
-        else None,
-        proposals=[transaction_message(item, first_keys=claim.first_keys) for item in claim.proposals],
+        transaction=transaction,
+        proposals=[
+            transaction_message(
+                item, first_keys=claim.first_keys, earlier_use=matching.find_earlier_use(item, unlisted)
+            )
+            for item in claim.proposals
+        ],
         are_proposals_of_payer=any(matching.is_from_payer(claim.claimed, proposal) for proposal in claim.proposals),
     )
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services import payment_serializers as views
 from cloudgrpc.core.accounts.admin_roles import AdminRole
+from cloudgrpc.core.payments.incoming import matching
 from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules
 from cloudgrpc.core.payments.statements import statement_parser
 from cloudgrpc.core.units import rfc3339
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.payments.incoming_transactions import IncomingTransactions
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.core.payments.incoming.balances import BalanceChange
-    from cloudgrpc.core.payments.incoming.matching import ClaimMatch
+    from cloudgrpc.core.payments.incoming.matching import ClaimMatch, UnlistedConfirmation
     from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
     from cloudgrpc.core.payments.statements.entries import Entry
     from cloudgrpc.meta.payments.claim_lists import OpenClaim
@@ -65,7 +66,10 @@ class AdminTransactions:
             success=True,
             transactions=[
                 transaction_message(
-                    item, balance_gap=listing.balance_gaps.get(item.transaction_key), first_keys=listing.first_keys
+                    item,
+                    balance_gap=listing.balance_gaps.get(item.transaction_key),
+                    first_keys=listing.first_keys,
+                    earlier_use=matching.find_earlier_use(item, listing.unlisted_confirmations),
                 )
                 for item in listing.unused[:MAX_LISTED]
             ],
@@ -152,7 +156,9 @@ def transaction_message(
     payment: Payment | None = None,
     balance_gap: Decimal | None = None,
     first_keys: Collection[str] = (),
+    *,
     disputed_by: str = "",
+    earlier_use: UnlistedConfirmation | None = None,
 ) -> pb.IncomingTransaction:
     return pb.IncomingTransaction(
         transaction_id=transaction.transaction_id,
@@ -170,6 +176,8 @@ def transaction_message(
         balance_gap=_format_decimal(balance_gap),
         is_before_first_balance=transaction.transaction_key in first_keys,
         disputed_by=disputed_by,
+        maybe_counted_payment_id=earlier_use.payment_id if earlier_use else "",
+        maybe_counted_email=earlier_use.email if earlier_use else "",
     )
 
 

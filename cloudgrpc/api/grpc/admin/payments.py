@@ -55,9 +55,8 @@ class AdminPayments:
         currency = _parse_currency(request.currency) or settings.currency
         # Campay only handles XAF, so its mode and balance don't apply to totals in other currencies.
         is_campay_currency = currency == DEFAULT_CURRENCY
-        reply = _totals_response(
-            await self.payment_admin.get_totals(payment_filter, currency), self.mode if is_campay_currency else ""
-        )
+        mode = self.mode if is_campay_currency else ""
+        reply = _totals_response(await self.payment_admin.get_totals(payment_filter, currency, mode), mode)
         reply.has_places = bool(await self.claims.places())
         balance = await self.payment_admin.get_balance() if is_campay_currency else None
         if balance is not None:
@@ -162,9 +161,15 @@ def _totals_response(totals: PaymentTotals, mode: str) -> pb.PaymentTotalsRespon
         refunded_xaf=totals.refunded_xaf,
         bytes_sold=totals.sold_bytes,
         success_rate=totals.by_state.get(PaymentState.COMPLETED, 0) / finished if finished else 0.0,
-        days=[
-            pb.RevenueDay(day=format_day(first), amount=amount, amount_xaf=amount, payments=count)
-            for first, (amount, count) in totals.days.items()
-        ],
+        days=_day_messages(totals.days),
+        test_sales=sum(amount for amount, _ in totals.test_days.values()),
+        test_days=_day_messages(totals.test_days),
         mode=mode,
     )
+
+
+def _day_messages(days: dict[int, tuple[int, int]]) -> list[pb.RevenueDay]:
+    return [
+        pb.RevenueDay(day=format_day(first), amount=amount, amount_xaf=amount, payments=count)
+        for first, (amount, count) in days.items()
+    ]

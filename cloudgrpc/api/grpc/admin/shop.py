@@ -10,6 +10,8 @@ from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
+    from collections import Counter
+
     from cloudgrpc.actions.payments.shop import Shop
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.payments.models import Voucher
@@ -43,20 +45,8 @@ class AdminShop:
         report = await self.shop.report()
         return pb.ShopReportResponse(
             success=True,
-            months=[
-                pb.ShopMonth(
-                    month=month,
-                    currency=currency,
-                    revenue=sums["revenue_xaf"],
-                    refunded=sums["refunded_xaf"],
-                    fees=sums["fees_cents"] / 100,
-                    revenue_xaf=sums["revenue_xaf"],
-                    payments=sums["payments"],
-                    refunded_xaf=sums["refunded_xaf"],
-                    fees_xaf=sums["fees_cents"] / 100,
-                )
-                for (month, currency), sums in report.months.items()
-            ],
+            months=_month_messages(report.months),
+            test_months=_month_messages(report.test_months),
             ending=[
                 pb.EndingPlan(email=email, storage_bytes=size, until=rfc3339(at)) for email, size, at in report.ending
             ],
@@ -65,6 +55,23 @@ class AdminShop:
             free=pb.AccountGroup(**asdict(report.free)),
             paying=pb.AccountGroup(**asdict(report.paying)),
         )
+
+
+def _month_messages(months: dict[tuple[str, str], Counter[str]]) -> list[pb.ShopMonth]:
+    return [
+        pb.ShopMonth(
+            month=month,
+            currency=currency,
+            revenue=sums["revenue_xaf"],
+            refunded=sums["refunded_xaf"],
+            fees=sums["fees_cents"] / 100,
+            revenue_xaf=sums["revenue_xaf"],
+            payments=sums["payments"],
+            refunded_xaf=sums["refunded_xaf"],
+            fees_xaf=sums["fees_cents"] / 100,
+        )
+        for (month, currency), sums in months.items()
+    ]
 
 
 def _voucher_info(voucher: Voucher, code: str = "") -> pb.VoucherInfo:

@@ -34,6 +34,9 @@ MAX_PREPAYMENT_US = 7 * DAY_US
 
 MAX_PROPOSALS = 3
 
+# How much later than its money an SMS may be dated. One without a date gets the time that it reached the phone.
+MAX_SMS_DELAY_US = DAY_US
+
 # Doubts about a forwarded SMS rather than about the money, so a statement settles them.
 SMS_HOLDS = (TransactionHoldReason.REFUSED, TransactionHoldReason.UNKNOWN_LAYOUT, TransactionHoldReason.BALANCE)
 
@@ -78,6 +81,9 @@ class UnlistedConfirmation:
     payer: str
     amount: int
     confirmed_at: int
+    ordered_at: int = 0
+    payment_id: str = ""
+    email: str = ""
 
 
 @dataclass(frozen=True)
@@ -119,7 +125,7 @@ def evaluate_claim(
         return MatchVerdict.NOT_FOUND
     # After a currency change, an amount without a currency could be in either the old or the new currency.
     lacks_currency = claim.is_in_former_currency and not transaction.currency
-    may_be_counted = any(_may_have_used(item, claim, transaction) for item in claim.unlisted_confirmations)
+    may_be_counted = bool(find_earlier_use(transaction, claim.unlisted_confirmations, claim))
     doubts = {
         MatchVerdict.REVERSED: transaction.is_reversed or transaction.hold == TransactionHoldReason.REVERSAL,
         MatchVerdict.RETURNED: transaction.hold == TransactionHoldReason.RETURNED,
@@ -141,16 +147,37 @@ def can_auto_confirm(claim: ClaimedPayment, transaction: ReportedTransaction, ru
     return is_verified and evaluate_claim(claim, transaction, rules.max_overpayment) == MatchVerdict.MATCHED
 
 
-def _may_have_used(confirmation: UnlistedConfirmation, claim: ClaimedPayment, transaction: ReportedTransaction) -> bool:
-    """Return whether the admin may have meant this transaction when confirming a different ID."""
+def find_earlier_use(
+    transaction: ReportedTransaction, confirmations: Iterable[UnlistedConfirmation], claim: ClaimedPayment | None = None
+) -> UnlistedConfirmation | None:
+    """Return the confirmation that is most likely to have counted this money under a different ID, if any.
+
+    Pass `claim` if its ID or number identifies the transaction. That's evidence of who paid, so fewer doubts remain.
+    """
+    return min(
+        (item for item in confirmations if _may_have_used(item, transaction, claim)),
+        key=lambda item: (not _is_from(item.payer, transaction), abs(item.confirmed_at - transaction.moment)),
+        default=None,
+    )
+
+
+def _may_have_used(
+    confirmation: UnlistedConfirmation, transaction: ReportedTransaction, claim: ClaimedPayment | None
+) -> bool:
+    if not transaction.has_arrived_before(confirmation.confirmed_at + MAX_SMS_DELAY_US):
+        return False
+    # The admin only enters whole units.
+    is_same_amount = confirmation.amount == int(transaction.amount or 0)
+    is_same_payer = _is_from(confirmation.payer, transaction)
+    if claim is None:
+        is_recent = transaction.moment >= confirmation.ordered_at - MAX_PREPAYMENT_US
+        return is_recent and (is_same_amount or is_same_payer)
+    if is_same_amount and is_same_payer:
+        return True
     if not transaction.has_arrived_before(confirmation.confirmed_at):
         return False
-    if confirmation.account_id == claim.account_id:
-        return True
-    if confirmation.amount != transaction.amount:
-        return False
     was_unclaimed = confirmation.confirmed_at < claim.claimed_at
-    return was_unclaimed or _is_from(confirmation.payer, transaction)
+    return confirmation.account_id == claim.account_id or (is_same_amount and was_unclaimed)
 
 
 def propose(claim: ClaimedPayment, unused: Iterable[ReportedTransaction]) -> list[ReportedTransaction]:

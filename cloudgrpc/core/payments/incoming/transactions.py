@@ -115,6 +115,17 @@ class ReportedTransaction(Struct, frozen=True):
     def holds(self) -> set[str]:
         return {*self.hold.split(), *self.other_holds.split()}
 
+    @property
+    def is_available(self) -> bool:
+        """Whether the money is unused, with no sign that it went back to the payer or was for something else."""
+        doubts = {
+            TransactionHoldReason.EXCLUDED,
+            TransactionHoldReason.REVERSAL,
+            TransactionHoldReason.RETURNED,
+            TransactionHoldReason.REFUSED,
+        }
+        return not (self.payment_id or self.is_reversed or self.holds & doubts)
+
     def with_holds(self, *added: str, lifted: Collection[str] = ()) -> ReportedTransaction:
         """Add and lift hold reasons, keeping any others."""
         reasons = self.holds.difference(lifted).union(added)

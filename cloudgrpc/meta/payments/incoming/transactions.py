@@ -13,6 +13,7 @@ from peewee import chunked, fn
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import transaction_ids
+from cloudgrpc.core.payments.incoming.matching import UnlistedConfirmation
 from cloudgrpc.core.payments.incoming.transactions import (
     RETENTION_US,
     UNCHECKED_LISTING_US,
@@ -103,6 +104,19 @@ def list_unused(search: str = "") -> list[ReportedTransaction]:
     else:
         condition &= IncomingTransaction.hold != TransactionHoldReason.EXCLUDED
     return select(condition, MAX_LISTED)
+
+
+def list_unlisted_confirmations() -> list[UnlistedConfirmation]:
+    """Return the payments confirmed by hand that no SMS or statement has been linked to yet."""
+    linked = IncomingTransaction.alias()
+    reported = linked.select().where(linked.payment_id == Payment.payment_id, linked.source != TransactionSource.TYPED)
+    query = (
+        Payment.select(Payment.account_id, Payment.payer, Payment.received_amount, IncomingTransaction.created_at)
+        .select_extend(Payment.created_at, Payment.payment_id, Payment.email)
+        .join(IncomingTransaction, on=IncomingTransaction.payment_id == Payment.payment_id)
+        .where(IncomingTransaction.source == TransactionSource.TYPED, ~fn.EXISTS(reported))
+    )
+    return [UnlistedConfirmation(*row) for row in rows(query)]
 
 
 def list_with_alarms() -> list[tuple[ReportedTransaction, Payment]]:

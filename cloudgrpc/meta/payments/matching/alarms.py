@@ -14,14 +14,18 @@ from cloudgrpc.core.monitoring.admin_warnings import (
     AdminWarning,
     BalanceUnconfirmed,
     ForwarderSilent,
+    MoneyMaybeCounted,
     MoneyMissing,
+    MoneyWithoutOrder,
     OrdersUnclaimed,
     PaymentsDisputed,
     ReversalUnmatched,
 )
 from cloudgrpc.core.payments import transaction_ids
+from cloudgrpc.core.payments.incoming import matching
 from cloudgrpc.core.payments.incoming.forwarder import SILENCE_US, ForwardedSmsOutcome
 from cloudgrpc.core.payments.incoming.transactions import PaymentAlarm
+from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.payments import claims, payment_changes, payments, unclaimed_money
@@ -29,6 +33,8 @@ from cloudgrpc.meta.payments.incoming import forwarder, reversals, transactions,
 from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.accounts.accounts import Caller
 
@@ -43,8 +49,7 @@ def get_warnings() -> list[AdminWarning]:
         warnings.append(MoneyMissing(count=len(missing), latest_at=max(missing)))
     if disputed := [item.changed_at for item in alarmed if item.alarm == PaymentAlarm.DISPUTED]:
         warnings.append(PaymentsDisputed(count=len(disputed), latest_at=max(disputed)))
-    if unclaimed := {item for matches in unclaimed_money.list_suggestions().values() for item in matches}:
-        warnings.append(OrdersUnclaimed(count=len(unclaimed), latest_at=max(item.created_at for item in unclaimed)))
+    warnings += _warn_of_unused_money()
     if forwarder.load().rules.confirms and wallets.list_unconfirmed_debits():
         warnings.append(BalanceUnconfirmed())
     if unmatched := reversals.list_unmatched(since=now() - UNMATCHED_REVERSAL_WARNING_US):
@@ -53,6 +58,21 @@ def get_warnings() -> list[AdminWarning]:
     if is_forwarder_silent():
         warnings.append(ForwarderSilent())
     return warnings
+
+
+def _warn_of_unused_money() -> Iterator[AdminWarning]:
+    """Yield the warnings about unclaimed money that is probably for storage. Each transaction is in only one."""
+    suggested = {item for matches in unclaimed_money.list_suggestions().values() for item in matches}
+    without_order = set(unclaimed_money.list_without_order() if forwarder.load().rules.is_storage_only else ())
+    unused = suggested | without_order
+    unlisted = transactions.list_unlisted_confirmations() if unused else []
+    counted = {item: use for item in unused if (use := matching.find_earlier_use(item, unlisted))}
+    if counted:
+        payment_ids = ", ".join(sorted({use.payment_id[:SHORT_ID_DIGITS] for use in counted.values()}))
+        yield MoneyMaybeCounted(payment_ids=payment_ids, latest_at=max(item.created_at for item in counted))
+    for warning, money in ((OrdersUnclaimed, suggested), (MoneyWithoutOrder, without_order)):
+        if times := [item.created_at for item in money if item not in counted]:
+            yield warning(count=len(times), latest_at=max(times))
 
 
 def is_forwarder_silent() -> bool:

@@ -2204,6 +2204,7 @@ export interface SystemStatusResponse {
   taskErrors?: TaskErrors[];
   installation?: string;
   commandPrefixes?: Record<string, string>;
+  testSalesToday?: string;
 }
 
 export interface ChunkCounts {
@@ -2438,6 +2439,8 @@ export interface PaymentTotalsResponse {
   balance?: string;
   fees?: number;
   collected?: number;
+  testSales?: string;
+  testDays?: RevenueDay[];
 }
 
 export interface RevenueDay {
@@ -2552,6 +2555,8 @@ export interface IncomingTransaction {
   balanceGap?: string;
   isBeforeFirstBalance?: boolean;
   disputedBy?: string;
+  maybeCountedPaymentId?: string;
+  maybeCountedEmail?: string;
 }
 
 export interface MatchStatementRequest {
@@ -2795,6 +2800,7 @@ export interface ShopReportResponse {
   periodsRenewed?: string;
   free?: AccountGroup;
   paying?: AccountGroup;
+  testMonths?: ShopMonth[];
 }
 
 export interface ShopMonth {
@@ -4097,6 +4103,8 @@ export interface Concerns {
   };
   "money_missing": { node_id: string; latest_at: number; count: number };
   "orders_unclaimed": { node_id: string; latest_at: number; count: number };
+  "money_without_order": { node_id: string; latest_at: number; count: number };
+  "money_maybe_counted": { node_id: string; latest_at: number; payment_ids: string };
   "payments_disputed": { node_id: string; latest_at: number; count: number };
   "reversal_unmatched": { node_id: string; latest_at: number; amounts: string };
   "places_changed": { node_id: string; latest_at: number; operator: string; places: string };

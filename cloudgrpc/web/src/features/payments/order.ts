@@ -21,6 +21,9 @@ const RETRY_WINDOW_MS = 120_000; // after this long, the customer no longer expe
 /** Phone numbers entered since the page loaded, by request ID. The gateway only stores some of the digits. */
 export const enteredNumbers = new Map<string | undefined, string | undefined>();
 
+/** The gateway's reports of a second payment, by the ID of the paid order. They outlive the form that got them. */
+export const secondPayments = new Map<string | undefined, unknown>();
+
 function getStorageKey(): string {
   return `order ${account.value?.userId}`;
 }

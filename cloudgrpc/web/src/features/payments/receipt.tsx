@@ -1,5 +1,6 @@
 /** A payment receipt, for both screen and print. */
 import type { JSX } from "preact";
+import { errorText } from "../../lib/errors.ts";
 import { money } from "../../lib/format.ts";
 import { msg, t, translate } from "../../lib/language.ts";
 import { Brand } from "../../ui/brand.tsx";
@@ -7,6 +8,7 @@ import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
 import { PasskeyOffer } from "../passkeys/index.ts";
 import { GiftState } from "./gift.tsx";
+import { secondPayments } from "./order.ts";
 import { isUnusedGift, isVoucher, ModeNote, PaymentDetails, type PaymentProps, Step, Title } from "./parts.tsx";
 
 /**
@@ -17,6 +19,7 @@ export function Receipt(
 ): JSX.Element {
   const title = t(payment.refundedAt ? "This payment was refunded" : "Receipt");
   const thanks = isLate ? msg("Your payment went through after all.") : msg("Thank you. We've received your payment.");
+  const secondPayment = secondPayments.get(payment.paymentId);
   const surplus = (payment.receivedAmount ?? 0) - (payment.amountXaf ?? 0);
   return (
     <>
@@ -36,6 +39,7 @@ export function Receipt(
             {payment.refundedAt && <p class="quiet">{t("The storage from this payment has been removed.")}</p>}
           </div>
         )}
+        {!!secondPayment && <p class="note warn on-screen" role="alert">{errorText(secondPayment)}</p>}
         {newQuota && !payment.isGift && <PasskeyOffer isAfterPayment />}
         {surplus > 0 && (
           <p class="note">

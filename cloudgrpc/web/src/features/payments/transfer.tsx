@@ -14,6 +14,7 @@ import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
 import { Link } from "../../ui/link.tsx";
 import { FieldError } from "../../ui/parts.tsx";
 import { callOnce } from "./calls.ts";
+import { secondPayments } from "./order.ts";
 import {
   BackToFiles,
   describePurchase,
@@ -162,7 +163,10 @@ function ClaimForm({ payment, look, button }: Props & { button: string }): JSX.E
   const [hasNoId, setHasNoId] = useState(!!payment.claimedAt && !payment.operatorReference);
   const isNumberWrong = isError(work.error, "phone_wrong");
   const claim = async ({ text, payer }: Record<string, string>) => {
-    await callOnce("PaymentService/ClaimPayment", { paymentId: payment.paymentId, text, payer });
+    await callOnce("PaymentService/ClaimPayment", { paymentId: payment.paymentId, text, payer }).catch((error) => {
+      if (!isError(error, "second_payment")) throw error;
+      secondPayments.set(payment.paymentId, error);
+    });
     await look();
     refreshPurchases();
     scrollTo(0, 0);

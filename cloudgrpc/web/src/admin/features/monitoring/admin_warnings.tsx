@@ -42,6 +42,8 @@ const FIX_BUTTONS: { [Code in keyof Catalogue]?: () => JSX.Element } = {
   claims: reviewClaimsButton,
   money_missing: reviewClaimsButton,
   orders_unclaimed: reviewClaimsButton,
+  money_without_order: reviewClaimsButton,
+  money_maybe_counted: reviewClaimsButton,
   payments_disputed: reviewClaimsButton,
   balance_unconfirmed: reviewClaimsButton,
   payments: () => <Link class="button" href="/admin/payments">{t("Review")}</Link>,

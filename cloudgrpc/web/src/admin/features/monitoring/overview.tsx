@@ -45,6 +45,7 @@ export function OverviewPage(): JSX.Element {
               [t("People"), formatCount(status.totalUsers)],
               [t("Files"), formatCount(status.totalFiles)],
               [t("Sales today"), !status.hasNoSales && money(status.revenueTodayXaf, status.currency)],
+              [t("Test sales today"), status.testSalesToday && money(status.testSalesToday, status.currency)],
             ]}
           />
         </div>

@@ -53,7 +53,7 @@ export function askToConfirm({ payment, transaction, hasRivals }: DecisionProps)
       claimSummary(payment),
       !transaction && translate(CHECK_STATEMENT_WARNING),
       hasRivals && t("Other claims for this transaction will be rejected."),
-      !!payment.completedAt &&
+      !!payment.receivedAmount &&
       t("This order has already been paid. The transaction will be marked as used, and no storage will be added."),
     ],
     fields: (
@@ -64,6 +64,8 @@ export function askToConfirm({ payment, transaction, hasRivals }: DecisionProps)
     ),
     button: t("Confirm"),
     submit: async ({ typedId, amount, difference }) => {
+      const counted = !transaction && await findMaybeCounted(typedId);
+      if (counted) return () => askToConfirm({ payment, transaction: counted, hasRivals });
       const transactionId = transaction?.transactionId ?? typedId;
       const receivedAmount = parseWholeAmount(amount, currency);
       await call("ConfirmPayment", { paymentId, transactionId, receivedAmount, difference, claimedId, attach: true });
@@ -72,12 +74,29 @@ export function askToConfirm({ payment, transaction, hasRivals }: DecisionProps)
   });
 }
 
+async function findMaybeCounted(search: string): Promise<IncomingTransaction | undefined> {
+  const { transactions = [] } = await call("ListTransactions", { search });
+  return transactions.length === 1 && transactions[0].maybeCountedPaymentId ? transactions[0] : undefined;
+}
+
+/** Offer to link a transaction to the payment that may have counted it, so that it can't be credited again. */
+export function AlreadyCountedButton({ transaction }: { transaction: IncomingTransaction }): JSX.Element | null {
+  const paymentId = transaction.maybeCountedPaymentId;
+  if (!paymentId) return null;
+  const link = async () => {
+    const { payments = [] } = await call("ListPayments", { paymentId });
+    askToConfirm({ payment: payments[0], transaction: { ...transaction, maybeCountedPaymentId: "" } });
+  };
+  return <ActionButton name={t("Mark as counted")} run={link} />;
+}
+
 /**
  * Return the amount to prefill. If there is any doubt, leave it empty so that the admin has to look up the amount in
  * their own account instead of just accepting it.
  */
 function prefilledAmount({ currency }: PaymentRecord, transaction?: IncomingTransaction): string {
   if (!transaction || transactionWarning(transaction) || (transaction.currency ?? currency) !== currency) return "";
+  if (transaction.maybeCountedPaymentId) return "";
   const { amount = "" } = transaction;
   return parseWholeAmount(amount, currency) === Math.floor(Number(amount)) ? amount : "";
 }
@@ -100,7 +119,7 @@ function ReceivedAmount({ payment, first }: { payment: PaymentRecord; first: str
   const { amountXaf: ordered, currency } = payment;
   const [received, setReceived] = useState(parseWholeAmount(first, currency));
   const label = t("Amount on your statement");
-  const differs = received > 0 && received !== ordered && !payment.completedAt;
+  const differs = received > 0 && received !== ordered && !payment.receivedAmount;
   return (
     <>
       <AmountField label={label} name="amount" currency={currency} first={first} changed={setReceived} />

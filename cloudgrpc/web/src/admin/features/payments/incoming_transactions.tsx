@@ -4,11 +4,12 @@ import { money } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import type { IncomingTransaction, ListTransactionsResponse, PaymentRecord } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
+import { cluster } from "../../lib/live_updates.ts";
 import { formatTimestamp } from "../../lib/texts.ts";
 import { Field, Filters, ReasonField, Select } from "../../ui/fields.tsx";
 import { EmptyMessage, Section } from "../../ui/parts.tsx";
 import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
-import { askToConfirm } from "./decisions.tsx";
+import { AlreadyCountedButton, askToConfirm } from "./decisions.tsx";
 import { paymentState } from "./state.ts";
 import { Transaction } from "./transaction.tsx";
 
@@ -78,9 +79,12 @@ export function IncomingTransactions(
     search: (text: string) => void;
   },
 ): JSX.Element {
+  const needsReview = cluster.value.concerns?.some(({ kind }) =>
+    kind === "money_without_order" || kind === "money_maybe_counted"
+  );
   return (
     <>
-      <details>
+      <details open={needsReview}>
         <summary>{t("Money not linked to an order")}</summary>
         <div class="stack near">
           <Filters apply={({ text }) => search(text)}>
@@ -91,6 +95,7 @@ export function IncomingTransactions(
               <li key={transaction.transactionId}>
                 <Transaction of={transaction} />
                 <p class="buttons">
+                  <AlreadyCountedButton transaction={transaction} />
                   <ActionButton name={t("Link to order")} run={() => askForCustomer(transaction)} />
                   {transaction.hold !== "excluded" && (
                     <ActionButton

@@ -7,7 +7,7 @@ import { call } from "../../lib/api.ts";
 import { notifyChanged } from "../../lib/live_updates.ts";
 import { Badge } from "../../ui/parts.tsx";
 import { ActionButton } from "../../ui/confirmations.tsx";
-import { askToConfirm } from "./decisions.tsx";
+import { AlreadyCountedButton, askToConfirm } from "./decisions.tsx";
 import { askToExclude } from "./incoming_transactions.tsx";
 import { Transaction } from "./transaction.tsx";
 
@@ -48,11 +48,12 @@ export function Match({ claim, findings }: { claim: PaymentClaim; findings?: Sta
       </>
     );
   }
+  const isExplainedBelow = verdict === "maybe_counted" && transaction.maybeCountedPaymentId;
   const reason = MISMATCH_REASONS[verdict] ?? LIMIT_MESSAGES[transaction.hold ?? ""];
   return (
     <div class="finding">
       <Badge of={verdict === "matched" ? [t("matches"), "ok"] : [t("needs review"), "warn"]} />
-      {reason && <p>{translate(reason)}</p>}
+      {reason && !isExplainedBelow && <p>{translate(reason)}</p>}
       <Transaction of={transaction} />
     </div>
   );
@@ -88,6 +89,7 @@ function SuggestedMatches({ payment = {}, proposals, areProposalsOfPayer }: Paym
           <li key={transaction.transactionId}>
             <Transaction of={transaction} />
             <p class="buttons">
+              <AlreadyCountedButton transaction={transaction} />
               <ActionButton name={t("Link to order")} run={() => askToConfirm({ payment, transaction })} />
               {!payment.claimedAt && <ActionButton name={t("Not for storage")} run={() => askToExclude(transaction)} />}
             </p>

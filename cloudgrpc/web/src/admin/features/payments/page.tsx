@@ -7,7 +7,7 @@ import { useState } from "preact/hooks";
 import { day, formatList, money, size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { address } from "../../../lib/router.ts";
-import type { PaymentRecord, PaymentTotalsResponse } from "../../../lib/rpc_types.ts";
+import type { PaymentRecord, PaymentTotalsResponse, RevenueDay } from "../../../lib/rpc_types.ts";
 import { Link } from "../../../ui/link.tsx";
 import { call, num } from "../../lib/api.ts";
 import { cluster, useLive } from "../../lib/live_updates.ts";
@@ -36,7 +36,7 @@ export function PaymentsPage(): JSX.Element {
   const filter = { ...period, status, paymentId: id?.toLowerCase(), reference };
   const totals = useLive(
     () => call("GetPaymentTotals", period),
-    [period, cluster.value.revenueTodayXaf],
+    [period, cluster.value.revenueTodayXaf, cluster.value.testSalesToday],
     TOTALS_POLL_MS,
   );
   return (
@@ -105,12 +105,20 @@ function PaymentsNeedingDecision(): JSX.Element {
 }
 
 function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: string }): JSX.Element {
-  const revenue = (prefix: string) =>
-    (totals.days ?? []).reduce((sum, each) => sum + (each.day!.startsWith(prefix) ? num(each.amountXaf) : 0), 0);
+  const revenue = (prefix: string, sales = totals.days ?? []) =>
+    sales.reduce((sum, each) => sum + (each.day!.startsWith(prefix) ? num(each.amountXaf) : 0), 0);
   const days = Array.from(
     { length: CHART_DAYS },
     (_, back) => new Date(Date.parse(lastDay) - back * DAY_MS).toISOString().slice(0, 10),
   ).reverse();
+  const chart = (title: string, sales: RevenueDay[]) => (
+    <Chart
+      title={title}
+      note=""
+      points={days.map((each) => [day(`${each}T12:00`), revenue(each, sales)])}
+      written={(amount) => money(amount, totals.currency)}
+    />
+  );
   const today = cluster.value.askedAt!.slice(0, 10);
   const isOnlyByTransfer = !totals.mode && totals.hasPlaces;
   return (
@@ -128,6 +136,7 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
       <KeyValueList
         class="sums"
         of={[
+          [t("Test sales"), totals.testSales && money(totals.testSales, totals.currency)],
           [t("Revenue"), money(totals.revenueXaf, totals.currency)],
           [t("This month"), lastDay >= today && money(revenue(today.slice(0, 7)), totals.currency)],
           [t("Today"), lastDay >= today && money(revenue(today), totals.currency)],
@@ -149,14 +158,8 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
           })}
         </p>
       )}
-      {totals.days && (
-        <Chart
-          title={t("Revenue by day")}
-          note=""
-          points={days.map((each) => [day(`${each}T12:00`), revenue(each)])}
-          written={(amount) => money(amount, totals.currency)}
-        />
-      )}
+      {totals.days && chart(t("Revenue by day"), totals.days)}
+      {totals.testDays && chart(t("Test sales by day"), totals.testDays)}
     </>
   );
 }

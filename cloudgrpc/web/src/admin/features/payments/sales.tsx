@@ -22,7 +22,8 @@ export function SalesPage(): JSX.Element {
       <Live of={report}>
         {(found) => (
           <>
-            <MonthlyRevenue months={found.months} />
+            {(found.months || !found.testMonths) && <MonthlySales months={found.months} />}
+            {found.testMonths && <MonthlySales isTest months={found.testMonths} />}
             <Renewals report={found} />
             <FreeAndPaidStorage report={found} />
           </>
@@ -32,7 +33,7 @@ export function SalesPage(): JSX.Element {
   );
 }
 
-function MonthlyRevenue({ months = [] }: { months?: ShopMonth[] | undefined }): JSX.Element {
+function MonthlySales({ months = [], isTest }: { months?: ShopMonth[] | undefined; isTest?: boolean }): JSX.Element {
   const rows = months.map(({ month = "", currency, payments, revenueXaf, refundedXaf, feesXaf = 0 }) => ({
     id: `${month} ${currency}`,
     month,
@@ -49,8 +50,10 @@ function MonthlyRevenue({ months = [] }: { months?: ShopMonth[] | undefined }): 
   return (
     <Section
       isPart
-      title={t("Revenue by month")}
-      actions={rows.length > 0 && <ActionButton class="plain" needs="view" name={t("Download as CSV")} run={save} />}
+      title={t(isTest ? "Test sales by month" : "Revenue by month")}
+      actions={!isTest && rows.length > 0 && (
+        <ActionButton class="plain" needs="view" name={t("Download as CSV")} run={save} />
+      )}
     >
       <Table
         rows={rows}
@@ -58,7 +61,7 @@ function MonthlyRevenue({ months = [] }: { months?: ShopMonth[] | undefined }): 
         columns={[
           [t("Month (UTC)"), ({ month }) => formatDate(new Date(`${month}-15`), { month: "long", year: "numeric" })],
           [t("Payments"), (row) => formatCount(row.payments), "titled"],
-          [t("Revenue"), (row) => money(row.revenueXaf, row.currency), "titled"],
+          [t(isTest ? "Test sales" : "Revenue"), (row) => money(row.revenueXaf, row.currency), "titled"],
           [t("Refunded"), (row) => money(row.refundedXaf, row.currency), "titled"],
           [t("After refunds"), (row) => money(row.netXaf, row.currency), "titled"],
           ...(rows.some((row) => row.feesXaf) ? [fees] : []),

@@ -5,6 +5,8 @@ import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import type { IncomingTransaction } from "../../../lib/rpc_types.ts";
 import { formatTimestamp } from "../../lib/texts.ts";
 
+const SHORT_ID_DIGITS = 12;
+
 /** Reasons why a forwarded SMS may be fake, keyed by the transaction's `hold` value. */
 const SMS_WARNINGS: Record<string, Message> = {
   unknown_layout: msg(
@@ -63,9 +65,11 @@ export function amountText({ amount, currency }: IncomingTransaction): string {
 }
 
 export function Transaction({ of: transaction }: { of: IncomingTransaction }): JSX.Element {
-  const { transactionId, payer, occurredAt, source, sender, email } = transaction;
+  const { transactionId, payer, occurredAt, source, sender, email, maybeCountedPaymentId, maybeCountedEmail } =
+    transaction;
   const sources: Record<string, string> = { statement: t("statement"), sms: `SMS ${sender ?? ""}` };
-  const suspicion = transactionWarning(transaction);
+  // The note on a first payment advises confirming it, which could count it twice.
+  const suspicion = maybeCountedPaymentId && isFirstPayment(transaction) ? "" : transactionWarning(transaction);
   return (
     <div class="small">
       <p>
@@ -78,6 +82,14 @@ export function Transaction({ of: transaction }: { of: IncomingTransaction }): J
       )}
       <p class="quiet">{[email, formatTimestamp(occurredAt), sources[source!]].filter(Boolean).join(" · ")}</p>
       {suspicion && <p class={isFirstPayment(transaction) ? "" : "error"}>{suspicion}</p>}
+      {maybeCountedPaymentId && (
+        <p class="error">
+          {t("This money may already have been counted for payment {id} from {email}.", {
+            id: maybeCountedPaymentId.slice(0, SHORT_ID_DIGITS),
+            email: maybeCountedEmail ?? "–",
+          })}
+        </p>
+      )}
     </div>
   );
 }
