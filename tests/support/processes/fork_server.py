@@ -40,7 +40,7 @@ def import_role(role: str) -> None:
     if role == "shell":
         late_imports.import_grpc()
     importlib.import_module("cloudgrpc.config")
-    importlib.import_module(cli.MODULES[role])
+    importlib.import_module((cli.MODULES | cli.UTILITY_MODULES)[role])
     if role == "node":
         # Preload the translation catalogues. Every node needs them at start-up, to write the README that it leaves on
         # its disk for the admin's heirs.
@@ -130,5 +130,7 @@ def become_program(request: dict[str, Any]) -> None:
 
 
 if __name__ == "__main__":
+    if "--tls" in sys.argv:
+        os.environ["GRPC_TRACE"] = "handshaker"
     import_role(sys.argv[1])
     become_program(serve())
