@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from backups.test_node_backups import SETTINGS, lose_database, pieces, reopen
 from support.clients.admin_cli import admin
 from support.clients.app_client import SyncAppClient
 from support.clients.file_transfers import new_user
 from support.clients.sync_folder import SyncFolder
+from support.node_backups import SETTINGS, lose_database, pieces, reopen
 from support.program import free_port
 
 if TYPE_CHECKING:

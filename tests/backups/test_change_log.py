@@ -2,12 +2,8 @@
 
 from __future__ import annotations
 
-import subprocess
-
 import pytest
 
-from backups.test_node_backups import SETTINGS, back_up, lose_database, pieces, reopen
-from cloudgrpc.actions.backups.log_maintenance import BUSY_INTERVAL_RUNS
 from cloudgrpc.core.backups.change_log import MAX_SEGMENTS
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.core.monitoring.admin_warnings import ChangesUnsaved
@@ -15,13 +11,25 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.grpc_user import GrpcUser, rejected
+from support.earlier_releases import check_out
 from support.executable import RELEASE_0_5_0
+from support.node_backups import (
+    SETTINGS,
+    back_up,
+    compare_nodes,
+    lose_database,
+    pass_hours,
+    pieces,
+    recover,
+    recover_and_list,
+    reopen,
+    stored_pieces,
+    upload_and_log,
+)
 from support.program import ROOT
 from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
-
-HOUR_S = 3600
 
 
 @pytest.fixture
@@ -38,45 +46,6 @@ def make_backed_up_cluster(make_cluster):
         return cluster, alice
 
     return make
-
-
-def stored_pieces(cluster, prefix, node_id="node1"):
-    return {name: path for name, path in sorted(pieces(cluster, node_id).items()) if name.startswith(prefix)}
-
-
-def upload_and_log(user, *names):
-    """Upload each file, and write it to its own change log segment."""
-    for name in names:
-        user.upload(name, name.encode())
-        user.cluster.run_round("change log")
-
-
-def compare_nodes(cluster):
-    cluster.run_round(*["backup copies"] * BUSY_INTERVAL_RUNS)
-
-
-def recover(cluster, name="newest"):
-    lose_database(cluster)
-    return admin(cluster, "backups", "--restore", name, "--yes")
-
-
-def recover_and_list(cluster, name="newest"):
-    recover(cluster, name)
-    return sorted(cluster.login("alice@example.org").names())
-
-
-def check_out(commit, folder):
-    archive = subprocess.check_output(["git", "archive", commit, "cloudgrpc", "config.toml"], cwd=ROOT)
-    folder.mkdir()
-    subprocess.run(["tar", "-xC", folder], input=archive, check=True)
-    return folder
-
-
-def pass_hours(cluster, hours):
-    cluster.pass_time(hours * HOUR_S)
-    cluster.advance_to_heartbeat()
-    cluster.run_round("change log", "backups")
-    compare_nodes(cluster)
 
 
 @pytest.mark.sample

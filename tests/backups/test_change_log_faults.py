@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
@@ -12,14 +11,21 @@ from itertools import count
 import grpc
 import pytest
 
-from backups.test_change_log import compare_nodes, pass_hours, recover_and_list, stored_pieces, upload_and_log
-from backups.test_node_backups import lose_database
 from cloudgrpc.core.backups.change_log import MAX_SEGMENTS, MIN_OUTGROWN_BYTES
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.errors import Exit
 from support.acknowledged_files import seeded_rng
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import GrpcUser
+from support.node_backups import (
+    compare_nodes,
+    lose_database,
+    pass_hours,
+    recover_and_list,
+    rotate_master_key,
+    stored_pieces,
+    upload_and_log,
+)
 from support.servers.remote_nodes import read_node_kit, run_secrets, set_up_recovery_code, start_remote_node
 from support.settings import IDLE
 from support.tls_cluster import TlsCluster
@@ -39,23 +45,6 @@ def enroll_and_back_up(cluster):
 
 def newest_backup(cluster):
     return max(stored_pieces(cluster, BACKUP_PREFIX))
-
-
-def rotate_master_key(cluster):
-    """Rotate the master key, wait until no account uses the old key, and return its fingerprint."""
-    run_secrets(cluster.data, "add", "master")
-    (master,) = (
-        secret for secret in json.loads(run_secrets(cluster.data, "list", "--json")) if secret["name"] == "master"
-    )
-    old, new = master["fingerprints"]
-    run_secrets(cluster.data, "use", "master", new)
-
-    def is_rewrapped():
-        cluster.run_round("key rewrapping")
-        return cluster.rows("SELECT substr(wrapped_key, 1, 8) FROM account") == [(new,)]
-
-    cluster.wait(is_rewrapped)
-    return old
 
 
 def test_two_gateways_writing_log_during_merge_lose_nothing(make_cluster, postgres_database):

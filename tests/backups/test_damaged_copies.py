@@ -6,21 +6,23 @@ import shutil
 
 import pytest
 
-from backups.test_change_log import compare_nodes, recover_and_list, stored_pieces, upload_and_log
-from backups.test_node_backups import back_up, pieces
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
+from support.node_backups import (
+    back_up,
+    compare_nodes,
+    flip_last_bit,
+    pieces,
+    recover_and_list,
+    stored_pieces,
+    upload_and_log,
+)
 from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
 SETTINGS = IDLE | {"cluster_heartbeat_s": 0.5}
-
-
-def flip_last_bit(path):
-    content = path.read_bytes()
-    path.write_bytes(content[:-1] + bytes([content[-1] ^ 1]))
 
 
 def read_pieces(cluster, node_id):

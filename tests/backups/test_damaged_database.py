@@ -10,13 +10,12 @@ from contextlib import closing, suppress
 import grpc
 import pytest
 
-from backups.test_change_log import pass_hours, recover, recover_and_list, stored_pieces
-from backups.test_node_backups import back_up
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.exports import export, tree
+from support.node_backups import back_up, pass_hours, recover, recover_and_list, stored_pieces
 from support.program import ROOT
 from support.settings import IDLE
 

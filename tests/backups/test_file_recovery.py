@@ -6,8 +6,6 @@ from __future__ import annotations
 
 import pytest
 
-from backups.test_change_log import upload_and_log
-from backups.test_node_backups import lose_database
 from backups.test_timelines import (
     ABANDONED_WARNING,
     BEHIND_WARNING,
@@ -24,6 +22,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.file_transfers import MIB, content
 from support.exports import export, tree
+from support.node_backups import lose_database, upload_and_log
 
 pytestmark = pytest.mark.slow
 

@@ -11,44 +11,16 @@ import requests
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX, is_piece, next_name
+from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX, next_name
 from cloudgrpc.errors import BackupUnreadable, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
-from support.clients.authenticator import PAGE, Authenticator, list_passkeys
+from support.clients.authenticator import Authenticator, list_passkeys
 from support.clients.grpc_user import GrpcUser, rejected
+from support.node_backups import SETTINGS, back_up, lose_database, pieces, reopen
 from support.program import HOST, ROOT, free_port
-from support.settings import LOGGED, UNHURRIED
 
 pytestmark = pytest.mark.slow
-
-SETTINGS = {**UNHURRIED, **LOGGED, "upkeep_inventory_s": 0.5, "upkeep_round_s": 0.3, "web_public_url": PAGE}
-
-
-def pieces(cluster, node_id):
-    return {chunk_id: path for chunk_id, path in cluster.chunk_files_and_pieces(node_id).items() if is_piece(chunk_id)}
-
-
-def lose_database(cluster, database=None):
-    """Restart the gateway with its secrets and an empty database, and wait for running nodes to connect."""
-    cluster.kill_gateway()
-    for path in cluster.data.glob("metadata.sqlite3*"):
-        path.unlink()
-    cluster.database = database
-    cluster.start_gateway()
-    running = sorted(name for name, program in cluster.programs.items() if name != "gateway" and program.is_running)
-    cluster.wait(lambda: cluster.online() == running, what="the nodes at the empty gateway")
-
-
-def back_up(cluster):
-    """Take a full backup, and return its name."""
-    admin(cluster, "backups", "--now")
-    return cluster.rows("SELECT MAX(name) FROM node_backup WHERE is_base")[0][0]
-
-
-def reopen(cluster):
-    cluster.wait(lambda: not admin_json(cluster, "reconcile")["nodes_waiting"], what="all nodes compared")
-    admin(cluster, "reconcile", "--open", "--yes")
 
 
 @pytest.mark.sample

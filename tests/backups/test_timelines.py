@@ -7,19 +7,6 @@ from contextlib import ExitStack, closing
 
 import pytest
 
-from backups.test_change_log import (
-    check_out,
-    compare_nodes,
-    pass_hours,
-    recover,
-    recover_and_list,
-    stored_pieces,
-    upload_and_log,
-)
-from backups.test_change_log_faults import rotate_master_key
-from backups.test_damaged_copies import flip_last_bit
-from backups.test_node_backups import SETTINGS as ROUNDS_BY_THEMSELVES
-from backups.test_node_backups import back_up, lose_database, pieces, reopen
 from backups.test_payment_recovery import redeem
 from cloudgrpc.core.backups.change_log import MAX_SEGMENTS
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
@@ -27,8 +14,24 @@ from cloudgrpc.errors import BackupUnreadable, Exit
 from support.clients.admin_cli import admin, admin_exit_code, admin_json, warning_codes
 from support.clients.grpc_user import rejected
 from support.database_snapshot import DatabaseSnapshot
+from support.earlier_releases import check_out
 from support.executable import RELEASE_0_6_0
 from support.exports import export, tree
+from support.node_backups import SETTINGS as ROUNDS_BY_THEMSELVES
+from support.node_backups import (
+    back_up,
+    compare_nodes,
+    flip_last_bit,
+    lose_database,
+    pass_hours,
+    pieces,
+    recover,
+    recover_and_list,
+    reopen,
+    rotate_master_key,
+    stored_pieces,
+    upload_and_log,
+)
 from support.program import ROOT
 from support.settings import IDLE
 

@@ -4,12 +4,10 @@ can't be used.
 
 from __future__ import annotations
 
-import functools
 import sqlite3
-import tarfile
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
-from typing import IO, TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 import psycopg2
 import pytest
@@ -33,12 +31,12 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.tables import TABLES
+from support.earlier_releases import ARCHIVED_STEPS, STEPS, unpack_database
 from support.metadata.every_table import fill_empty_tables, read_tables
 from support.metadata.meta_database import database_settings, opened
 from support.metadata.plain_events import PlainEvent
+from support.servers.postgres import query_postgres
 from support.waiting import wait_until
-from upgrades.saved_archives import archive_path
-from upgrades.test_upgrades import ARCHIVED_STEPS, STEPS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -71,23 +69,6 @@ def restore_global_database() -> Iterator[None]:
     DATABASE.initialize(before)
 
 
-def unpack_database(step: str, folder: Path) -> Path:
-    path = folder / SQLITE_FILE
-    path.parent.mkdir(exist_ok=True)
-    path.write_bytes(read_archived_database(step))
-    return path
-
-
-@functools.cache
-def read_archived_database(step: str) -> bytes:
-    """Extract only the database from the archive, since unpacking hundreds of node folders is slow."""
-    with (
-        tarfile.open(archive_path(step, "sqlite")) as packed,
-        cast("IO[bytes]", packed.extractfile(f"data/{SQLITE_FILE}")) as file,
-    ):
-        return file.read()
-
-
 @contextmanager
 def start_copy(
     path: Path, database: Database, *, should_restart: bool = False
@@ -111,13 +92,6 @@ def copy_database(path: Path, database: Database) -> int:
         rows = compare_rows(source)
         copy_target.finish(source)
         return rows
-
-
-def query_postgres(database: Database, sql: str) -> list[tuple[Any, ...]]:
-    connect_args = {"host": database.host, "port": database.port, "user": database.user, "dbname": database.name}
-    with closing(psycopg2.connect(**connect_args)) as connection, connection, connection.cursor() as cursor:
-        cursor.execute(sql)
-        return cursor.fetchall() if cursor.description else []
 
 
 def execute_sqlite(path: Path, sql: str) -> None:

@@ -11,10 +11,10 @@ from cloudgrpc import config
 from cloudgrpc.doctor import checks_database
 from cloudgrpc.errors import Exit, SqliteNotMoved
 from cloudgrpc.servers import unmoved_sqlite
-from database.test_copy_target import query_postgres, unpack_database
+from support.earlier_releases import ARCHIVED_STEPS, unpack_database
 from support.metadata.meta_database import database_settings
+from support.servers.postgres import query_postgres
 from support.settings import IDLE
-from upgrades.test_upgrades import ARCHIVED_STEPS
 
 
 @pytest.fixture

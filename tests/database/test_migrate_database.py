@@ -19,10 +19,10 @@ from cloudgrpc import cli
 from cloudgrpc.errors import Exit
 from cloudgrpc.meta.backups import copy_target
 from cloudgrpc.meta.models import DATABASE
+from support.earlier_releases import ARCHIVED_STEPS
 from support.settings import IDLE
 from support.waiting import wait_until
 from upgrades.saved_archives import unpack
-from upgrades.test_upgrades import ARCHIVED_STEPS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -7,7 +7,6 @@ import io
 import pytest
 from PIL import Image
 
-from backups.test_node_backups import SETTINGS, lose_database, reopen
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import large_folder
@@ -15,6 +14,7 @@ from support.clients.admin_cli import admin
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S
 from support.media_files import DOUALA, encode_image, jpeg
+from support.node_backups import SETTINGS, lose_database, reopen
 from support.search_index import index_everything, list_indexed_names
 from support.settings import IDLE
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from backups.test_change_log import check_out
 from cloudgrpc.errors import Exit
+from support.earlier_releases import check_out
 from support.executable import RELEASE_0_7_0, kill
 from support.exports import tree
 from support.program import ROOT

@@ -9,16 +9,16 @@ from dataclasses import replace
 
 import pytest
 
-from backups.test_change_log import check_out
-from backups.test_node_backups import reopen
 from cloudgrpc import cli
 from cloudgrpc.errors import DatabaseInUse, SchemaNewer, UpgradeBackupFailed
 from cloudgrpc.meta import schema_steps
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, rejected
+from support.earlier_releases import check_out
 from support.executable import RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, RELEASE_0_7_0
 from support.next_version import NEXT_STEP, add_next_migration, copy_source
+from support.node_backups import reopen
 from support.processes.environment import clean_environment
 from support.program import ROOT, free_port
 from upgrades.saved_archives import unpack

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.meta import schema_steps
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, rejected
+from support.earlier_releases import ARCHIVED_STEPS, STEPS
 from support.settings import IDLE
 from upgrades.saved_archives import ENGINES, HERE, archive_path, unpack
 
@@ -23,8 +23,6 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-STEPS = schema_steps.list_names()
-ARCHIVED_STEPS = sorted(path.name.removesuffix(".sqlite.tar.gz") for path in HERE.glob("*.sqlite.tar.gz"))
 LONG_RETENTION = {"drive_trash_days": 36_000, "drive_upload_days": 36_000, "upkeep_event_days": 36_000}
 # The oldest archive goes through every migration. Most of the others are only opened in long (`soak`) test runs,
 # because copying them from SQLite to PostgreSQL also tests their migrations.

@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 
 from grpc import StatusCode
 
-from backups.test_node_backups import pieces
 from drive_model.drive import LIFETIME_TIER, NODE_IDS
 from drive_model.history import StepNotApplicable, step
 from drive_model.invariants import require
 from drive_model.model import TOP_FOLDER, Entry, GrantKind, Version
 from drive_model.steps import backups, files, links, payments
+from support.node_backups import pieces
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
