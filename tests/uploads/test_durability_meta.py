@@ -44,6 +44,7 @@ RISKS = {
     "backup never left the server": "UPDATE node_backup SET is_elsewhere = FALSE",
     "backup is only on local nodes": "UPDATE node_backup SET node_ids = 'local1,local2'",
     "backup is on an offline node": "UPDATE node SET is_online = FALSE WHERE node_id = 'remote2'",
+    "backup is on a distrusted node": "UPDATE node SET distrusted_at = 1 WHERE node_id = 'remote2'",
     "backup is dated in the future": f"UPDATE node_backup SET began_at = began_at + {HOUR}",
 }
 

@@ -65,7 +65,9 @@ class Deduplication:
         """Return the requirement for a durable version, or None if the cluster can't currently meet it."""
         wanted, _ = await self._nodes.copy_counts()
         remote = [
-            key for key, node in (await self._nodes.view()).items() if node.is_online and not self._is_local(node)
+            key
+            for key, node in (await self._nodes.view()).items()
+            if node.is_online and node.distrusted_at is None and not self._is_local(node)
         ]
         is_possible = remote and wanted >= MIN_COPIES and not self._is_key_unsaved()
         return durability.DurabilityRequirement(wanted, remote) if is_possible else None

@@ -30,7 +30,7 @@ COMMIT_MARGIN_US = MINUTE_US
 class DurabilityRequirement:
     """The requirements for a version to be durable.
 
-    Each chunk must have `copies` good copies on trusted online nodes. `remote_node_ids` lists the online nodes that
+    Each chunk must have `copies` good copies on trusted online nodes. `remote_node_ids` lists those nodes that
     aren't on the server's machine. Each chunk must be stored on one of these nodes, and so must the backup.
     """
 
