@@ -33,10 +33,10 @@ def list_suggestions() -> dict[str, list[ReportedTransaction]]:
 
 
 def list_without_order() -> list[ReportedTransaction]:
-    """Return the forwarded payments that no one has claimed, and that aren't suggested for any open order."""
+    """Return the forwarded money that is still available, unclaimed and not suggested for any open order."""
     forwarded = _select_unclaimed(IncomingTransaction.sender != "", transactions.MAX_LISTED)
     suggested = {item for matches in payer_numbers.suggest(_list_orders(), forwarded).values() for item in matches}
-    return [item for item in forwarded if item not in suggested]
+    return [item for item in forwarded if item.is_available and item not in suggested]
 
 
 def match_by_number(keys: Collection[str]) -> dict[str, ReportedTransaction]:

@@ -265,6 +265,7 @@ def test_sandbox_on_postgres_needs_opt_in_and_no_real_payment(
         {"GRPC_SERVER_HOST": "0.0.0.0"},
         {"CLOUDGRPC_WEB_HOST": "0.0.0.0"},
         {"CLOUDGRPC_WEB_PUBLIC_URL": "https://drive.example.org"},
+        {"CLOUDGRPC_WEB_PUBLIC_URL": "https://localhost", "CLOUDGRPC_WEB_OTHER_URLS": '["https://drive.example.org"]'},
         {"CLOUDGRPC_GATEWAY_BEHIND_PROXY": "true"},
         {"CLOUDGRPC_CLUSTER_GATEWAY_HOST": "drive.example.org"},
     ],

@@ -11,7 +11,7 @@ from cloudgrpc.core.payments.transfers import CLAIMS_PER_DAY
 from cloudgrpc.errors import TooManyPayments
 from cloudgrpc.meta.accounts import closed_accounts
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.payments import claims, payments
+from cloudgrpc.meta.payments import claims, payment_lists, payments
 from cloudgrpc.meta.payments.incoming import transactions
 from cloudgrpc.meta.payments.matching import alarms, auto_confirm
 from support.clients.seller_phone import JANE
@@ -170,6 +170,19 @@ def test_money_without_order_is_only_reported_on_storage_only_number(shop):
     assert shop.warnings() == ["money_without_order"]
     shop.configure(is_storage_only=False)
     assert not shop.warnings()
+
+
+def test_money_sent_back_is_not_offered_for_a_new_order(shop):
+    shop.forward(shop.mpesa.receive(A, PRICE, JOHN))
+    shop.forward(shop.mpesa.send(B, PRICE, 0, JOHN))
+    assert not shop.warnings()
+
+
+def test_order_counts_as_real_payment_once_claimed(shop, alice):
+    payment_id = shop.order(alice, NUMBER)
+    assert not shop.database.read(payment_lists.has_real_payments)
+    shop.claim(A, alice, payment_id=payment_id)
+    assert shop.database.read(payment_lists.has_real_payments)
 
 
 def test_second_payment_is_only_reported_for_different_unused_transaction(shop, alice):
