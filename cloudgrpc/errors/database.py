@@ -107,6 +107,16 @@ class DatabaseNotEmpty(NotNow):
     shown_in = Shown.IN_ENGLISH
     database: str
     what: str
+    is_own_copy: bool = False
+
+    @property
+    def fitting_hint(self) -> str:
+        if self.is_own_copy:
+            return (
+                "Start the gateway on PostgreSQL. If you've kept using SQLite since that copy, copy to an empty "
+                "database instead."
+            )
+        return self.hint
 
 
 class DatabaseUnfit(NotNow):

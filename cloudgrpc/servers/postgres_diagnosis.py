@@ -45,7 +45,7 @@ def find_missing_permissions(settings: config.Database, info: PostgresInspection
     user = settings.user
     if not info.may_create:
         yield (
-            tr("{user} doesn't have permission to create tables, which is required for schema updates", user=user),
+            tr("the user {user} doesn't have permission to create tables", user=user),
             tr(
                 'Run this as the database owner: ALTER DATABASE "{database}" OWNER TO "{user}"; GRANT CREATE ON '
                 'SCHEMA public TO "{user}"',
@@ -56,7 +56,7 @@ def find_missing_permissions(settings: config.Database, info: PostgresInspection
     if info.unusable:
         tables = ", ".join(info.unusable[:3]) + (", …" if len(info.unusable) > 3 else "")
         yield (
-            tr("{user} doesn't have read and write access to {tables}", user=user, tables=tables),
+            tr("the user {user} doesn't have read and write access to {tables}", user=user, tables=tables),
             # GRANT isn't enough, because only a table's owner can change its indexes and columns.
             tr("Make {user} the owner of these tables, or set [database] user to their owner.", user=user),
         )

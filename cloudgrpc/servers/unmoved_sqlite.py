@@ -6,6 +6,7 @@ PostgreSQL database was lost or reset, and the gateway has to start so that a ba
 
 from __future__ import annotations
 
+import logging
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -19,6 +20,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.config import Config
+
+log = logging.getLogger(__name__)
 
 MARKER_FILE = "sqlite-replaced"
 
@@ -44,15 +47,23 @@ def mark_replaced(data_folder: Path) -> None:
         private_files.write(data_folder / MARKER_FILE, b"")
 
 
+def is_replaced(data_folder: Path) -> bool:
+    return (data_folder / MARKER_FILE).exists()
+
+
 def record_start(config: Config) -> None:
     """Record which database the gateway has started on. An admin may go back to SQLite after testing a move."""
     # The gateway must be able to start on a full disk.
     with suppress(LocalFile, OSError):
         if config.database.host:
             mark_replaced(config.data_folder)
-        else:
+        elif is_replaced(config.data_folder):
+            log.warning(
+                "this gateway last used PostgreSQL, but is now using SQLite; if that's a mistake, stop it and set "
+                "[database] host (DB_HOST) again"
+            )
             (config.data_folder / MARKER_FILE).unlink(missing_ok=True)
 
 
 def _has_current_sqlite(data_folder: Path) -> bool:
-    return (data_folder / SQLITE_FILE).exists() and not (data_folder / MARKER_FILE).exists()
+    return (data_folder / SQLITE_FILE).exists() and not is_replaced(data_folder)

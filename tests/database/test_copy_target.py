@@ -279,11 +279,15 @@ def test_gateway_waiting_for_copy_does_not_start_if_copy_is_interrupted(
 
 def test_copy_never_overwrites_existing_cluster(latest_db: Path, postgres_database: Database, tmp_path: Path) -> None:
     copy_database(latest_db, postgres_database)
-    with pytest.raises(DatabaseNotEmpty, match="an earlier copy of this server's database with 4 accounts, 2 nodes"):
+    with pytest.raises(
+        DatabaseNotEmpty, match=r"earlier copy of this server's database \(accounts: 4, nodes: 2"
+    ) as own:
         copy_database(latest_db, postgres_database)
+    assert own.value.advice.startswith("Start the gateway")
     other = unpack_database(ARCHIVED_STEPS[0], tmp_path / "other")
-    with pytest.raises(DatabaseNotEmpty, match="a server's database with 4 accounts"):
+    with pytest.raises(DatabaseNotEmpty, match=r"a server's database \(accounts: 4") as foreign:
         copy_database(other, postgres_database)
+    assert foreign.value.advice.startswith("Create an empty database")
 
 
 @pytest.mark.parametrize(

@@ -75,8 +75,12 @@ def test_empty_postgres_is_rejected_only_while_sqlite_has_the_current_data(stopp
     assert "rename" in advice
     assert any("migrate-database" in advice for advice in list_doctor_advice(stopped))
 
-    assert stopped.run("admin", "migrate-database", "--yes", "--data-dir", str(stopped.data)).returncode == Exit.OK
+    migrate = ("admin", "migrate-database", "--yes", "--data-dir", str(stopped.data))
+    moved = stopped.run(*migrate)
+    assert moved.returncode == Exit.OK
+    assert "out of date" not in moved.stdout
     start_and_stop(stopped, postgres_database)
+    assert "out of date" in stopped.run(*migrate).stdout
     # Now an empty database is a lost one.
     empty_postgres()
     start_and_stop(stopped, postgres_database)
@@ -90,6 +94,21 @@ def test_unmoved_sqlite_is_dated_by_its_write_ahead_log(tmp_path):
         os.utime(f"{path}-wal", (1_700_000_000, 1_700_000_000))
         with pytest.raises(SqliteNotMoved, match="2023-11-14"):
             unmoved_sqlite.check(tmp_path)
+
+
+def test_sqlite_with_accounts_but_no_nodes_counts_as_used(tmp_path):
+    with closing(sqlite3.connect(unpack_database(ARCHIVED_STEPS[0], tmp_path))) as connection:
+        connection.executescript("DELETE FROM node")
+    with pytest.raises(SqliteNotMoved):
+        unmoved_sqlite.check(tmp_path)
+
+
+def test_return_to_sqlite_is_logged_once(tmp_path, caplog):
+    (tmp_path / "metadata.sqlite3").touch()
+    for host in ("", "localhost", "", ""):
+        settings = config.Config(database=config.Database(host=host), data=config.Data(folder=str(tmp_path)))
+        unmoved_sqlite.record_start(settings)
+    assert caplog.text.count("last used PostgreSQL") == 1
 
 
 def test_unreadable_sqlite_counts_as_used_until_it_is_renamed(tmp_path):

@@ -104,7 +104,7 @@ def test_cluster_keeps_working_after_migration_to_postgres(
     assert alice.download(file_id) == b"what she has" * 1000
     assert alice.upload("b.bin", b"more").success
     cluster.stop_gateway()
-    assert "copy of this server's database with 1 accounts" in run_admin(cluster.data, *args, exit_code=Exit.NOT_NOW)
+    assert "copy of this server's database (accounts: 1," in run_admin(cluster.data, *args, exit_code=Exit.NOT_NOW)
 
 
 def test_killed_migration_resumes_where_it_stopped(make_cluster: ClusterFactory, postgres_database: Database) -> None:

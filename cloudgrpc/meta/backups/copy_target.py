@@ -111,7 +111,7 @@ def begin(source: SqliteSource, database: str, *, should_restart: bool) -> Datab
                 return DatabaseCopyStart(is_new=False, rows=_copied_counts())
             _drop_all()
         elif existing := _query(ALL_TABLES_SQL):
-            raise DatabaseNotEmpty(database=database, what=_describe_contents([name for (name,) in existing], source))
+            raise _build_not_empty_error(database, [name for (name,) in existing], source)
         _prepare(source, database)
         return DatabaseCopyStart(is_new=True, rows=_copied_counts())
 
@@ -215,17 +215,17 @@ def _check_encoding(database: str) -> None:
         raise DatabaseUnfit(database=database, reason=f"its encoding is {encoding}, not UTF8")
 
 
-def _describe_contents(tables: list[str], source: SqliteSource) -> str:
-    """Describe the contents of a non-empty target database, for use in the error message."""
+def _build_not_empty_error(database: str, tables: list[str], source: SqliteSource) -> DatabaseNotEmpty:
     if not {"cluster", "account", "node", "entry"} <= set(tables):
         shown = ", ".join(ascii(name)[1:-1] for name in tables[:4])
-        return f"the tables {shown}" + (f" and {len(tables) - 4} more" if len(tables) > 4 else "")
+        more = f" and {len(tables) - 4} more" if len(tables) > 4 else ""
+        return DatabaseNotEmpty(database=database, what=f"the tables {shown}{more}")
     clusters = [cluster_id for (cluster_id,) in _query("SELECT cluster_id FROM cluster")]
     counts = [_query(f"SELECT COUNT(*) FROM {name}")[0][0] for name in ("account", "node", "entry")]  # noqa: S608
-    description = (
-        "an earlier copy of this server's database" if clusters == [source.cluster_id] else "a server's database"
-    )
-    return f"{description} with {counts[0]:,} accounts, {counts[1]:,} nodes and {counts[2]:,} files and folders"
+    is_own_copy = clusters == [source.cluster_id]
+    description = "an earlier copy of this server's database" if is_own_copy else "a server's database"
+    what = f"{description} (accounts: {counts[0]:,}, nodes: {counts[1]:,}, files and folders: {counts[2]:,})"
+    return DatabaseNotEmpty(database=database, what=what, is_own_copy=is_own_copy)
 
 
 def _prepare(source: SqliteSource, database: str) -> None:

@@ -15,7 +15,7 @@ from cloudgrpc.errors import CopyLeft, DatabaseInUse, DatabaseUnavailable, Folde
 from cloudgrpc.meta import connection, db
 from cloudgrpc.meta.backups import comparison, copy_target
 from cloudgrpc.meta.backups.sqlite_source import SqliteSource
-from cloudgrpc.servers import postgres_diagnosis
+from cloudgrpc.servers import postgres_diagnosis, unmoved_sqlite
 from cloudgrpc.servers.data_folder import check_database, lock_data_folder
 from cloudgrpc.terminal.terminal import ProgressLine, check_can_ask, confirm_change
 
@@ -85,6 +85,8 @@ def _copy(source: SqliteSource, target: settings.Database, path: Path, args: arg
     """
     counts = {heading.table: source.count(heading) for heading in source.headings}
     print(f"from  SQLite in {path}\n      {sum(counts.values()):,} rows in {len(counts)} tables")
+    if unmoved_sqlite.is_replaced(path.parent):
+        print("      out of date: changes made since the move to PostgreSQL aren't in this file")
     print(f"to    {_describe(target)}", flush=True)
     if not args.yes and not confirm_change("Copy the database?"):
         return None
