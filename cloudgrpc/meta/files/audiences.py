@@ -15,7 +15,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import undo_log
 from cloudgrpc.meta.links.models import AlbumMember, Link
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -69,11 +69,11 @@ def last_added_at(account_id: str) -> tuple[int, int]:
 
 
 def share_has_audience(moment: int) -> Any:
-    return Share.until_at.is_null() | (Share.until_at > moment)
+    return is_unexpired(Share.until_at, moment)
 
 
 def link_has_audience(moment: int) -> Any:
-    return (Link.access != "drop") & (Link.until_at.is_null() | (Link.until_at > moment))
+    return (Link.access != "drop") & is_unexpired(Link.until_at, moment)
 
 
 def _newest_per_entry(audiences: Iterable[tuple[str, int]]) -> dict[str, int]:

@@ -20,7 +20,7 @@ from cloudgrpc.meta.db import leave_loop_if, now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry, EntryChange, Version
 from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.sharing.models import Share, ShareName
+from cloudgrpc.meta.sharing.models import Share, ShareName, is_unexpired
 from cloudgrpc.meta.sharing.share_names import owner_folder
 
 if TYPE_CHECKING:
@@ -131,7 +131,7 @@ def _select_received(which: Any, moment: int) -> Any:
 
     This excludes expired and suspended shares, deleted entries, and owners whose accounts are closed or disabled.
     """
-    is_active = (Share.until_at.is_null() | (Share.until_at > moment)) & ~Share.is_suspended
+    is_active = is_unexpired(Share.until_at, moment) & ~Share.is_suspended
     is_open = Account.closes_at.is_null() & Account.disabled_at.is_null()
     shared = Entry.alias()
     root = Entry.alias()

@@ -17,7 +17,7 @@ from cloudgrpc.meta.files import audiences, file_search, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links.models import Album, AlbumMember
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -113,7 +113,7 @@ def _version_counts(ids: Sequence[str]) -> Any:
 
 @prepared.rows(str)
 def _select_writable(ids: Sequence[str], moment: int) -> Any:
-    is_active = Share.until_at.is_null() | (Share.until_at > moment)
+    is_active = is_unexpired(Share.until_at, moment)
     return Share.select(Share.entry).where(Share.entry.in_(ids), Share.permission == "write", is_active)
 
 

@@ -21,7 +21,7 @@ from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
 from cloudgrpc.meta.links.models import Link
 from cloudgrpc.meta.photos import media
 from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -366,7 +366,7 @@ def _select_shared(moment: int, ids: Sequence[str]) -> Any:
 
 
 def _unexpired_query(table: type[Share | Link], entry_ids: Sequence[str], moment: int) -> Any:
-    is_active = table.until_at.is_null() | (table.until_at > moment)
+    is_active = is_unexpired(table.until_at, moment)
     if table is Link:
         is_active &= Link.album.is_null()
     return table.select(table.entry).where(table.entry.in_(entry_ids) & is_active)

@@ -29,7 +29,7 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import is_postgres, locked, now, rows
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links.models import AlbumMember
-from cloudgrpc.meta.sharing.models import FolderOffer, Share
+from cloudgrpc.meta.sharing.models import FolderOffer, Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -275,7 +275,7 @@ def _list_ancestors(entry_id: str, email: str, moment: int) -> Any:
         (Share.entry == Entry.entry_id)
         & (Share.email == email)
         & ~Share.is_suspended
-        & (Share.until_at.is_null() | (Share.until_at > moment))
+        & is_unexpired(Share.until_at, moment)
     )
     is_transferring = (FolderOffer.entry == Entry.entry_id) & (FolderOffer.running_until_at > moment)
     return (

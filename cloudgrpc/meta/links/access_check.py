@@ -29,7 +29,7 @@ from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links import takedowns, traffic
 from cloudgrpc.meta.links.models import Report
 from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -202,7 +202,7 @@ def _has_joined_by_link(email: str) -> Any:
 
 @prepared.rows(_HeldShare)
 def _active_shares(email: str, moment: int, entry_ids: Sequence[str]) -> Any:
-    is_active = ~Share.is_suspended & (Share.until_at.is_null() | (Share.until_at > moment))
+    is_active = ~Share.is_suspended & is_unexpired(Share.until_at, moment)
     query = Share.select(Share.account, Share.link_id)
     return query.where(Share.entry.in_(entry_ids), Share.email == email, is_active)
 

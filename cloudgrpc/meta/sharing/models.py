@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from peewee import BigIntegerField, BooleanField, Check, CompositeKey, ForeignKeyField, TextField
+from typing import Any
+
+from peewee import BigIntegerField, BooleanField, Check, CompositeKey, Field, ForeignKeyField, TextField
 
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.meta.accounts.models import Account
@@ -138,3 +140,8 @@ class FolderOffer(Table):
 
     class Meta:
         table_name = "folder_offer"
+
+
+def is_unexpired(until_at: Field[Any], moment: int) -> Any:
+    """Match the shares or links that haven't expired at `moment`. `until_at` is their table's expiry column."""
+    return until_at.is_null() | (until_at > moment)

@@ -18,7 +18,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -88,7 +88,7 @@ def _select_entry_times(ids: Sequence[str]) -> Any:
 @prepared.rows(tuple[str, int])
 def _share_start_times(email: str, moment: int, ids: Sequence[str]) -> Any:
     """Select the entries in `ids` that are shared with `email`, each with the time its share counts from."""
-    is_active = ~Share.is_suspended & (Share.until_at.is_null() | (Share.until_at > moment))
+    is_active = ~Share.is_suspended & is_unexpired(Share.until_at, moment)
     since_at = Case(None, [(Share.versions_since_at > Share.created_at, Share.versions_since_at)], Share.created_at)
     return Share.select(Share.entry, since_at).where(Share.entry.in_(ids), Share.email == email, is_active)
 

@@ -32,7 +32,7 @@ from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import records
 from cloudgrpc.meta.sharing import contacts, folder_offers, share_names, share_tombstones
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -388,7 +388,7 @@ def _notify(person: Principal, entry: AccessibleEntry, email: str) -> bool:
 
 
 def _is_active() -> Any:
-    return Share.until_at.is_null() | (Share.until_at > now())
+    return is_unexpired(Share.until_at, now())
 
 
 def _select_shares() -> Any:

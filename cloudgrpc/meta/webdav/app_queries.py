@@ -14,6 +14,7 @@ from cloudgrpc.meta.files import checksums, favourites, tree
 from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links.models import Link
+from cloudgrpc.meta.sharing.models import is_unexpired
 from cloudgrpc.meta.webdav import path_lookup, read_operations
 
 if TYPE_CHECKING:
@@ -108,5 +109,5 @@ def _select_linked(account_id: str, moment: int, ids: Sequence[str]) -> Any:
         Link.account == account_id,
         Link.album.is_null(),
         Link.access.not_in(list(INVITATION_PERMISSIONS)),
-        Link.until_at.is_null() | (Link.until_at > moment),
+        is_unexpired(Link.until_at, moment),
     )
