@@ -66,7 +66,7 @@ def iter_subcommands(parser: argparse.ArgumentParser) -> Iterator[Subcommand]:
 
 def _admin_subcommands() -> Iterator[Subcommand]:
     for name, module in SUBCOMMANDS.items():
-        parser = importlib.import_module(module).parser_of(name)
+        parser = importlib.import_module(module).build_parser(name)
         yield Subcommand(name, first_sentence(parser.description), parser)
 
 

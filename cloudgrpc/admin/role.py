@@ -89,7 +89,7 @@ def parse_subcommand(words: Sequence[str]) -> argparse.Namespace:
     # A module defines its own `parse_arguments` function if it needs validation that its parser can't do.
     has_checks = hasattr(module, "parse_arguments")
     options: argparse.Namespace = (
-        module.parse_arguments(words) if has_checks else module.parser_of(words[0]).parse_args(words[1:])
+        module.parse_arguments(words) if has_checks else module.build_parser(words[0]).parse_args(words[1:])
     )
     return options
 

@@ -40,7 +40,7 @@ SCRIPTS = [
 ]
 
 
-def parser_of(script: str) -> argparse.ArgumentParser:
+def build_parser(script: str) -> argparse.ArgumentParser:
     """Return a script's argument parser without running the script."""
     if script == "scripts/bench.py":
         return bench.main.build_parser()
@@ -52,12 +52,12 @@ def parse_script(script: str, words: Sequence[str], config: pytest.Config) -> No
         # This also validates combinations of options.
         bench.main.parse_options(list(words))
     elif script == "scripts/test.py":
-        _, for_pytest = parser_of(script).parse_known_args(words)
+        _, for_pytest = build_parser(script).parse_known_args(words)
         _, unknown = config._parser.parse_known_and_unknown_args(for_pytest)
         if unknown:
             raise UsageWrong(reason=f"neither the script nor pytest knows {unknown}")
     else:
-        parser_of(script).parse_args(words)
+        build_parser(script).parse_args(words)
 
 
 @pytest.fixture
@@ -129,7 +129,7 @@ def test_documented_commands_cover_main_roles_and_scripts() -> None:
 
 @pytest.mark.parametrize("script", SCRIPTS)
 def test_script_exposes_its_argument_parser(script: str) -> None:
-    assert "--help" in parser_of(script).format_help()
+    assert "--help" in build_parser(script).format_help()
 
 
 @functools.cache

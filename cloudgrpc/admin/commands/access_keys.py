@@ -21,7 +21,7 @@ LIST_EXAMPLE = f"{PROG} list scanner@example.org"
 REVOKE_EXAMPLE = f"{PROG} end scanner@example.org office"
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     parser = CommandParser(
         PROG,
         "Manage the access keys that let apps use an account's files.",

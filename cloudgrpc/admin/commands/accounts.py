@@ -67,7 +67,7 @@ def parse_arguments(words: Sequence[str]) -> argparse.Namespace:
     """Parse the subcommand's arguments. Raises: UsageWrong; SystemExit for --help."""
     # Prepend a space so that argparse doesn't treat -1GB as an option.
     arguments = [f" {argument}" if ADJUSTMENT_PATTERN.fullmatch(argument) else argument for argument in words[1:]]
-    parser = parser_of(words[0])
+    parser = build_parser(words[0])
     args: argparse.Namespace = parser.parse_args(arguments)
     if words[0] == QUOTA and args.size != [DISKS]:
         try:
@@ -77,7 +77,7 @@ def parse_arguments(words: Sequence[str]) -> argparse.Namespace:
     return args
 
 
-def parser_of(subcommand: str) -> CommandParser:
+def build_parser(subcommand: str) -> CommandParser:
     return _quota_parser() if subcommand == QUOTA else _user_parser()
 
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 def parse_arguments(words: Sequence[str]) -> argparse.Namespace:
     """Parse the subcommand's arguments. Raises: UsageWrong; SystemExit for --help."""
-    args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
+    args: argparse.Namespace = build_parser(words[0]).parse_args(words[1:])
     if args.force and not args.confirm:
         raise UsageWrong(reason="--force requires --confirm")
     if args.json and args.confirm:
@@ -31,7 +31,7 @@ def parse_arguments(words: Sequence[str]) -> argparse.Namespace:
     return args
 
 
-def parser_of(subcommand: str) -> CommandParser:
+def build_parser(subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {subcommand}"
     description = "Show the cluster's time. After a clock jump, expired data isn't deleted until you confirm the time."
     parser = CommandParser(prog, description, f"{prog}\n{prog} --confirm")

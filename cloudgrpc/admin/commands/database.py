@@ -48,7 +48,7 @@ KEYS_WARNING = (
 KEYS_REVOKED = "Access keys, passkeys and sign-in provider links weren't restored. Users must connect their apps again."
 
 
-def parser_of(subcommand: str) -> CommandParser:
+def build_parser(subcommand: str) -> CommandParser:
     parsers = {CHECK: _check_parser, BACKUP: _backup_parser, RESTORE: _restore_parser, RECONCILE: _reconcile_parser}
     return parsers[subcommand]()
 

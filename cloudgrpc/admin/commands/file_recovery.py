@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 PROG = "cloudgrpc admin recover-files"
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     description = """
     Copy the files that only an abandoned timeline has to a new, private Recovered folder in each owner's drive, even
     if that exceeds their quota. The owners are notified. If you run the command again, only missing files are copied.

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 PROG = "cloudgrpc admin import"
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     parser = CommandParser(
         PROG,
         tr(

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 PROG = "cloudgrpc admin offer-folder"
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     parser = CommandParser(
         PROG,
         "Offer a disabled account's shared folder to one of its editors, who becomes its owner if they accept. "

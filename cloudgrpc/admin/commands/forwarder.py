@@ -35,7 +35,7 @@ OUTCOME_LABELS = {
 }
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     example = f"{PROG} set --confirm yes --max-payment 500 --max-day 5000"
     parser = CommandParser(
         PROG, "Show or change how your phone forwards payment SMS messages.", f"{PROG}\n{CONNECT_EXAMPLE}\n{example}"

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 PROG = "cloudgrpc admin invite"
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     example = f"{PROG} add alice@example.org bob@example.org\n{PROG} add - --yes < class.csv"
     parser = CommandParser(PROG, "List or manage pending invitations.", f"{PROG}\n{example}")
     parser.set_defaults(handler=_list)

@@ -28,7 +28,7 @@ ROLE_PERMISSIONS = {AdminRole.VIEW: "view everything", AdminRole.OPERATE: "view 
 COLUMNS = ["Name", "Role", "Created", "By", "Last used", "Status"]
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     parser = CommandParser(
         PROG,
         "Create and revoke keys for admins. Requires the gateway's own admin key.",

@@ -23,7 +23,7 @@ LINK_HELP = "link ID (as shown in a visitor's report) or URL"
 MAX_SHOWN = 10
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     parser = CommandParser(
         PROG,
         "List public links and their usage, or disable them. Link URLs aren't shown.",

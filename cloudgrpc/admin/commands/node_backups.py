@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 NEWEST = "newest"
 
 
-def parser_of(subcommand: str) -> CommandParser:
+def build_parser(subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {subcommand}"
     description = "List the restore points on the nodes, create a full backup there, or restore one."
     parser = CommandParser(prog, description, f"{prog}\n{prog} --now\n{prog} --restore {NEWEST}")

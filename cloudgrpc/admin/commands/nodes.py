@@ -29,7 +29,7 @@ SCRUB = "scrub"
 LIST_NODES_HINT = "To list the nodes, run: {cloudgrpc:admin --nodes}"
 
 
-def parser_of(subcommand: str) -> CommandParser:
+def build_parser(subcommand: str) -> CommandParser:
     return {NODE: _node_parser, REPAIR: _repair_parser, SCRUB: _scrub_parser}[subcommand]()
 
 

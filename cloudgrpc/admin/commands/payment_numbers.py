@@ -25,7 +25,7 @@ NO_ALERTS_WARNING = (
 )
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     example = f'{PROG} add "M-Pesa till" 5123456 --holder "Wanjiru Shop" --instruction "Choose Buy Goods"'
     description = (
         "List or change the numbers that customers send money to. Changes require the gateway's own admin key."

@@ -52,7 +52,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     args.change(client, payment, args)
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {NAME}"
     parser = CommandParser(
         prog,

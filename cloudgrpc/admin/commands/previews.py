@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
 
 
-def parser_of(subcommand: str) -> CommandParser:
+def build_parser(subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {subcommand}"
     description = "Retry previews and video copies that failed to generate. This also happens when you upgrade."
     parser = CommandParser(prog, description, prog)

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 PROG = "cloudgrpc admin price"
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     examples = f"""
         {PROG} set basic --price 1000
         {PROG} set family --size 10GB --price 9000

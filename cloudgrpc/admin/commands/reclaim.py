@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 
-def parser_of(subcommand: str) -> CommandParser:
+def build_parser(subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {subcommand}"
     description = (
         "Free up the disk space used by permanently deleted files now. Earlier backups won't be able to restore them."

@@ -31,7 +31,7 @@ ACTIONS_WITH_REASON = {"take-down", "suspend"}
 FILE_HELP = "file or folder in the link to block instead of the reported ones; / for all; can be repeated"
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     parser = CommandParser(PROG, "List reported links and the accounts with the most link traffic.", PROG)
     parser.set_defaults(handler=_list)
     parser.add_argument("--user", metavar="WHO", default="", help="limit to this account")

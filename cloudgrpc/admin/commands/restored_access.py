@@ -36,7 +36,7 @@ RESUME_HINT = (
 )
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     description = f"List or suspend the links and shares restored from a backup. {REVOCATION_WARNING}"
     parser = CommandParser(PROG, description, f"{PROG}\n{PROG} --suspend\n{PROG} --resume --user alice@example.org")
     parser.set_defaults(handler=_run, action="")

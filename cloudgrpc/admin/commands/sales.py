@@ -32,7 +32,7 @@ COLUMNS = (
 FORMULA_PREFIXES = ("=", "+", "-", "@")
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     description = "Show monthly revenue, plans expiring soon, renewals, and free versus paid storage."
     parser = CommandParser(PROG, description, f"{PROG}\n{PROG} --csv > receipts.csv")
     parser.set_defaults(handler=_run)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
 
 
-def parser_of(subcommand: str) -> CommandParser:
+def build_parser(subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {subcommand}"
     description = (
         "Show how many files have been read for content search. Existing files that would have to be downloaded "

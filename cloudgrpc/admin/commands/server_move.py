@@ -23,7 +23,7 @@ QUESTIONS = {
 }
 
 
-def parser_of(subcommand: str) -> CommandParser:
+def build_parser(subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {subcommand}"
     description = (
         "Make the server read-only and save a final backup on the nodes, so that another server can take over."

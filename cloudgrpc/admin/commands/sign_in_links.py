@@ -21,7 +21,7 @@ NO_EMAIL_HINT = (
 )
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     parser = CommandParser(
         PROG,
         "Print a single-use sign-in link and QR code that expire in an hour. Creates the account if it doesn't exist, "

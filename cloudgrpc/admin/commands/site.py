@@ -51,7 +51,7 @@ CURRENCY_WARNING = (
 )
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     examples = f"""
         {PROG} set --country KE --currency KES
         {PROG} set --sells no --join invitation

@@ -34,7 +34,7 @@ TEXT_FIELDS = (
 )
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     example = f"{PROG} add statement.pdf --confirm"
     parser = CommandParser(
         PROG, "List unused transactions on your payment numbers, and payments that need checking.", f"{PROG}\n{example}"

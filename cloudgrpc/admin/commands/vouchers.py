@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 PROG = "cloudgrpc admin voucher"
 
 
-def parser_of(_subcommand: str) -> CommandParser:
+def build_parser(_subcommand: str) -> CommandParser:
     examples = f'{PROG} add basic --count 20 --note "Kiosk in Kribi"\n{PROG} add basic --gift'
     parser = CommandParser(
         PROG, "List, create or revoke vouchers. Each voucher can be redeemed for a plan.", f"{PROG}\n{examples}"
