@@ -302,13 +302,35 @@ def test_address_change_updates_authors_in_steps_but_spares_next_owner(database:
 
 
 @pytest.mark.lengthy
-def test_auto_free_deletes_many_items_in_steps(database: Meta) -> None:
-    size = 3 * ITEMS_PER_STEP
+def start_auto_free(database: Meta, size: int) -> Caller:
+    """Fill a drive with one-byte items in the trash, and upload a file that needs all but ten of them deleted."""
     owner = database.enroll(quota=size)
     database.run(auto_free.set_enabled, owner, is_on=True)
     database.sql(large_folder.trash_each_statement(make_folder(database, owner, size)))
     database.put(owner, "new", size - 10)
     assert database.used(owner.account_id)[0] > size
+    return owner
+
+
+@pytest.mark.parametrize("change", ["auto_free = FALSE", "quota_bytes = 2 * quota_bytes"])
+def test_auto_free_stops_between_steps_if_turned_off_or_no_longer_needed(database: Meta, change: str) -> None:
+    start_auto_free(database, 2 * ITEMS_PER_STEP)
+    trashed_count = count(database, "entry WHERE trashed_at IS NOT NULL")
+    database.sql(f"UPDATE account SET {change}")
+    run_maintenance(database)
+    assert count(database, "entry WHERE trashed_at IS NOT NULL") == trashed_count
+
+
+def test_auto_free_deletes_no_extra_items_if_quota_shrinks_between_steps(database: Meta) -> None:
+    start_auto_free(database, 2 * ITEMS_PER_STEP)
+    database.sql("UPDATE account SET quota_bytes = quota_bytes - 5")
+    run_maintenance(database)
+    assert count(database, "entry WHERE trashed_at IS NOT NULL") in {10, 11}
+
+
+def test_auto_free_deletes_many_items_in_steps(database: Meta) -> None:
+    size = 3 * ITEMS_PER_STEP
+    owner = start_auto_free(database, size)
     run_maintenance(database)
     check_ledger(database, owner, size)
     assert count(database, "entry WHERE trashed_at IS NOT NULL") in {10, 11}
