@@ -115,7 +115,9 @@ def test_samples_are_one_case_of_each_file_that_ci_would_never_run(tmp_path):
 
 
 def test_samples_stop_at_time_limit_and_list_the_files_left(tmp_path):
-    write_tests(tmp_path / "test_endless.py", "slow", "def test_endless(): threading.Event().wait()")
+    write_tests(
+        tmp_path / "test_endless.py", "slow", "@pytest.mark.timeout(0)\ndef test_endless(): threading.Event().wait()"
+    )
     write_tests(tmp_path / "test_later.py", "slow", "def test_later(): ...")
     result = run_pytest(tmp_path, ["--samples", "--minutes=0.05", "-rs"])
     assert result.returncode == 0, result.stdout

@@ -71,7 +71,8 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
     """Skip a test after the deadline, or make pytest-timeout stop it there."""
     left_s = _get_seconds_left(item)
     mark = item.get_closest_marker("timeout")
-    timeout_s = float(mark.args[0] if mark else item.config.getini("timeout"))
+    # pytest-timeout treats 0 as no limit.
+    timeout_s = float(mark.args[0] if mark else item.config.getini("timeout")) or math.inf
     if left_s <= 0:
         item.add_marker(pytest.mark.skip(reason=OUT_OF_TIME))
     elif left_s < timeout_s:
