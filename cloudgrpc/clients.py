@@ -38,6 +38,7 @@ MOVED = {
     "clients.progress.Meter": "client.progress.Meter",
     "clients.progress.Pace": "terminal.progress_bar.SpeedMeter",
     "clients.progress.Unwatched": "client.progress.Unwatched",
+    "clients.progress.metered": "terminal.progress_bar.show_progress",
     "clients.ranges": "client.transfers.ranges",
     "clients.receiving": "client.transfers.file_download",
     "clients.remote_tree": "client.transfers.folder_download",

@@ -37,12 +37,12 @@ def run(config: Config, args: argparse.Namespace) -> int:
 def _show_view(config: Config, args: argparse.Namespace) -> int:
     name = selection.choose_view(args)
     view = importlib.import_module(f"cloudgrpc.admin.views.{selection.VIEWS[name].module}")
-    options = view.wanted(args)
+    options = view.parse_options(args)
     with connect_to_gateway(config, args) as gateway:
         client = AdminClient(gateway, load_admin_key(config))
         # The options are already validated. Parse them again because relative times must use the cluster's clock.
         if args.since or args.until:
-            options = view.wanted(args, client.now())
+            options = view.parse_options(args, client.now())
         return view.show(client, options) or Exit.OK
 
 

@@ -22,7 +22,7 @@ from cloudgrpc.meta.export.index import ExportIndex
 from cloudgrpc.setup import service_user
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import tr
-from cloudgrpc.terminal.progress_bar import metered
+from cloudgrpc.terminal.progress_bar import show_progress
 from cloudgrpc.text.reasons import system_reason
 
 if TYPE_CHECKING:
@@ -99,7 +99,7 @@ def _export(source: ExportSource, folder: Path, args: argparse.Namespace) -> Exp
         if plan.fits and not args.dry_run and (args.yes or _confirm(folder)):
             target.prepare()
             source.announce(owners)
-            with metered("Export", plan.task_bytes, plan.tasks) as meter:
+            with show_progress("Export", plan.task_bytes, plan.tasks) as meter:
                 writer = BatchWriter(source, target, content_keys, meter)
                 try:
                     outcome = task_runner.apply(plan, snapshot, target, index, writer)

@@ -28,7 +28,7 @@ MIN_WINDOW_S = 0.5
 
 
 @contextmanager
-def metered(title: str, size: int, files: int = 1) -> Iterator[Meter]:
+def show_progress(title: str, size: int, files: int = 1) -> Iterator[Meter]:
     """Show a progress bar while the block runs, if stderr is a terminal. `size` is the total in bytes."""
     if not sys.stderr.isatty():
         yield Unwatched()

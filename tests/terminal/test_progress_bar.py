@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from cloudgrpc.terminal.progress_bar import MIN_WINDOW_S, WINDOW_S, SpeedMeter, metered
+from cloudgrpc.terminal.progress_bar import MIN_WINDOW_S, WINDOW_S, SpeedMeter, show_progress
 
 pytestmark = pytest.mark.quick
 
@@ -15,7 +15,7 @@ pytestmark = pytest.mark.quick
 def test_progress_bar_is_hidden_when_stderr_is_not_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
     stderr = io.StringIO()
     monkeypatch.setattr(sys, "stderr", stderr)
-    with metered("a.txt", 100) as meter:
+    with show_progress("a.txt", 100) as meter:
         meter.moved(100)
         meter.file_done()
     assert stderr.getvalue() == ""
@@ -31,7 +31,7 @@ def test_progress_bar_shows_name_percentage_and_size_on_stderr(monkeypatch: pyte
     monkeypatch.setattr(sys, "stderr", stderr)
     monkeypatch.setenv("COLUMNS", "100")
     monkeypatch.setenv("TERM", "xterm")
-    with metered("Uploading", 2048, files=3) as meter:
+    with show_progress("Uploading", 2048, files=3) as meter:
         meter.moved(4096)
         meter.moved(-3072)
         meter.kept(0)

@@ -18,7 +18,7 @@ from cloudgrpc.languages import placeholders
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.progress_bar import metered
+from cloudgrpc.terminal.progress_bar import show_progress
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -252,7 +252,7 @@ def _restore(client: AdminClient, args: argparse.Namespace) -> None:
     ]
     if not common.confirm_unless_yes(args, lines, "Restore the backup?"):
         return
-    with metered(args.file.name, content.size) as meter:
+    with show_progress(args.file.name, content.size) as meter:
         reply = client.restore(backup_file.read_blocks(args.file, meter))
     show_restored(client, reply)
 

@@ -15,7 +15,7 @@ from cloudgrpc.languages import placeholders
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.progress_bar import metered
+from cloudgrpc.terminal.progress_bar import show_progress
 
 if TYPE_CHECKING:
     import argparse
@@ -177,7 +177,7 @@ def _apply_newer_backup(client: AdminClient, args: argparse.Namespace) -> None:
     ]
     if not common.confirm_unless_yes(args, lines, "Apply the newer backup?"):
         return
-    with metered(args.later.name, content.size) as meter:
+    with show_progress(args.later.name, content.size) as meter:
         revoked = client.restore(backup_file.read_blocks(args.later, meter), is_later=True).ended
     if args.json:
         render.print_json(_to_json(revoked))

@@ -11,7 +11,7 @@ from cloudgrpc.admin.folder_import.source import check_inside
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import LocalTree
 from cloudgrpc.client.transfers.transfer import Transfers
-from cloudgrpc.terminal.progress_bar import metered
+from cloudgrpc.terminal.progress_bar import show_progress
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -35,7 +35,7 @@ class ImportResult:
 
 def copy(session: Session, plan: ImportPlan) -> ImportResult:
     transfers = Transfers(session, prepare=partial(_prepare, plan))
-    with metered(plan.top.name, plan.missing_bytes, len(plan.missing)) as meter:
+    with show_progress(plan.top.name, plan.missing_bytes, len(plan.missing)) as meter:
         upload = TreeUpload(session, transfers, meter, transfers.unfinished())
         outcome = upload.run(LocalTree(plan.tree.folders, plan.missing, failures=plan.tree.failures))
     return ImportResult(

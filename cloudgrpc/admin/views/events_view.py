@@ -38,7 +38,7 @@ class EventsOptions:
     is_json: bool
 
 
-def wanted(args: argparse.Namespace, now: datetime | None = None) -> EventsOptions:
+def parse_options(args: argparse.Namespace, now: datetime | None = None) -> EventsOptions:
     """Parse this view's command-line options. `now` is the cluster's time, if known. Raises: UsageWrong."""
     if args.lines is not None and args.lines < 0:
         raise UsageWrong(reason="-n must be a whole number (use 0 to show all)")

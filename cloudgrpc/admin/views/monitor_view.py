@@ -28,7 +28,7 @@ class MonitorOptions:
     is_json: bool
 
 
-def wanted(args: argparse.Namespace, now: datetime | None = None) -> MonitorOptions:
+def parse_options(args: argparse.Namespace, now: datetime | None = None) -> MonitorOptions:
     """Parse this view's command-line options. `now` is the cluster's time, if known. Raises: UsageWrong."""
     return MonitorOptions(events_view.parse_filter(args), events_view.parse_start(args.since, now), args.json)
 

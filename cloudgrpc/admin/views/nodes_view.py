@@ -20,7 +20,7 @@ RED = "31"
 YELLOW = "33"
 
 
-def wanted(args: argparse.Namespace) -> bool:
+def parse_options(args: argparse.Namespace) -> bool:
     """Return whether --json was passed."""
     return bool(args.json)
 

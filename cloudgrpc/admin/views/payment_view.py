@@ -48,7 +48,7 @@ class PaymentsOptions:
     last_day: date
 
 
-def wanted(args: argparse.Namespace, now: datetime | None = None) -> PaymentsOptions:
+def parse_options(args: argparse.Namespace, now: datetime | None = None) -> PaymentsOptions:
     """Parse this view's command-line options. `now` is the cluster's time, if known. Raises: UsageWrong."""
     now = now or datetime.now(UTC)
     if args.status is not None and args.status not in [*PaymentState]:

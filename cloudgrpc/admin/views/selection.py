@@ -19,7 +19,7 @@ FLAGS = (*VIEW_ONLY_FLAGS, "status", "user", "search", "since", "until", "attent
 class AdminView:
     """The module that implements a view, and the options that the view accepts.
 
-    The module defines two functions: `wanted(args)` parses the options, and `show(client, options)` prints the view.
+    The module defines `parse_options(args)`, and `show(client, options)`, which prints the view.
     """
 
     module: str

@@ -44,7 +44,7 @@ DISK_PARTS = {
 }
 
 
-def wanted(args: argparse.Namespace) -> bool:
+def parse_options(args: argparse.Namespace) -> bool:
     """Return whether --json was passed."""
     return bool(args.json)
 

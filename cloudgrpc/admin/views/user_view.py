@@ -33,7 +33,7 @@ class UserOptions:
     is_json: bool
 
 
-def wanted(args: argparse.Namespace) -> UserOptions:
+def parse_options(args: argparse.Namespace) -> UserOptions:
     return UserOptions(args.user, args.json)
 
 

@@ -25,7 +25,7 @@ class UsersOptions:
     is_json: bool
 
 
-def wanted(args: argparse.Namespace) -> UsersOptions:
+def parse_options(args: argparse.Namespace) -> UsersOptions:
     return UsersOptions(args.search or "", args.json)
 
 

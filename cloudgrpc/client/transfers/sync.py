@@ -290,17 +290,17 @@ class Done:
 
 
 def run_sync(
-    way: Up | Down, comparison: SyncPlan, metered: Callable[[str, int, int], AbstractContextManager[Meter]]
+    way: Up | Down, comparison: SyncPlan, show_progress: Callable[[str, int, int], AbstractContextManager[Meter]]
 ) -> Done:
     """Run a sync: remove items that are in the way, transfer, then delete items that aren't in the source.
 
     The final deletions are skipped if anything failed or if the source changed while it was being listed (`is_busy`),
-    because an item might then only appear to be gone. `metered` opens a progress bar, given a title, a byte count and a
-    file count.
+    because an item might then only appear to be gone. `show_progress` opens a progress bar, given a title, a byte count
+    and a file count.
     """
     cleared = delete(way, comparison, SyncAction.CLEAR)
     files = [step.item for step in comparison.steps if step.action is SyncAction.SEND]
-    with metered(way.doing, sum(file.size for file in files), len(files)) as meter:
+    with show_progress(way.doing, sum(file.size for file in files), len(files)) as meter:
         outcome, reused = way.apply(comparison.steps, meter)
     failures = [*way.source.failures, *way.target.failures, *cleared.failures, *outcome.failures]
     if way.drive.is_busy and any(step.action is SyncAction.DELETE for step in comparison.steps):

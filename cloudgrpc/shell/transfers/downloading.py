@@ -37,7 +37,7 @@ from cloudgrpc.shell.transfers.outcomes import (
 from cloudgrpc.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
 from cloudgrpc.system.files import HAS_LINKS, SEPARATORS
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.progress_bar import metered
+from cloudgrpc.terminal.progress_bar import show_progress
 from cloudgrpc.terminal.terminal import can_ask, choose
 
 if TYPE_CHECKING:
@@ -159,7 +159,7 @@ class DownloadCommand:
             )
             raise UsageWrong(reason=reason)
         wanted = destination(target, file.filename)
-        with metered("Comparing", file.file_size) as meter:
+        with show_progress("Comparing", file.file_size) as meter:
             is_identical = is_equal(wanted, file, meter.moved)
         if is_identical:
             if not self._keeps_existing:
@@ -180,7 +180,7 @@ class DownloadCommand:
 
     def _receive(self, place: RemotePlace, path: Path, size: int) -> None:
         started = time.monotonic()
-        with metered(place.name, size) as meter:
+        with show_progress(place.name, size) as meter:
             result = self._transfers.download_file(
                 place.entry_id, path, meter, version=self._options.version, is_exact=True
             )
@@ -202,7 +202,7 @@ class DownloadCommand:
         if path is None:
             return
         started = time.monotonic()
-        with metered(place.name, extent.length or 0) as meter, aside(path) as file:
+        with show_progress(place.name, extent.length or 0) as meter, aside(path) as file:
             restore(file.fileno(), FileAttributes(mode=localised_attributes(info).mode))
             self._transfers.copy_out(reader, file, extent, meter)
         stats = render.speed_text(extent.length or 0, time.monotonic() - started)
@@ -237,7 +237,7 @@ class DownloadCommand:
         for entry in () if self._keeps_existing else equal:
             restore(entry.path, entry.attributes)
         started = time.monotonic()
-        with metered("Downloading", tree.size, len(tree.files)) as meter:
+        with show_progress("Downloading", tree.size, len(tree.files)) as meter:
             outcome = TreeDownload(self._transfers, meter).run(tree)
         suffix = describe_existing(len(equal) + outcome.there, "here") + describe_excluded(len(tree.excluded))
         suffix += f"; {skipped:,} skipped" if skipped else ""
@@ -260,7 +260,7 @@ class DownloadCommand:
                 to_compare.append(entry)
 
         equal_by_path = {}
-        with metered("Comparing", sum(entry.size for entry in to_compare), len(to_compare)) as meter:
+        with show_progress("Comparing", sum(entry.size for entry in to_compare), len(to_compare)) as meter:
             for entry in to_compare:
                 if is_equal(entry.path, entry.file, meter.moved):
                     equal_by_path[entry.path] = entry

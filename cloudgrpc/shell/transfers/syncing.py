@@ -22,7 +22,7 @@ from cloudgrpc.errors import LocalFile, SyncClash, UsageWrong
 from cloudgrpc.shell.transfers.outcomes import describe_totals, raise_failures
 from cloudgrpc.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.progress_bar import metered
+from cloudgrpc.terminal.progress_bar import show_progress
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -96,7 +96,7 @@ class SyncCommand:
                 print(_format_step(way, step), file=sys.stderr)
         with explain_how_to_resume(self._transfers, self._build_resume_command(source, target), is_resumable=True):
             started = time.monotonic()
-            done = run_sync(way, comparison, metered)
+            done = run_sync(way, comparison, show_progress)
         if self._options.is_json:
             render.print_json(self._to_json((source, target), way, comparison, done))
         else:
@@ -136,7 +136,7 @@ class SyncCommand:
         update these are dropped. Deleting everything requires --yes, because an empty source may be an unmounted disk.
         """
         to_hash = doubts(way, is_trusting_times=not self._options.is_checking)
-        with metered("Comparing", sum(item.size for item in to_hash), len(to_hash)) as meter:
+        with show_progress("Comparing", sum(item.size for item in to_hash), len(to_hash)) as meter:
             comparison = compared(way, meter, to_hash, is_deleting=self._options.is_deleting)
         if not self._keeps_attributes:
             comparison.steps = [step for step in comparison.steps if step.action is not SyncAction.UPDATE]

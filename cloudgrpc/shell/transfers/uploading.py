@@ -35,7 +35,7 @@ from cloudgrpc.shell.transfers.resume_hints import explain_how_to_resume, format
 from cloudgrpc.shell.transfers.upload_arguments import STDIN, UploadArguments
 from cloudgrpc.system import console
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.progress_bar import metered
+from cloudgrpc.terminal.progress_bar import show_progress
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -155,7 +155,7 @@ class UploadCommand:
             self._print_result(message, path, Outcome(there=1), file_id=existing.file_id, version=existing.version)
             return
         started = time.monotonic()
-        with metered(name, source.size) as meter:
+        with show_progress(name, source.size) as meter:
             uploaded = self._transfers.upload_source(
                 source,
                 target.entry_id,
@@ -212,7 +212,7 @@ class UploadCommand:
         # With --resume, the unexpected version may have been created by the interrupted command.
         may_skip = (is_expected or self._options.is_resuming) and not self._options.is_forced
         if existing and may_skip and existing.file_size == source.size and not existing.attributes.link_target:
-            with metered("Comparing", source.size) as meter:
+            with show_progress("Comparing", source.size) as meter:
                 if source.whole_checksum(meter.moved) == existing.checksum:
                     return existing
         if not is_expected:
@@ -259,7 +259,7 @@ class UploadCommand:
         is_resuming = self._options.is_resuming
         unfinished = self._transfers.unfinished() if is_resuming else {}
         started = time.monotonic()
-        with metered("Uploading", tree.size, len(tree.files)) as meter:
+        with show_progress("Uploading", tree.size, len(tree.files)) as meter:
             upload = TreeUpload(
                 self._session, self._transfers, meter, unfinished, is_skipping=not self._options.is_forced
             )
