@@ -271,7 +271,7 @@ def _ancestors_cte(entry_id: str) -> Any:
 def _list_ancestors(entry_id: str, email: str, moment: int) -> Any:
     """Return an entry followed by its ancestors, each joined to its active share with `email`, if any."""
     chain = _ancestors_cte(entry_id)
-    shared = (
+    is_active_share = (
         (Share.entry == Entry.entry_id)
         & (Share.email == email)
         & ~Share.is_suspended
@@ -300,7 +300,7 @@ def _list_ancestors(entry_id: str, email: str, moment: int) -> Any:
         )
         .join(Account)
         .switch(Entry)
-        .join(Share, JOIN.LEFT_OUTER, on=shared)
+        .join(Share, JOIN.LEFT_OUTER, on=is_active_share)
         .join_from(Entry, FolderOffer, JOIN.LEFT_OUTER, on=is_transferring)
         .order_by(chain.c.step)
     )
@@ -345,9 +345,9 @@ def resolve_entry(person: Principal, entry_id: str, what: str = "File") -> Acces
         raise Missing(what=f"{what} {entry_id}")
     entry = chain[0]
     is_live = chain[-1].entry_id == entry.root_id
-    # The chain runs from the entry upwards. `top` is the index in the chain of the user's root folder or the shared
+    # The chain runs from the entry upwards. `top_index` is the index in the chain of the user's root folder or the shared
     # entry. The names above that are `hidden` from the user.
-    permission, share, top = _find_best_permission(person, entry.account_id, chain)
+    permission, share_id, top_index = _find_best_permission(person, entry.account_id, chain)
     is_blocked_for_person = entry.account_id != person.account_id and entry.blocked_at is not None
     if not is_live or not permission or is_blocked_for_person:
         raise Missing(what=f"{what} {entry_id}")
@@ -364,12 +364,12 @@ def resolve_entry(person: Principal, entry_id: str, what: str = "File") -> Acces
         created_at=entry.created_at,
         modified_at=entry.modified_at,
         permission=permission,
-        share_id=share,
-        is_top=top == 0,
+        share_id=share_id,
+        is_top=top_index == 0,
         owner_names=tuple(reversed(names)),
-        hidden=len(names) - len(names[: top if is_confined(person) else top + 1]),
+        hidden=len(names) - len(names[: top_index if is_confined(person) else top_index + 1]),
         is_key_read_only=person.key is not None and person.key.is_read_only,
-        share_name=chain[top].share_name if share else "",
+        share_name=chain[top_index].share_name if share_id else "",
         path_ids=tuple(row.entry_id for row in reversed(chain[:-1])),
         is_transferring=any(row.offer_id for row in chain),
     )
@@ -404,8 +404,8 @@ def get_owner_path(entry_id: str) -> str:
     root_id = chain[0].root_id
     if top_id == root_id:
         return "/" + "/".join(names[1:])
-    folder: str = Entry.get_by_id(top_id).trashed_path
-    return "/".join([*([folder.rstrip("/")] if folder else []), *names])
+    former_parent_path: str = Entry.get_by_id(top_id).trashed_path
+    return "/".join([*([former_parent_path.rstrip("/")] if former_parent_path else []), *names])
 
 
 def resolve_folder(person: Principal, folder_id: str) -> AccessibleEntry:
@@ -472,19 +472,19 @@ def check_name_free(folder: AccessibleEntry, name: str) -> None:
 
 
 def check_path_limits(
-    folder: AccessibleEntry, name: str, limits: DriveLimits, height: int = 0, longest: int = 0
+    folder: AccessibleEntry, name: str, limits: DriveLimits, subtree_height: int = 0, longest_subpath_bytes: int = 0
 ) -> None:
     """Check that an entry with this name in the folder wouldn't exceed the depth or path length limit.
 
-    `height` and `longest` describe the entry's contents; see `measure_subtree`.
+    `subtree_height` and `longest_subpath_bytes` describe the entry's contents; see `measure_subtree`.
 
     Raises: TooDeep, PathTooLong.
     """
     # The number of folders above the deepest entry.
-    depth = folder.depth + height
+    depth = folder.depth + subtree_height
     if depth > limits.max_depth:
         raise TooDeep(name=name, depth=depth, most=limits.max_depth)
-    length = folder.path_bytes + path_bytes(name) + longest
+    length = folder.path_bytes + path_bytes(name) + longest_subpath_bytes
     if length > limits.max_path_bytes:
         raise PathTooLong(name=name, length=length, most=limits.max_path_bytes)
 
@@ -512,7 +512,7 @@ def subtree_cte(roots: Any) -> Any:
 
 def count_descendants(folder_ids: Sequence[str], limit: int) -> int:
     """Count the descendants of these folders, stopping once the count exceeds `limit`."""
-    return sum(_count_contents(folder_ids, limit + 1))
+    return sum(_count_descendants_per_batch(folder_ids, limit + 1))
 
 
 def contain_more_than(entry_ids: Sequence[str], limit: int) -> bool:
@@ -521,10 +521,10 @@ def contain_more_than(entry_ids: Sequence[str], limit: int) -> bool:
 
 
 @prepared.rows(int)
-def _count_contents(ids: Sequence[str], limit: int) -> Any:
-    found = subtree_cte(Entry.parent.in_(ids))
-    first = found.select(found.c.entry_id).limit(limit).cte("first_entries", columns=("entry_id",))
-    return Entry.select(fn.COUNT(first.c.entry_id)).from_(first).with_cte(found, first)
+def _count_descendants_per_batch(ids: Sequence[str], limit: int) -> Any:
+    descendants = subtree_cte(Entry.parent.in_(ids))
+    limited = descendants.select(descendants.c.entry_id).limit(limit).cte("first_entries", columns=("entry_id",))
+    return Entry.select(fn.COUNT(limited.c.entry_id)).from_(limited).with_cte(descendants, limited)
 
 
 def measure_subtree(entry_id: str) -> tuple[int, int]:
@@ -585,9 +585,9 @@ def text_bytes(text: Any) -> Any:
     return fn.OCTET_LENGTH(text) if is_postgres() else fn.LENGTH(text.cast("BLOB"))
 
 
-def is_within(entry_id: str, folder_id: str) -> bool:
-    """Return whether `folder_id` is `entry_id` itself or one of its descendants."""
-    return any(row.entry_id == entry_id for row in _list_ancestors(entry_id=folder_id, email="", moment=0))
+def is_within(ancestor_id: str, descendant_id: str) -> bool:
+    """Return whether `descendant_id` is `ancestor_id` itself or one of its descendants."""
+    return any(row.entry_id == ancestor_id for row in _list_ancestors(entry_id=descendant_id, email="", moment=0))
 
 
 def is_retained(entry_id: str) -> bool:
@@ -619,17 +619,17 @@ def _find_best_permission(person: Principal, owner_id: str, chain: Sequence[_Anc
     if owner_id == person.account_id:
         # For a link visitor or a folder-restricted key, the linked entry or folder is the root, and nothing outside it
         # is accessible.
-        roots = [step for step, row in enumerate(chain) if row.entry_id == person.root_id]
+        root_levels = [level for level, row in enumerate(chain) if row.entry_id == person.root_id]
         # A visitor's root may be an album, in which case they can access the album's members.
-        if not roots and not person.email:
+        if not root_levels and not person.email:
             is_member = (AlbumMember.album == person.root_id) & AlbumMember.entry.in_([row.entry_id for row in chain])
             members = rows(AlbumMember.select(AlbumMember.entry).where(is_member))
-            roots = [step for step, row in enumerate(chain) if (row.entry_id,) in members]
-        return ("own", "", roots[-1]) if roots else ("", "", 0)
-    shares = [(row.permission == "write", step, row.share_id) for step, row in enumerate(chain) if row.share_id]
+            root_levels = [level for level, row in enumerate(chain) if (row.entry_id,) in members]
+        return ("own", "", root_levels[-1]) if root_levels else ("", "", 0)
+    shares = [(row.permission == "write", level, row.share_id) for level, row in enumerate(chain) if row.share_id]
     if not shares or is_confined(person):
         return "", "", 0
     # Prefer a share with write access. Break ties with the share highest in the tree, so that the user sees the longest
     # path.
-    is_write, step, share_id = max(shares)
-    return ("write" if is_write else "read"), share_id, step
+    is_write, level, share_id = max(shares)
+    return ("write" if is_write else "read"), share_id, level

@@ -151,15 +151,15 @@ class _CheckedUpload:
     chunks: Sequence[StoredChunk]
     digest: str
     stored_digest: str
-    writing: saves.VersionWrite
+    version_write: saves.VersionWrite
     stored_checksums: str
     claimed_by: str
-    is_shared: bool
+    is_deduplicated: bool
     is_overdrawn: bool
     version_id: str
 
 
-def commit_all(sent: Sequence[StoredUpload], keep: int) -> list[UploadResult | CloudError]:
+def commit_all(stored_uploads: Sequence[StoredUpload], keep: int) -> list[UploadResult | CloudError]:
     """Commit each upload, in order, as its file's newest version. Return a response or an error for each.
 
     `keep` is the maximum number of versions per file, including the new one. An upload that fails is left unchanged.
@@ -168,24 +168,24 @@ def commit_all(sent: Sequence[StoredUpload], keep: int) -> list[UploadResult | C
     ReadOnlyShare, NameTaken (a folder took the name), VersionMoved, AccountDisabled, QuotaExceeded, InvalidField,
     TooManyItems.
     """
-    by_id = {item.upload_id: item for item in sent}
-    uploads.lock_drives(list(by_id))
-    open_by_id = {upload.upload_id: upload for upload in _lock_open_uploads(list(by_id), now())}
+    stored_by_id = {item.upload_id: item for item in stored_uploads}
+    uploads.lock_drives(list(stored_by_id))
+    open_by_id = {upload.upload_id: upload for upload in _lock_open_uploads(list(stored_by_id), now())}
     find_key_holder = cache(access_key_auth.find_by_id)
     outcomes: dict[str, UploadResult | CloudError] = {}
-    opened = []
-    for upload_id in by_id:
+    authorised = []
+    for upload_id in stored_by_id:
         outcome = result_or_error(_authorise_uploader, open_by_id.get(upload_id), find_key_holder)
         if isinstance(outcome, CloudError):
             outcomes[upload_id] = outcome
         else:
-            opened.append(outcome)
-    chunks = _load_chunks([by_id[upload.upload_id] for upload in opened])
-    for part, targets in split_into_groups(opened):
+            authorised.append(outcome)
+    chunks_by_upload = _load_chunks([stored_by_id[upload.upload_id] for upload in authorised])
+    for group_slice, targets in split_into_groups(authorised):
         checked = []
-        for upload in opened[part]:
+        for upload in authorised[group_slice]:
             result = result_or_error(
-                _validate, upload, by_id[upload.upload_id], chunks[upload.upload_id], targets, keep
+                _validate, upload, stored_by_id[upload.upload_id], chunks_by_upload[upload.upload_id], targets, keep
             )
             if isinstance(result, CloudError):
                 outcomes[upload.upload_id] = result
@@ -193,7 +193,7 @@ def commit_all(sent: Sequence[StoredUpload], keep: int) -> list[UploadResult | C
                 checked.append(result)
         outcomes |= _apply_item_limits(checked)
         outcomes |= _write_versions([item for item in checked if item.upload.upload_id not in outcomes], keep)
-    return [outcomes[item.upload_id] for item in sent]
+    return [outcomes[item.upload_id] for item in stored_uploads]
 
 
 def commit(
@@ -213,12 +213,14 @@ def commit(
     WebDAV clients, or is "" if they haven't been computed yet. `claimed_by` is the account or access key that reported
     `digest`, or "" if the gateway computed it.
     """
-    sent = StoredUpload(upload_id, stored, digest, quorum, expected_version, checksums=checksums, claimed_by=claimed_by)
-    return commit_one(sent, keep)
+    stored_upload = StoredUpload(
+        upload_id, stored, digest, quorum, expected_version, checksums=checksums, claimed_by=claimed_by
+    )
+    return commit_one(stored_upload, keep)
 
 
-def commit_one(sent: StoredUpload, keep: int) -> UploadResult:
-    return unwrap_single(commit_all([sent], keep))
+def commit_one(stored_upload: StoredUpload, keep: int) -> UploadResult:
+    return unwrap_single(commit_all([stored_upload], keep))
 
 
 def _authorise_uploader(upload: OpenUpload | None, find_key_holder: Callable[[str], Principal]) -> OpenUpload:
@@ -233,61 +235,63 @@ def _authorise_uploader(upload: OpenUpload | None, find_key_holder: Callable[[st
     return upload
 
 
-def _load_chunks(sent: Sequence[StoredUpload]) -> dict[str, list[StoredChunk] | None]:
+def _load_chunks(stored_uploads: Sequence[StoredUpload]) -> dict[str, list[StoredChunk] | None]:
     """Return each upload's chunks in order, or None for an upload with a gap.
 
     Acknowledgements from removed nodes are ignored, and chunks with too few copies are flagged for repair.
     """
-    recorded = _chunk_rows([item.upload_id for item in sent])
+    chunk_rows = _list_chunk_rows([stored_upload.upload_id for stored_upload in stored_uploads])
 
     # Acknowledgements are either already recorded or arrive with the commit. Look up the nodes for both kinds in one
     # query.
-    holder_ids = {row.node_id for row in recorded if row.node_id}
-    for upload in sent:
+    acknowledging_node_ids = {row.node_id for row in chunk_rows if row.node_id}
+    for upload in stored_uploads:
         for chunk in upload.stored:
-            holder_ids.update(chunk.node_ids)
-    node_rows = _existing_nodes(sorted(holder_ids))
+            acknowledging_node_ids.update(chunk.node_ids)
+    node_rows = _lock_existing_nodes(sorted(acknowledging_node_ids))
     existing_node_ids = {node_id for node_id, _, _ in node_rows}
-    counting_node_ids = {node_id for node_id, counts, _ in node_rows if counts}
+    healthy_node_ids = {node_id for node_id, is_healthy, _ in node_rows if is_healthy}
     expected_copies = max((copies or 0 for _, _, copies in node_rows), default=0)
 
-    by_upload = defaultdict[str, dict[int, list[_ChunkRow]]](dict)
-    for row in recorded:
-        by_upload[row.upload_id].setdefault(row.position, []).append(row)
+    rows_by_upload = defaultdict[str, dict[int, list[_ChunkRow]]](dict)
+    for row in chunk_rows:
+        rows_by_upload[row.upload_id].setdefault(row.position, []).append(row)
     chunks = {}
-    for upload in sent:
-        chunks[upload.upload_id] = _order_chunks(by_upload[upload.upload_id], upload.stored, existing_node_ids)
+    for upload in stored_uploads:
+        chunks[upload.upload_id] = _order_chunks(rows_by_upload[upload.upload_id], upload.stored, existing_node_ids)
 
     under_replicated_ids = []
     for upload_chunks in chunks.values():
         for chunk in upload_chunks or ():
-            if len(counting_node_ids.intersection(chunk.node_ids)) < expected_copies:
+            if len(healthy_node_ids.intersection(chunk.node_ids)) < expected_copies:
                 under_replicated_ids.append(chunk.chunk_id)
     audit.request_recount(under_replicated_ids)
     return chunks
 
 
 def _order_chunks(
-    recorded: Mapping[int, Sequence[_ChunkRow]], stored: Sequence[StoredChunk], nodes: set[str]
+    rows_by_position: Mapping[int, Sequence[_ChunkRow]], stored: Sequence[StoredChunk], existing_node_ids: set[str]
 ) -> list[StoredChunk] | None:
     """Return an upload's chunks in order, or None if a position is missing or a chunk was replaced.
 
-    `recorded` maps each position to its rows, one per acknowledgement. `stored` has the final chunks, whose
-    acknowledgements arrive with the commit and override their rows. Only acknowledgements from `nodes`, the nodes that
+    `rows_by_position` maps each position to its rows, one per acknowledgement. `stored` has the final chunks, whose
+    acknowledgements arrive with the commit and override their rows. Only acknowledgements from `existing_node_ids`, the nodes that
     still exist, are counted.
     """
     final_chunks = {chunk.chunk_id: chunk for chunk in stored}
     chunks = []
-    for position in range(len(recorded)):
-        if position not in recorded:
+    for position in range(len(rows_by_position)):
+        if position not in rows_by_position:
             return None
-        row = recorded[position][0]
-        acknowledged_by = tuple(replica.node_id or "" for replica in recorded[position])
+        row = rows_by_position[position][0]
+        acknowledged_by = tuple(ack.node_id or "" for ack in rows_by_position[position])
         chunk = final_chunks.pop(row.chunk_id, None) or StoredChunk(
             row.chunk_id, row.length or 0, row.checksum, acknowledged_by, row.saved_bytes
         )
-        if not nodes.issuperset(chunk.node_ids):
-            chunk = replace(chunk, node_ids=tuple(node_id for node_id in chunk.node_ids if node_id in nodes))
+        if not existing_node_ids.issuperset(chunk.node_ids):
+            chunk = replace(
+                chunk, node_ids=tuple(node_id for node_id in chunk.node_ids if node_id in existing_node_ids)
+            )
         chunks.append(chunk)
     # Any leftover chunk was replaced by another attempt.
     return None if final_chunks else chunks
@@ -295,7 +299,7 @@ def _order_chunks(
 
 def _validate(
     upload: OpenUpload,
-    sent: StoredUpload,
+    stored_upload: StoredUpload,
     chunks: Sequence[StoredChunk] | None,
     targets: UploadTargetResolver,
     keep: int,
@@ -312,39 +316,44 @@ def _validate(
         # Don't record the owner as the author of a file that a visitor uploaded.
         upload = replace(upload, name=name, email="")
     if upload.link_target:
-        FileAttributes(link_target=upload.link_target).check_content(upload.size_bytes, sent.digest)
+        FileAttributes(link_target=upload.link_target).check_content(upload.size_bytes, stored_upload.digest)
     try:
         target = targets.find(upload, upload.parent_id, upload.name)
     except Missing as error:
         raise UploadEnded from error
-    target.check_version(upload.expected_version if sent.expected_version is None else sent.expected_version)
+    target.check_version(
+        upload.expected_version if stored_upload.expected_version is None else stored_upload.expected_version
+    )
     # The quota reservation was reduced by a credit: the size of the previous versions that this commit was expected to
     # prune. They may already be gone, in which case the commit may exceed the quota.
     is_overdrawn = upload.credit_bytes > 0 and quota.check_credit(
         replace(upload.claim, file_id=target.existing_id), target.freed_bytes(upload, keep)
     )
     # A deduplicated upload sends no data, and reuses the chunks of an existing version.
-    chunks = sent.shared or chunks
+    chunks = stored_upload.shared or chunks
     # The caller has stored every chunk, so a missing one means that the upload was changed in the meantime.
     if chunks is None or sum(chunk.length for chunk in chunks) != upload.size_bytes:
         raise UploadEnded
-    if any(len(chunk.node_ids) < sent.quorum for chunk in chunks):
+    if any(len(chunk.node_ids) < stored_upload.quorum for chunk in chunks):
         raise UploadEnded
-    seal = sealing.get_seal(upload.owners_key, upload.wrapped_key)
-    writing = saves.VersionWrite(upload.created_at, sent.is_placeholder, upload.only_if_changed)
-    digest, checksums = (seal.encrypt_digest(text) if seal and text else text for text in (sent.digest, sent.checksums))
+    cipher = sealing.get_seal(upload.owners_key, upload.wrapped_key)
+    version_write = saves.VersionWrite(upload.created_at, stored_upload.is_placeholder, upload.only_if_changed)
+    stored_digest, stored_checksums = (
+        cipher.encrypt_digest(text) if cipher and text else text
+        for text in (stored_upload.digest, stored_upload.checksums)
+    )
     return _CheckedUpload(
         upload,
         target,
         chunks,
-        sent.digest,
-        digest,
-        writing,
-        checksums,
-        sent.claimed_by,
-        bool(sent.shared),
+        stored_upload.digest,
+        stored_digest,
+        version_write,
+        stored_checksums,
+        stored_upload.claimed_by,
+        bool(stored_upload.shared),
         is_overdrawn,
-        sent.version_id or new_id(),
+        stored_upload.version_id or new_id(),
     )
 
 
@@ -360,14 +369,14 @@ def _apply_item_limits(checked: Sequence[_CheckedUpload]) -> dict[str, CloudErro
         )
         for item in checked
     ]
-    added = dict.fromkeys((item.owner_id for item in additions), NO_ITEMS)
+    added_by_owner = dict.fromkeys((item.owner_id for item in additions), NO_ITEMS)
     rejected = {}
     for item, addition, error in zip(checked, additions, quota.check_item_limits(additions), strict=True):
         if error:
             rejected[item.upload.upload_id] = error
         else:
-            added[addition.owner_id] += addition.items
-    for owner_id, items in added.items():
+            added_by_owner[addition.owner_id] += addition.items
+    for owner_id, items in added_by_owner.items():
         quota.count(owner_id, items)
     return rejected
 
@@ -379,30 +388,31 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
     quota. Each version is then merged with the earlier steps of an editor's save, its event is recorded, and versions
     beyond `keep` are pruned.
     """
-    moment = now()
-    sizes = Counter[str]()
-    tables = (
+    committed_at = now()
+    bytes_by_owner = Counter[str]()
+    inserts = (
         queries.insert_file,
         new_versions.add_uploaded,
         queries.insert_chunk,
         queries.insert_copy,
         queries.insert_extent,
     )
-    with batch_inserts(*tables, media.insert, media.insert_sidecar, queue.insert):
-        added = {item.upload.upload_id: _add_version(item, moment) for item in checked}
-    queries.delete_upload_chunks(list(added))
+    with batch_inserts(*inserts, media.insert, media.insert_sidecar, queue.insert):
+        added_versions = {item.upload.upload_id: _add_version(item, committed_at) for item in checked}
+    queries.delete_upload_chunks(list(added_versions))
     for item in checked:
-        sizes[item.upload.owner_id] += item.upload.size_bytes
+        bytes_by_owner[item.upload.owner_id] += item.upload.size_bytes
         photo_dates.queue_if_sidecar(
             item.upload, item.upload.parent_id, item.target.owner_path, is_by_owner=item.upload.is_by_owner
         )
-    for owner_id, size_bytes in sizes.items():
+    for owner_id, size_bytes in bytes_by_owner.items():
         quota.settle(owner_id, size_bytes)
-    devices.record_stored([_stored_file(item.upload) for item in checked], moment)
-    began_at = min((item.upload.created_at for item in checked), default=moment)
-    has_freed_name = cache(lambda key_id: freed_names.has_any(key_id, began_at))
+    devices.record_stored([_describe_stored_file(item.upload) for item in checked], committed_at)
+    earliest_started_at = min((item.upload.created_at for item in checked), default=committed_at)
+    has_freed_name = cache(lambda key_id: freed_names.has_any(key_id, earliest_started_at))
     responses = {
-        item.upload.upload_id: _merge_with_save(item, *added[item.upload.upload_id], has_freed_name) for item in checked
+        item.upload.upload_id: _merge_with_save(item, *added_versions[item.upload.upload_id], has_freed_name)
+        for item in checked
     }
     with batch_inserts(events.insert):
         for item in checked:
@@ -419,7 +429,7 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
     return responses
 
 
-def _stored_file(upload: OpenUpload) -> devices.StoredFile:
+def _describe_stored_file(upload: OpenUpload) -> devices.StoredFile:
     is_from_device = upload.key is not None and upload.key.is_for_device
     return devices.StoredFile(
         account_id=upload.account_id,
@@ -431,7 +441,7 @@ def _stored_file(upload: OpenUpload) -> devices.StoredFile:
     )
 
 
-def _add_version(checked: _CheckedUpload, moment: int) -> tuple[str, int]:
+def _add_version(checked: _CheckedUpload, committed_at: int) -> tuple[str, int]:
     """Write the rows for a new version, and return the file ID and version number.
 
     The inserts are deferred, so queries here must not depend on them.
@@ -440,7 +450,7 @@ def _add_version(checked: _CheckedUpload, moment: int) -> tuple[str, int]:
     target = checked.target
     version_id = checked.version_id
     mode, is_foreign = _resolve_mode(upload, target)
-    entry_id, number = _set_newest_version(upload, target, version_id, moment)
+    entry_id, number = _set_newest_version(upload, target, version_id, committed_at)
     new_versions.add_uploaded(
         version_id=version_id,
         entry_id=entry_id,
@@ -449,7 +459,7 @@ def _add_version(checked: _CheckedUpload, moment: int) -> tuple[str, int]:
         size_bytes=upload.size_bytes,
         digest=checked.stored_digest,
         mime_type=upload.mime_type,
-        created_at=moment,
+        created_at=committed_at,
         made_by=upload.email,
         claimed_by=checked.claimed_by,
         checksums=checked.stored_checksums,
@@ -461,9 +471,9 @@ def _add_version(checked: _CheckedUpload, moment: int) -> tuple[str, int]:
         wrapped_key=upload.wrapped_key,
         is_extra=False,
     )
-    media.add(upload, version_id, moment)
-    if not checked.is_shared:
-        _add_chunks(checked.chunks, moment, is_sealed=bool(upload.wrapped_key))
+    media.add(upload, version_id, committed_at)
+    if not checked.is_deduplicated:
+        _add_chunks(checked.chunks, committed_at, is_sealed=bool(upload.wrapped_key))
     for position, chunk in enumerate(checked.chunks):
         queries.insert_extent(version_id, position, chunk.chunk_id, chunk.length)
     return entry_id, number
@@ -479,30 +489,30 @@ def _merge_with_save(
     part of a multi-step save, and don't need a query here.
     """
     upload = checked.upload
-    is_save_step = checked.writing.is_placeholder or (
+    is_save_step = checked.version_write.is_placeholder or (
         upload.key_id and (is_temporary(upload.name) or has_freed_name(upload.key_id))
     )
     if checked.target.existing_id or is_save_step:
-        file_id, number = saves.reconcile_version(upload, upload.owner_id, file_id, checked.writing)
+        file_id, number = saves.reconcile_version(upload, upload.owner_id, file_id, checked.version_write)
     return UploadResult(file_id, len(checked.chunks), checked.digest, number)
 
 
-def _mark_committed(checked: _CheckedUpload, answer: UploadResult) -> None:
+def _mark_committed(checked: _CheckedUpload, result: UploadResult) -> None:
     """Mark the upload as committed, save its response for retries, and record its event.
 
     For an upload through a link, `_after_commit` records the event instead.
     """
     upload = checked.upload
     target = checked.target
-    entry_id = answer.file_id
-    number = answer.version
-    queries.mark_committed(upload.upload_id, entry_id, answer.chunks_stored, checked.stored_digest, version=number)
+    entry_id = result.file_id
+    number = result.version
+    queries.mark_committed(upload.upload_id, entry_id, result.chunks_stored, checked.stored_digest, version=number)
     if not upload.link_id:
         uploaded = kinds.FileUploaded(path=target.owner_path, file_id=entry_id, version=number, bytes=upload.size_bytes)
         record(uploaded, upload, target.owner_id, target.seen_path, change=target.change(entry_id, number))
 
 
-def _after_commit(checked: _CheckedUpload, answer: UploadResult, keep: int) -> None:
+def _after_commit(checked: _CheckedUpload, result: UploadResult, keep: int) -> None:
     """Count an upload through a link and notify the owner. For other uploads, prune versions to `keep`.
 
     An upload through a link always creates a new file, so there's nothing to prune.
@@ -510,11 +520,11 @@ def _after_commit(checked: _CheckedUpload, answer: UploadResult, keep: int) -> N
     upload = checked.upload
     path = checked.target.owner_path
     if upload.link_id:
-        change = checked.target.change(answer.file_id, answer.version)
-        visitor_uploads.record(upload.link_id, answer.file_id, path, upload.size_bytes, change)
+        change = checked.target.change(result.file_id, result.version)
+        visitor_uploads.record(upload.link_id, result.file_id, path, upload.size_bytes, change)
     else:
         saves.prune(
-            upload, upload.owner_id, answer.file_id, path, number=answer.version, keep=keep, how=checked.writing
+            upload, upload.owner_id, result.file_id, path, number=result.version, keep=keep, how=checked.version_write
         )
 
 
@@ -527,27 +537,29 @@ def _resolve_mode(upload: OpenUpload, target: UploadTarget) -> tuple[int | None,
     return upload.mode, upload.account_id != upload.owner_id or bool(upload.link_id)
 
 
-def _set_newest_version(upload: OpenUpload, target: UploadTarget, version_id: str, moment: int) -> tuple[str, int]:
+def _set_newest_version(
+    upload: OpenUpload, target: UploadTarget, version_id: str, committed_at: int
+) -> tuple[str, int]:
     """Point the file at its new version, creating the file if needed. Return its ID and the version number."""
     if target.existing_id is not None:
         number = queries.next_version_number(target.existing_id)
         update = SetVersion(upload, upload.owner_id, target.existing_id, version_id, VersionCause.UPLOAD)
-        entry_updates.apply([update], moment)
+        entry_updates.apply([update], committed_at)
         return target.existing_id, number
     entry_id = new_id()
     queries.insert_file(
-        entry_id, upload.owner_id, target.folder_id, version_id, moment=moment, **name_columns(upload.name)
+        entry_id, upload.owner_id, target.folder_id, version_id, moment=committed_at, **name_columns(upload.name)
     )
     return entry_id, 1
 
 
-def _add_chunks(chunks: Sequence[StoredChunk], moment: int, *, is_sealed: bool) -> None:
+def _add_chunks(chunks: Sequence[StoredChunk], committed_at: int, *, is_sealed: bool) -> None:
     for chunk in chunks:
         chunk_id = chunk.chunk_id
         length = chunk.length - chunk.saved_bytes + (TAG_BYTES if is_sealed else 0)
-        queries.insert_chunk(chunk_id, length, chunk.checksum, chunk.saved_bytes, moment, is_sealed=is_sealed)
+        queries.insert_chunk(chunk_id, length, chunk.checksum, chunk.saved_bytes, committed_at, is_sealed=is_sealed)
         for node_id in chunk.node_ids:
-            queries.insert_copy(chunk_id, node_id, moment)
+            queries.insert_copy(chunk_id, node_id, committed_at)
 
 
 @prepared.rows(OpenUpload)
@@ -594,20 +606,20 @@ def _lock_open_uploads(ids: Sequence[str], moment: int) -> Any:
 
 
 @prepared.rows(tuple[str, int, int | None])
-def _existing_nodes(ids: Sequence[str]) -> Any:
+def _lock_existing_nodes(ids: Sequence[str]) -> Any:
     """Select the given nodes that still exist, and prevent their removal until the transaction ends.
 
     Each row also says whether copies on that node count, and how many copies a chunk needs. This saves one query when
     committing.
     """
-    counts = Node.is_online & Node.draining_at.is_null() & Node.distrusted_at.is_null()
-    expected = Cluster.select(fn.MAX(Cluster.copies_expected))
-    query = Node.select(Node.node_id, counts, expected).where(Node.node_id.in_(ids))
+    is_healthy = Node.is_online & Node.draining_at.is_null() & Node.distrusted_at.is_null()
+    expected_copies = Cluster.select(fn.MAX(Cluster.copies_expected))
+    query = Node.select(Node.node_id, is_healthy, expected_copies).where(Node.node_id.in_(ids))
     return query.for_update("FOR KEY SHARE") if is_postgres() else query  # type: ignore[arg-type]
 
 
 @prepared.rows(_ChunkRow)
-def _chunk_rows(ids: Sequence[str]) -> Any:
+def _list_chunk_rows(ids: Sequence[str]) -> Any:
     return (
         UploadChunk.select(
             UploadChunk.upload,

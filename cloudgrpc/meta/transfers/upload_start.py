@@ -53,7 +53,7 @@ class StartedUpload:
 
 
 @dataclass(frozen=True)
-class _AdmittedUpload:
+class _ValidatedUpload:
     """An upload that has passed validation, and only needs its quota reserved."""
 
     upload: PlannedUpload
@@ -64,7 +64,7 @@ class _AdmittedUpload:
 
 
 def begin_all(
-    wanted: Sequence[PlannedUpload], lease_us: int, limits: DriveLimits
+    planned_uploads: Sequence[PlannedUpload], lease_us: int, limits: DriveLimits
 ) -> list[UploadResult | StartedUpload | CloudError]:
     """Reserve quota and open the uploads, each with its own data key. Return a result or an error for each.
 
@@ -74,12 +74,12 @@ def begin_all(
     Errors: Missing (the folder), ReadOnlyShare, NameTaken (by a folder), TooDeep, PathTooLong, VersionMoved,
     QuotaExceeded, RequestIdReused, MasterKeyMissing, LinkEnded, LinkFull, TooManyItems.
     """
-    errors = lock_drives([upload.request for upload in wanted])
-    reachable = [upload for upload, error in zip(wanted, errors, strict=True) if error is None]
+    access_errors = lock_drives([upload.request for upload in planned_uploads])
+    accessible = [upload for upload, error in zip(planned_uploads, access_errors, strict=True) if error is None]
     outcomes: dict[str, UploadResult | StartedUpload | CloudError] = {}
-    for part, targets in split_into_groups([upload.request for upload in reachable]):
-        outcomes |= _begin_group(reachable[part], targets, lease_us, limits)
-    return [error or outcomes[upload.upload_id] for upload, error in zip(wanted, errors, strict=True)]
+    for group_slice, targets in split_into_groups([upload.request for upload in accessible]):
+        outcomes |= _begin_group(accessible[group_slice], targets, lease_us, limits)
+    return [error or outcomes[upload.upload_id] for upload, error in zip(planned_uploads, access_errors, strict=True)]
 
 
 def begin(
@@ -113,17 +113,19 @@ def load_earlier_uploads(requests: Sequence[UploadRequest]) -> Callable[[UploadR
     rows_by_request = {
         (actor_id, row.request_id): row
         for actor_id in {request.person.account_id for request in requests}
-        for row in _earlier_uploads([pending.stored_request_id for pending in requests if pending.request_id], actor_id)
+        for row in _lock_earlier_uploads(
+            [pending.stored_request_id for pending in requests if pending.request_id], actor_id
+        )
     }
 
-    def earlier(request: UploadRequest) -> UploadRow | None:
+    def find_earlier(request: UploadRequest) -> UploadRow | None:
         row = rows_by_request.get((request.person.account_id, request.stored_request_id))
-        expected = request.parent_id or request.person.root_id, request.name, request.size_bytes
-        if row is not None and (row.parent_id, row.name, row.size_bytes) != expected:
+        requested_file = request.parent_id or request.person.root_id, request.name, request.size_bytes
+        if row is not None and (row.parent_id, row.name, row.size_bytes) != requested_file:
             raise RequestIdReused
         return row
 
-    return earlier
+    return find_earlier
 
 
 def claim_for(request: UploadRequest, target: UploadTarget, keep: int) -> quota.QuotaClaim:
@@ -152,21 +154,21 @@ def credited_id(target: UploadTarget, granted: quota.QuotaClaim) -> str | None:
 
 
 def _begin_group(
-    wanted: Sequence[PlannedUpload], targets: UploadTargetResolver, lease_us: int, limits: DriveLimits
+    planned_uploads: Sequence[PlannedUpload], targets: UploadTargetResolver, lease_us: int, limits: DriveLimits
 ) -> dict[str, UploadResult | StartedUpload | CloudError]:
     """Begin a group of independent uploads, and return their results or errors by upload ID.
 
     An upload can be rejected at three stages: the rules in `_validate`, the drive's item limits and the storage quota.
     An upload that has already been committed gets its original response.
     """
-    find_earlier = load_earlier_uploads([item.request for item in wanted])
+    find_earlier = load_earlier_uploads([item.request for item in planned_uploads])
     get_wrapped_key = cache(sealing.get_wrapped_key)
     outcomes: dict[str, UploadResult | StartedUpload | CloudError] = {}
-    admitted = []
-    for item in wanted:
+    validated = []
+    for item in planned_uploads:
         outcome = result_or_error(_validate, item, targets, limits, find_earlier, get_wrapped_key)
-        if isinstance(outcome, _AdmittedUpload):
-            admitted.append(outcome)
+        if isinstance(outcome, _ValidatedUpload):
+            validated.append(outcome)
         else:
             outcomes[item.upload_id] = outcome
     additions = [
@@ -177,21 +179,21 @@ def _begin_group(
             item.upload.request.person.account_id,
             is_by_owner=item.claim.is_by_owner,
         )
-        for item in admitted
+        for item in validated
     ]
     rejected = {
         item.upload.upload_id: error
-        for item, error in zip(admitted, quota.check_item_limits(additions), strict=True)
+        for item, error in zip(validated, quota.check_item_limits(additions), strict=True)
         if error
     }
     outcomes |= rejected
-    admitted = [item for item in admitted if item.upload.upload_id not in rejected]
-    granted = quota.reserve([item.claim for item in admitted])
+    validated = [item for item in validated if item.upload.upload_id not in rejected]
+    reservations = quota.reserve([item.claim for item in validated])
     current_time = now()
     with batch_inserts(queries.insert_upload, queries.insert_planned_chunk):
-        for accepted, claim in zip(admitted, granted, strict=True):
-            opened = claim if isinstance(claim, CloudError) else _insert_upload(accepted, claim, current_time, lease_us)
-            outcomes[accepted.upload.upload_id] = opened
+        for accepted, claim in zip(validated, reservations, strict=True):
+            result = claim if isinstance(claim, CloudError) else _insert_upload(accepted, claim, current_time, lease_us)
+            outcomes[accepted.upload.upload_id] = result
     return outcomes
 
 
@@ -201,7 +203,7 @@ def _validate(
     limits: DriveLimits,
     find_earlier: Callable[[UploadRequest], UploadRow | None],
     get_wrapped_key: Callable[[str], str],
-) -> _AdmittedUpload | UploadResult:
+) -> _ValidatedUpload | UploadResult:
     """Check an upload against every rule except the quota. Any writes persist even if it's rejected.
 
     `find_earlier` finds an earlier upload with the same request_id. If that upload was committed, its response is
@@ -222,21 +224,23 @@ def _validate(
     target = targets.find(request.person, request.parent_id, name)
     target.check_path_limits(limits)
     target.check_version(request.expected_version)
-    wrapped_key, seal = sealing.new_data_key(target.owner_id, get_wrapped_key(target.owner_id))
+    wrapped_key, cipher = sealing.new_data_key(target.owner_id, get_wrapped_key(target.owner_id))
     if earlier is not None:
         uploads.abort(earlier.upload_id)
     claim = claim_for(request, target, limits.keep_versions)
-    return _AdmittedUpload(upload, target, claim, wrapped_key, seal)
+    return _ValidatedUpload(upload, target, claim, wrapped_key, cipher)
 
 
-def _insert_upload(admitted: _AdmittedUpload, claim: quota.QuotaClaim, moment: int, lease_us: int) -> StartedUpload:
+def _insert_upload(
+    validated: _ValidatedUpload, claim: quota.QuotaClaim, started_at: int, lease_us: int
+) -> StartedUpload:
     """Insert an upload whose quota is reserved, and record its first chunks before they're sent.
 
     `claim` is the granted reservation. While the upload is open, `entry_id` is the file whose previous versions the
     reservation counts on pruning. `key_id` and `shell_id` identify the uploading device.
     """
-    upload = admitted.upload
-    request = admitted.upload.request
+    upload = validated.upload
+    request = validated.upload.request
     queries.insert_upload(
         upload_id=upload.upload_id,
         account=claim.owner_id,
@@ -246,13 +250,13 @@ def _insert_upload(admitted: _AdmittedUpload, claim: quota.QuotaClaim, moment: i
         mime_type=request.mime_type,
         size_bytes=request.size_bytes,
         request_id=request.stored_request_id or None,
-        lease_until_at=moment + lease_us,
-        created_at=moment,
+        lease_until_at=started_at + lease_us,
+        created_at=started_at,
         expected_version=request.expected_version,
         is_resumable=upload.is_resumable,
         fingerprint=upload.fingerprint,
         credit_bytes=claim.credit_bytes,
-        entry_id=credited_id(admitted.target, claim),
+        entry_id=credited_id(validated.target, claim),
         link_id=request.link_id,
         key_id=tree.get_key_id(request.person),
         shell_id=tree.get_shell_id(request.person),
@@ -261,12 +265,12 @@ def _insert_upload(admitted: _AdmittedUpload, claim: quota.QuotaClaim, moment: i
         mode=request.attributes.mode,
         link_target=request.attributes.link_target,
         only_if_changed=request.only_if_changed,
-        wrapped_key=admitted.wrapped_key,
+        wrapped_key=validated.wrapped_key,
     )
     uploads.plan_chunks(upload.upload_id, upload.planned)
-    return StartedUpload(admitted.seal)
+    return StartedUpload(validated.seal)
 
 
 @prepared.rows(UploadRow)
-def _earlier_uploads(ids: Sequence[str], actor_id: str) -> Any:
+def _lock_earlier_uploads(ids: Sequence[str], actor_id: str) -> Any:
     return locked(uploads.select_rows().where(Upload.actor_id == actor_id, Upload.request_id.in_(ids)))

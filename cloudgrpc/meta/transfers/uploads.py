@@ -189,19 +189,19 @@ def abort(upload_id: str) -> bool:
     return True
 
 
-def abort_all(upload_ids: Sequence[str], unsent_ids: Sequence[str] = ()) -> None:
+def abort_all(upload_ids: Sequence[str], unsent_chunk_ids: Sequence[str] = ()) -> None:
     """Abort any of these uploads that are open, and pass their unsent chunk IDs to `unused_chunks.delete_unsent`."""
     lock_drives(upload_ids)
     for upload_id in upload_ids:
         abort(upload_id)
-    unused_chunks.delete_unsent(unsent_ids)
+    unused_chunks.delete_unsent(unsent_chunk_ids)
 
 
 def find_expired(limit: int) -> list[str]:
     """Return open uploads whose lease has expired."""
     # A resumable upload only expires once the system time is confirmed to be correct. Any other expired upload is
     # useless, so its quota is released without waiting for that.
-    return _list_expired(now(), confirmed=confirmed_now(), limit=limit)
+    return _list_expired(now(), confirmed_time=confirmed_now(), limit=limit)
 
 
 def delete_old_records(age_us: int) -> None:
@@ -233,9 +233,9 @@ def _write_acks(upload_id: str, stored: Sequence[StoredChunk]) -> None:
 
 
 @prepared.rows(str)
-def _list_expired(moment: int, confirmed: int, limit: int) -> Any:
-    query = Upload.select(Upload.upload_id).where(Upload.state == "open", Upload.lease_until_at <= moment)
-    return query.where(~Upload.is_resumable | (Upload.lease_until_at <= confirmed)).limit(limit)
+def _list_expired(system_time: int, confirmed_time: int, limit: int) -> Any:
+    query = Upload.select(Upload.upload_id).where(Upload.state == "open", Upload.lease_until_at <= system_time)
+    return query.where(~Upload.is_resumable | (Upload.lease_until_at <= confirmed_time)).limit(limit)
 
 
 @prepared.change
