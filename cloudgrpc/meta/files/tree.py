@@ -77,7 +77,7 @@ def get_key_id(person: Principal) -> str:
 
 
 def get_shell_id(person: Principal) -> str:
-    """Return the user's session ID if the session was opened by the shell or the library, or "" otherwise."""
+    """Return the session ID if the command-line client or the Python library opened the session, or "" otherwise."""
     # Only a `Caller` and an upload can have a session.
     return getattr(person, "shell_id", "")
 
@@ -178,13 +178,16 @@ class AccessibleEntry:
         return self.check_write_permission().check_not_transferring()
 
     def check_not_transferring(self) -> AccessibleEntry:
-        """Check that no folder transfer is keeping the entry unchanged. Raises: FolderTransferRunning."""
+        """Check that the entry isn't frozen by a folder ownership transfer. Raises: FolderTransferRunning."""
         if self.is_transferring:
             raise FolderTransferRunning(seconds=TRANSFER_RETRY_S)
         return self
 
     def check_write_permission(self) -> AccessibleEntry:
-        """Check that the user has write access, even if it's paused. Raises: AccessKeyReadOnly, ReadOnlyShare."""
+        """Check that the user has write access, even if an ownership transfer is blocking changes for now.
+
+        Raises: AccessKeyReadOnly, ReadOnlyShare.
+        """
         if self.is_key_read_only:
             raise AccessKeyReadOnly
         if self.permission == "read":
@@ -192,7 +195,7 @@ class AccessibleEntry:
         return self
 
     def check_movable(self, field: str) -> AccessibleEntry:
-        """Check that the user can move, rename or delete the entry.
+        """Check that the user can move, rename or delete the entry. `field` is the request field to name in errors.
 
         Raises: ReadOnlyShare; InvalidField for a root folder; OwnerOnly for the shared entry itself, because only its
         contents are shared, not its parent folder.
@@ -269,7 +272,11 @@ def _ancestors_cte(entry_id: str) -> Any:
 
 @prepared.rows(_AncestorRow)
 def _list_ancestors(entry_id: str, email: str, moment: int) -> Any:
-    """Return an entry followed by its ancestors, each joined to its active share with `email`, if any."""
+    """Return an entry followed by its ancestors, with the data needed to check access.
+
+    Each row includes its share with `email` and its ownership transfer, if they're active at `moment`. Callers that
+    need neither pass "" and 0.
+    """
     chain = _ancestors_cte(entry_id)
     is_active_share = (
         (Share.entry == Entry.entry_id)
@@ -320,6 +327,7 @@ def _lock(account_id: str) -> Any:
 
 @prepared.exists
 def _is_transferring(folder_id: str, moment: int) -> Any:
+    """Check whether the folder is being transferred to a new owner at the given time."""
     query = FolderOffer.select(FolderOffer.offer_id)
     return query.where(FolderOffer.entry == folder_id, FolderOffer.running_until_at > moment)
 
@@ -345,8 +353,8 @@ def resolve_entry(person: Principal, entry_id: str, what: str = "File") -> Acces
         raise Missing(what=f"{what} {entry_id}")
     entry = chain[0]
     is_live = chain[-1].entry_id == entry.root_id
-    # The chain runs from the entry upwards. `top_index` is the index in the chain of the user's root folder or the shared
-    # entry. The names above that are `hidden` from the user.
+    # The chain runs from the entry upwards. `top_index` is the position of the user's root folder or the shared entry.
+    # The names above that are `hidden` from the user.
     permission, share_id, top_index = _find_best_permission(person, entry.account_id, chain)
     is_blocked_for_person = entry.account_id != person.account_id and entry.blocked_at is not None
     if not is_live or not permission or is_blocked_for_person:
@@ -367,6 +375,7 @@ def resolve_entry(person: Principal, entry_id: str, what: str = "File") -> Acces
         share_id=share_id,
         is_top=top_index == 0,
         owner_names=tuple(reversed(names)),
+        # A shared entry's name is part of the user's path, but a folder-restricted key sees its folder as "/".
         hidden=len(names) - len(names[: top_index if is_confined(person) else top_index + 1]),
         is_key_read_only=person.key is not None and person.key.is_read_only,
         share_name=chain[top_index].share_name if share_id else "",
@@ -404,6 +413,7 @@ def get_owner_path(entry_id: str) -> str:
     root_id = chain[0].root_id
     if top_id == root_id:
         return "/" + "/".join(names[1:])
+    # The topmost entry was deleted and has no parent, so use the path that was saved when it was trashed.
     former_parent_path: str = Entry.get_by_id(top_id).trashed_path
     return "/".join([*([former_parent_path.rstrip("/")] if former_parent_path else []), *names])
 
@@ -522,6 +532,7 @@ def contain_more_than(entry_ids: Sequence[str], limit: int) -> bool:
 
 @prepared.rows(int)
 def _count_descendants_per_batch(ids: Sequence[str], limit: int) -> Any:
+    """Count up to `limit` descendants of these folders. Each batch of IDs produces one count."""
     descendants = subtree_cte(Entry.parent.in_(ids))
     limited = descendants.select(descendants.c.entry_id).limit(limit).cte("first_entries", columns=("entry_id",))
     return Entry.select(fn.COUNT(limited.c.entry_id)).from_(limited).with_cte(descendants, limited)
@@ -540,7 +551,7 @@ def sum_subtree_bytes(roots: Any) -> dict[str, int]:
     """Return the quota used by the file versions in each entry that matches the condition `roots`.
 
     The result is keyed by entry ID. Entries that contain no files may be omitted. Data replicated on several nodes is
-    counted once.
+    counted once. Extra versions, which are kept beyond the version limit, don't use quota.
     """
     size = fn.SUM(Version.size_bytes)
     own_bytes = Version.select(Version.entry, size).join(Entry).where(roots & ~Version.is_extra).group_by(Version.entry)
@@ -572,7 +583,11 @@ def subfolders_cte(roots: Any) -> Any:
 
 
 def filter_live(query: Any, owner_id: str, root_id: str) -> Any:
-    """Restrict a query on one drive's entries to live entries. This only has to read the deleted folders."""
+    """Exclude trashed and permanently deleted entries, and their descendants, from a query on one drive.
+
+    Deleting an entry clears its parent, so this only has to walk the deleted folders rather than the whole drive. The
+    root folder has no parent either, and is also excluded.
+    """
     # Concatenating turns the column into an expression, which stops the database from using an index on it.
     parent = Entry.parent.concat("")
     is_deleted = (Entry.account == owner_id) & Entry.parent.is_null() & (Entry.entry_id != root_id)
@@ -595,6 +610,7 @@ def is_retained(entry_id: str) -> bool:
 
     Return False if the entry or one of its ancestors was permanently deleted.
     """
+    # A missing entry has no row. A retained one has a row whose `purged_at` is null.
     return _get_top_purged_at(entry_id) == (None,)
 
 

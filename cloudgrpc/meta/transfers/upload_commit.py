@@ -89,7 +89,7 @@ class OpenUpload:
     size_bytes: int
     expected_version: int | None
     credit_bytes: int
-    # None if the credit no longer applies.
+    # The file whose previous versions `credit_bytes` counts on pruning, or None if the credit no longer applies.
     credited_id: str | None
     link_id: str
     key_id: str
@@ -116,14 +116,17 @@ class OpenUpload:
 
     @property
     def person(self) -> Principal:
+        """The uploader. This row has their account's fields, so it can be used directly in access checks."""
         return self
 
     @property
     def is_by_owner(self) -> bool:
+        # A link visitor uploads under the owner's account ID.
         return self.account_id == self.owner_id and not self.link_id
 
     @property
     def claim(self) -> quota.QuotaClaim:
+        """The quota that this upload reserved, with its credit for the previous versions that it should prune."""
         return quota.QuotaClaim(
             self.owner_id, self.name, self.size_bytes, self.credit_bytes, self.is_by_owner, not self.credited_id
         )
@@ -181,6 +184,7 @@ def commit_all(stored_uploads: Sequence[StoredUpload], keep: int) -> list[Upload
         else:
             authorised.append(outcome)
     chunks_by_upload = _load_chunks([stored_by_id[upload.upload_id] for upload in authorised])
+    # Uploads that affect each other, such as two to the same file, go into separate groups and are handled in order.
     for group_slice, targets in split_into_groups(authorised):
         checked = []
         for upload in authorised[group_slice]:
@@ -251,6 +255,7 @@ def _load_chunks(stored_uploads: Sequence[StoredUpload]) -> dict[str, list[Store
     node_rows = _lock_existing_nodes(sorted(acknowledging_node_ids))
     existing_node_ids = {node_id for node_id, _, _ in node_rows}
     healthy_node_ids = {node_id for node_id, is_healthy, _ in node_rows if is_healthy}
+    # Every row has the same cluster-wide value.
     expected_copies = max((copies or 0 for _, _, copies in node_rows), default=0)
 
     rows_by_upload = defaultdict[str, dict[int, list[_ChunkRow]]](dict)
@@ -274,9 +279,8 @@ def _order_chunks(
 ) -> list[StoredChunk] | None:
     """Return an upload's chunks in order, or None if a position is missing or a chunk was replaced.
 
-    `rows_by_position` maps each position to its rows, one per acknowledgement. `stored` has the final chunks, whose
-    acknowledgements arrive with the commit and override their rows. Only acknowledgements from `existing_node_ids`, the nodes that
-    still exist, are counted.
+    `rows_by_position` has one row per recorded acknowledgement. `stored` has the final chunks, whose acknowledgements
+    arrive with the commit and override their rows. Acknowledgements from removed nodes are ignored.
     """
     final_chunks = {chunk.chunk_id: chunk for chunk in stored}
     chunks = []
@@ -315,6 +319,7 @@ def _validate(
         )
         # Don't record the owner as the author of a file that a visitor uploaded.
         upload = replace(upload, name=name, email="")
+    # A symbolic link's content must be its target.
     if upload.link_target:
         FileAttributes(link_target=upload.link_target).check_content(upload.size_bytes, stored_upload.digest)
     try:
@@ -358,10 +363,10 @@ def _validate(
 
 
 def _apply_item_limits(checked: Sequence[_CheckedUpload]) -> dict[str, CloudError]:
-    """Count the new files and versions that fit, and return errors for the other uploads by upload ID.
+    """Enforce each drive's limits on the number of files and versions. Return the errors by upload ID.
 
-    This enforces the drive's item limits, not its storage quota. An upload with `credit_bytes` prunes a previous
-    version when it commits, and the version limit takes that into account.
+    Accepted uploads are added to their drive's counts. An upload with a `credited_id` prunes a previous version when it
+    commits, and the version limit takes that into account.
     """
     additions = [
         quota.ItemAddition(
@@ -430,6 +435,7 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
 
 
 def _describe_stored_file(upload: OpenUpload) -> devices.StoredFile:
+    """Return the details needed to update a device's backup status: its last photo and its missing files."""
     is_from_device = upload.key is not None and upload.key.is_for_device
     return devices.StoredFile(
         account_id=upload.account_id,
@@ -482,11 +488,11 @@ def _add_version(checked: _CheckedUpload, committed_at: int) -> tuple[str, int]:
 def _merge_with_save(
     checked: _CheckedUpload, file_id: str, number: int, has_freed_name: Callable[[str], bool]
 ) -> UploadResult:
-    """Merge the new version with the earlier steps of an editor's save, and return the upload's response.
+    """Keep a document's ID, links and shares when an editor saves it in several steps. Return the upload's result.
 
-    The version may be reassigned to a document that had this name until just now, so the file ID and version number can
-    change. `has_freed_name` returns whether an access key has recently moved or deleted any file. Most new files aren't
-    part of a multi-step save, and don't need a query here.
+    Many editors rename or delete the document and put a new file at its name. The new version may then be reassigned to
+    that document, so the file ID and version number can change. `has_freed_name` returns whether an access key has
+    recently moved or deleted any file. Most new files aren't part of such a save, and don't need a query here.
     """
     upload = checked.upload
     is_save_step = checked.version_write.is_placeholder or (
@@ -529,7 +535,10 @@ def _after_commit(checked: _CheckedUpload, result: UploadResult, keep: int) -> N
 
 
 def _resolve_mode(upload: OpenUpload, target: UploadTarget) -> tuple[int | None, bool]:
-    """Return the new version's file mode, and whether someone other than the drive's owner set it."""
+    """Return the new version's permission bits, and whether someone other than the drive's owner set them.
+
+    An upload that has none may inherit the previous version's, so that a private file stays private.
+    """
     if target.existing_id:
         mode, link_target, is_foreign = queries.get_latest_mode(target.existing_id) or (None, "", False)
         if inherits_mode(upload.mode, upload.link_target, link_target):
@@ -554,8 +563,10 @@ def _set_newest_version(
 
 
 def _add_chunks(chunks: Sequence[StoredChunk], committed_at: int, *, is_sealed: bool) -> None:
+    """Record new chunks and their copies on nodes. `is_sealed` means that they're encrypted."""
     for chunk in chunks:
         chunk_id = chunk.chunk_id
+        # The size on disk: compression reduces it, and encryption adds an authentication tag.
         length = chunk.length - chunk.saved_bytes + (TAG_BYTES if is_sealed else 0)
         queries.insert_chunk(chunk_id, length, chunk.checksum, chunk.saved_bytes, committed_at, is_sealed=is_sealed)
         for node_id in chunk.node_ids:
@@ -609,8 +620,8 @@ def _lock_open_uploads(ids: Sequence[str], moment: int) -> Any:
 def _lock_existing_nodes(ids: Sequence[str]) -> Any:
     """Select the given nodes that still exist, and prevent their removal until the transaction ends.
 
-    Each row also says whether copies on that node count, and how many copies a chunk needs. This saves one query when
-    committing.
+    Each row also says whether the node's copies count as replicas, and how many copies a chunk needs. This saves one
+    query when committing.
     """
     is_healthy = Node.is_online & Node.draining_at.is_null() & Node.distrusted_at.is_null()
     expected_copies = Cluster.select(fn.MAX(Cluster.copies_expected))
@@ -620,6 +631,7 @@ def _lock_existing_nodes(ids: Sequence[str]) -> Any:
 
 @prepared.rows(_ChunkRow)
 def _list_chunk_rows(ids: Sequence[str]) -> Any:
+    """Select these uploads' chunks, with one row per acknowledgement. An unacknowledged chunk has a null `node_id`."""
     return (
         UploadChunk.select(
             UploadChunk.upload,

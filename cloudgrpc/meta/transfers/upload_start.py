@@ -77,6 +77,7 @@ def begin_all(
     access_errors = lock_drives([upload.request for upload in planned_uploads])
     accessible = [upload for upload, error in zip(planned_uploads, access_errors, strict=True) if error is None]
     outcomes: dict[str, UploadResult | StartedUpload | CloudError] = {}
+    # Uploads that affect each other, such as two to the same file, go into separate groups and are handled in order.
     for group_slice, targets in split_into_groups([upload.request for upload in accessible]):
         outcomes |= _begin_group(accessible[group_slice], targets, lease_us, limits)
     return [error or outcomes[upload.upload_id] for upload, error in zip(planned_uploads, access_errors, strict=True)]
@@ -136,6 +137,7 @@ def claim_for(request: UploadRequest, target: UploadTarget, keep: int) -> quota.
     """
     freed_bytes = target.freed_bytes(request.person, keep)
     credit_bytes = quota.calculate_credit(target.owner_id, target.existing_id or "", request.size_bytes, freed_bytes)
+    # A link visitor uploads under the owner's account ID.
     is_by_owner = request.person.account_id == target.owner_id and not request.link_id
     return quota.QuotaClaim(
         target.owner_id,
@@ -207,8 +209,8 @@ def _validate(
     """Check an upload against every rule except the quota. Any writes persist even if it's rejected.
 
     `find_earlier` finds an earlier upload with the same request_id. If that upload was committed, its response is
-    returned. If it's still open, it has lost its connection and is aborted. `get_wrapped_key` returns an account's
-    wrapped key, which is used to wrap the upload's new data key.
+    returned. If it's still open, it has lost its connection and is aborted, unless it can be resumed.
+    `get_wrapped_key` returns an account's wrapped key, which is used to wrap the upload's new data key.
     """
     request = upload.request
     earlier = find_earlier(request)
@@ -219,6 +221,7 @@ def _validate(
         if earlier.is_resumable:
             raise RequestIdReused
     if request.link_id:
+        # The attempt being replaced mustn't count against the link's limits.
         replaced_id = earlier.upload_id if earlier else ""
         name = visitor_uploads.check_upload(request.link_id, replaced_id, request.parent_id, name, request.size_bytes)
     target = targets.find(request.person, request.parent_id, name)
@@ -273,4 +276,5 @@ def _insert_upload(
 
 @prepared.rows(UploadRow)
 def _lock_earlier_uploads(ids: Sequence[str], actor_id: str) -> Any:
+    """Lock and select the uploader's existing uploads that have these request IDs."""
     return locked(uploads.select_rows().where(Upload.actor_id == actor_id, Upload.request_id.in_(ids)))

@@ -190,7 +190,7 @@ def abort(upload_id: str) -> bool:
 
 
 def abort_all(upload_ids: Sequence[str], unsent_chunk_ids: Sequence[str] = ()) -> None:
-    """Abort any of these uploads that are open, and pass their unsent chunk IDs to `unused_chunks.delete_unsent`."""
+    """Abort any of these uploads that are open, and delete the rows of chunks that were never sent to a node."""
     lock_drives(upload_ids)
     for upload_id in upload_ids:
         abort(upload_id)
@@ -215,16 +215,22 @@ def lock_drive(upload_id: str) -> None:
 
 def lock_drives(upload_ids: Sequence[str]) -> None:
     """Lock the uploads' drives. To avoid deadlocks, every change locks the drive before the upload's row."""
+    # SQLite allows only one writer at a time, so it needs no locks.
     if is_postgres():
         tree.lock(queries.find_owner_ids(upload_ids))
 
 
 def plan_chunks(upload_id: str, planned: Sequence[PlannedChunk]) -> None:
+    """Record chunk IDs before the chunks are sent, so that every chunk on a node has a row even after a crash."""
     for chunk in planned:
         queries.insert_planned_chunk(upload_id, chunk.chunk_id, chunk.position)
 
 
 def _write_acks(upload_id: str, stored: Sequence[StoredChunk]) -> None:
+    """Record each chunk's length and checksum, and the nodes that acknowledged it.
+
+    Raises: UploadEnded if a chunk no longer belongs to the upload.
+    """
     for chunk in stored:
         if not queries.fill(upload_id, chunk.chunk_id, chunk.length, chunk.checksum, chunk.saved_bytes):
             raise UploadEnded
@@ -234,6 +240,10 @@ def _write_acks(upload_id: str, stored: Sequence[StoredChunk]) -> None:
 
 @prepared.rows(str)
 def _list_expired(system_time: int, confirmed_time: int, limit: int) -> Any:
+    """Select open uploads whose lease has expired.
+
+    A resumable upload must also have expired by `confirmed_time`, so that a wrong clock can't discard its progress.
+    """
     query = Upload.select(Upload.upload_id).where(Upload.state == "open", Upload.lease_until_at <= system_time)
     return query.where(~Upload.is_resumable | (Upload.lease_until_at <= confirmed_time)).limit(limit)
 
