@@ -361,6 +361,8 @@ def resolve_entry(person: Principal, entry_id: str, what: str = "File") -> Acces
         raise Missing(what=f"{what} {entry_id}")
     # Skip the root folder, which has no name.
     names = [row.name for row in chain[:-1]]
+    # A shared entry's name is part of the user's path, but a folder-restricted key sees its folder as "/".
+    visible_names = names[:top_index] if is_confined(person) else names[: top_index + 1]
     return AccessibleEntry(
         entry_id=entry.entry_id,
         kind=entry.kind,
@@ -375,8 +377,7 @@ def resolve_entry(person: Principal, entry_id: str, what: str = "File") -> Acces
         share_id=share_id,
         is_top=top_index == 0,
         owner_names=tuple(reversed(names)),
-        # A shared entry's name is part of the user's path, but a folder-restricted key sees its folder as "/".
-        hidden=len(names) - len(names[: top_index if is_confined(person) else top_index + 1]),
+        hidden=len(names) - len(visible_names),
         is_key_read_only=person.key is not None and person.key.is_read_only,
         share_name=chain[top_index].share_name if share_id else "",
         path_ids=tuple(row.entry_id for row in reversed(chain[:-1])),

@@ -128,7 +128,12 @@ class OpenUpload:
     def claim(self) -> quota.QuotaClaim:
         """The quota that this upload reserved, with its credit for the previous versions that it should prune."""
         return quota.QuotaClaim(
-            self.owner_id, self.name, self.size_bytes, self.credit_bytes, self.is_by_owner, not self.credited_id
+            self.owner_id,
+            self.name,
+            self.size_bytes,
+            self.credit_bytes,
+            self.is_by_owner,
+            has_credit_ended=not self.credited_id,
         )
 
 
@@ -265,13 +270,20 @@ def _load_chunks(stored_uploads: Sequence[StoredUpload]) -> dict[str, list[Store
     for upload in stored_uploads:
         chunks[upload.upload_id] = _order_chunks(rows_by_upload[upload.upload_id], upload.stored, existing_node_ids)
 
+    _flag_under_replicated(chunks, healthy_node_ids, expected_copies)
+    return chunks
+
+
+def _flag_under_replicated(
+    chunks_by_upload: Mapping[str, Sequence[StoredChunk] | None], healthy_node_ids: set[str], expected_copies: int
+) -> None:
+    """Ask the audit to recount chunks that have too few copies on healthy nodes, so that they're repaired soon."""
     under_replicated_ids = []
-    for upload_chunks in chunks.values():
+    for upload_chunks in chunks_by_upload.values():
         for chunk in upload_chunks or ():
             if len(healthy_node_ids.intersection(chunk.node_ids)) < expected_copies:
                 under_replicated_ids.append(chunk.chunk_id)
     audit.request_recount(under_replicated_ids)
-    return chunks
 
 
 def _order_chunks(
@@ -348,17 +360,17 @@ def _validate(
         for text in (stored_upload.digest, stored_upload.checksums)
     )
     return _CheckedUpload(
-        upload,
-        target,
-        chunks,
-        stored_upload.digest,
-        stored_digest,
-        version_write,
-        stored_checksums,
-        stored_upload.claimed_by,
-        bool(stored_upload.shared),
-        is_overdrawn,
-        stored_upload.version_id or new_id(),
+        upload=upload,
+        target=target,
+        chunks=chunks,
+        digest=stored_upload.digest,
+        stored_digest=stored_digest,
+        version_write=version_write,
+        stored_checksums=stored_checksums,
+        claimed_by=stored_upload.claimed_by,
+        is_deduplicated=bool(stored_upload.shared),
+        is_overdrawn=is_overdrawn,
+        version_id=stored_upload.version_id or new_id(),
     )
 
 
@@ -370,7 +382,10 @@ def _apply_item_limits(checked: Sequence[_CheckedUpload]) -> dict[str, CloudErro
     """
     additions = [
         quota.ItemAddition(
-            item.upload.owner_id, item.target.items, bool(item.upload.credited_id), item.upload.account_id
+            item.upload.owner_id,
+            item.target.items,
+            replaces_version=bool(item.upload.credited_id),
+            actor_id=item.upload.account_id,
         )
         for item in checked
     ]
@@ -424,14 +439,21 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
             _mark_committed(item, responses[item.upload.upload_id])
     for item in checked:
         _after_commit(item, responses[item.upload.upload_id], keep)
-    # If the commits put a drive over quota, delete older data to make up for it. This must wait until every upload has
-    # pruned its previous versions.
+    _repay_overdrafts(checked, responses)
+    return responses
+
+
+def _repay_overdrafts(checked: Sequence[_CheckedUpload], responses: Mapping[str, UploadResult]) -> None:
+    """If these commits put a drive over quota, delete previous versions or trash to make up for it.
+
+    This must wait until every upload has pruned its previous versions. `credit_bytes` is the space that an upload was
+    expected to free, and `is_overdrawn` means that pruning freed too little. Only the owner may exceed the quota.
+    """
     for item in checked:
         if item.is_overdrawn:
             auto_free.free_file_versions(item.upload.owner_id, responses[item.upload.upload_id].file_id)
         if item.upload.credit_bytes and item.upload.claim.is_by_owner:
             auto_free.repay_overdraft(item.upload, item.upload.owner_id, item.target.owner_path)
-    return responses
 
 
 def _describe_stored_file(upload: OpenUpload) -> devices.StoredFile:
@@ -543,7 +565,7 @@ def _resolve_mode(upload: OpenUpload, target: UploadTarget) -> tuple[int | None,
         mode, link_target, is_foreign = queries.get_latest_mode(target.existing_id) or (None, "", False)
         if inherits_mode(upload.mode, upload.link_target, link_target):
             return mode, bool(is_foreign)
-    return upload.mode, upload.account_id != upload.owner_id or bool(upload.link_id)
+    return upload.mode, not upload.is_by_owner
 
 
 def _set_newest_version(

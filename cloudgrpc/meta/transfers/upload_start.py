@@ -173,21 +173,7 @@ def _begin_group(
             validated.append(outcome)
         else:
             outcomes[item.upload_id] = outcome
-    additions = [
-        quota.ItemAddition(
-            item.claim.owner_id,
-            item.target.items + NEW_UPLOAD,
-            item.claim.credit_bytes > 0,
-            item.upload.request.person.account_id,
-            is_by_owner=item.claim.is_by_owner,
-        )
-        for item in validated
-    ]
-    rejected = {
-        item.upload.upload_id: error
-        for item, error in zip(validated, quota.check_item_limits(additions), strict=True)
-        if error
-    }
+    rejected = _find_item_limit_errors(validated)
     outcomes |= rejected
     validated = [item for item in validated if item.upload.upload_id not in rejected]
     reservations = quota.reserve([item.claim for item in validated])
@@ -197,6 +183,22 @@ def _begin_group(
             result = claim if isinstance(claim, CloudError) else _insert_upload(accepted, claim, current_time, lease_us)
             outcomes[accepted.upload.upload_id] = result
     return outcomes
+
+
+def _find_item_limit_errors(validated: Sequence[_ValidatedUpload]) -> dict[str, CloudError]:
+    """Return errors by upload ID for uploads that would give a drive too many files, versions or open uploads."""
+    additions = [
+        quota.ItemAddition(
+            item.claim.owner_id,
+            item.target.items + NEW_UPLOAD,
+            replaces_version=item.claim.credit_bytes > 0,
+            actor_id=item.upload.request.person.account_id,
+            is_by_owner=item.claim.is_by_owner,
+        )
+        for item in validated
+    ]
+    errors = quota.check_item_limits(additions)
+    return {item.upload.upload_id: error for item, error in zip(validated, errors, strict=True) if error}
 
 
 def _validate(
