@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.chunks.base import ChunkStore
 
-    Answer = TypeVar("Answer")
+    Result = TypeVar("Result")
     Store = TypeVar("Store", bound=ChunkStore)
     # Called with the store name, the chunk ID and the error.
     ErrorCallback = Callable[[str, str, CloudError], None]
@@ -124,10 +124,10 @@ class ReplicatedStore:
 async def get_first_intact(
     stores: Iterable[Store],
     chunk_id: str,
-    get: Callable[[Store], Awaitable[Answer]],
+    get: Callable[[Store], Awaitable[Result]],
     on_node_error: ErrorCallback,
     lags: Callable[[Store, Store], bool] = lambda _asked, _next: False,
-) -> Answer:
+) -> Result:
     """Return the first successful result of calling `get` on the stores.
 
     `lags(asked, next)` decides whether to start on the next store while the most recently tried one is still working.
@@ -137,7 +137,7 @@ async def get_first_intact(
     check_id(chunk_id)
     failures: list[CloudError] = []
     untried = collections.deque(stores)
-    pending: dict[asyncio.Future[Answer], Store] = {}
+    pending: dict[asyncio.Future[Result], Store] = {}
     try:
         while pending or untried:
             if untried and (not pending or lags(next(reversed(pending.values())), untried[0])):
@@ -153,7 +153,7 @@ async def get_first_intact(
                     failures.append(_as_unavailable(store.name, error))
     finally:
         await _cancel(pending)
-    raise min(failures, key=_rank, default=ChunkMissing(chunk_id=chunk_id))
+    raise min(failures, key=_rank_error, default=ChunkMissing(chunk_id=chunk_id))
 
 
 def _as_unavailable(store_name: str, error: CloudError) -> CloudError:
@@ -165,7 +165,7 @@ def _as_unavailable(store_name: str, error: CloudError) -> CloudError:
     return unavailable
 
 
-def _rank(error: CloudError) -> int:
+def _rank_error(error: CloudError) -> int:
     """Rank an error by how likely it is that the chunk can still be read. Lower is better.
 
     An unreachable store may have an intact copy, and a corrupt copy can at least be inspected.
@@ -173,7 +173,7 @@ def _rank(error: CloudError) -> int:
     return [NodeUnavailable, ChunkCorrupt, ChunkMissing].index(type(error))
 
 
-async def _gather(work: Iterable[Coroutine[Any, Any, Answer]]) -> list[Answer]:
+async def _gather(work: Iterable[Coroutine[Any, Any, Result]]) -> list[Result]:
     """Run coroutines concurrently. If one fails or the caller is cancelled, cancel and await the rest."""
     tasks = [asyncio.create_task(coroutine) for coroutine in work]
     try:
@@ -182,7 +182,7 @@ async def _gather(work: Iterable[Coroutine[Any, Any, Answer]]) -> list[Answer]:
         await _cancel([task for task in tasks if not task.done()])
 
 
-async def _cancel(tasks: Collection[asyncio.Future[Answer]]) -> None:
+async def _cancel(tasks: Collection[asyncio.Future[Result]]) -> None:
     for task in tasks:
         task.cancel()
     if tasks:

@@ -58,17 +58,17 @@ class MemoryBudget:
     def __init__(self, memory_bytes: int) -> None:
         total_bytes = min(max(memory_bytes // MEMORY_PER_BYTE, MIN_BYTES), MAX_BYTES)
 
-        def pool(sixteenths: int, chunks_per_account: int) -> FairSemaphore:
+        def create_pool(sixteenths: int, chunks_per_account: int) -> FairSemaphore:
             capacity = total_bytes * sixteenths // 16
             return FairSemaphore(capacity, min(chunks_per_account * CHUNK_BYTES, capacity * 5 // 6))
 
         # Nothing waits for this pool, because bytes that don't fit are spooled to disk.
-        self.arriving = pool(5, 8)
-        self.small = pool(1, 1)
-        self.to_nodes = pool(3, MAX_CHUNKS_PER_ACCOUNT)
-        self.to_slow_nodes = pool(2, 3)
-        self.from_nodes = pool(3, MAX_CHUNKS_PER_ACCOUNT)
-        self.from_slow_nodes = pool(2, 3)
+        self.arriving = create_pool(5, 8)
+        self.small = create_pool(1, 1)
+        self.to_nodes = create_pool(3, MAX_CHUNKS_PER_ACCOUNT)
+        self.to_slow_nodes = create_pool(2, 3)
+        self.from_nodes = create_pool(3, MAX_CHUNKS_PER_ACCOUNT)
+        self.from_slow_nodes = create_pool(2, 3)
         self.spooled = FairSemaphore(MAX_SPOOLED_CHUNKS, MAX_SPOOLED_PER_SENDER)
         self.spooled_of_guests = FairSemaphore(MAX_SPOOLED_CHUNKS, MAX_SPOOLED_FOR_VISITORS)
 
@@ -103,16 +103,18 @@ class MemoryBudget:
     def demote_if_slow(self, share: Share) -> Iterator[None]:
         """Move a reservation to the pool for slow nodes if the `with` block waits too long for a node."""
 
-        async def make_way() -> None:
+        async def demote_after_delay() -> None:
             await asyncio.sleep(LAGGING_S)
             await share.move_to(self.to_slow_nodes if share.turns is self.to_nodes else self.from_slow_nodes)
 
-        moving = asyncio.create_task(make_way()) if share.turns in {self.to_nodes, self.from_nodes} else None
+        demotion = (
+            asyncio.create_task(demote_after_delay()) if share.turns in {self.to_nodes, self.from_nodes} else None
+        )
         try:
             yield
         finally:
-            if moving:
-                moving.cancel()
+            if demotion:
+                demotion.cancel()
 
-    def _choose_pool(self, length: int, for_chunks: FairSemaphore) -> FairSemaphore:
-        return self.small if length <= SMALL_BYTES else for_chunks
+    def _choose_pool(self, length: int, large_pool: FairSemaphore) -> FairSemaphore:
+        return self.small if length <= SMALL_BYTES else large_pool

@@ -48,8 +48,8 @@ class ChunkWriter:
         self._nodes = nodes
         self._reclaiming = reclaiming
         # The bytes admitted for each owner since their unused chunks were last found to be within the limit.
-        self._admitted: Counter[str] = Counter()
-        self._checks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+        self._bytes_since_check: Counter[str] = Counter()
+        self._check_locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
 
     async def admit(self, lengths: Mapping[str, int]) -> set[str]:
         """Wait until the owners of these planned chunks are within their limit for unused chunks.
@@ -62,18 +62,18 @@ class ChunkWriter:
         deadline = clock.monotonic() + self._reclaiming.longest_wait_s
         while True:
             owners = await self._db.quick_read(unused_chunks.get_chunk_owners, list(lengths))
-            due = next(filter(self._is_check_due, owners.values()), None)
-            if due is None:
+            owner_to_check = next(filter(self._is_check_due, owners.values()), None)
+            if owner_to_check is None:
                 break
             # Check the deadline before trimming, so that we only give up after an attempt that started past the
             # deadline. The result of a slow attempt is already out of date when it returns.
-            is_last = clock.monotonic() >= deadline
-            if not await self._trim_if_due(due):
-                if is_last:
+            is_last_attempt = clock.monotonic() >= deadline
+            if not await self._trim_if_due(owner_to_check):
+                if is_last_attempt:
                     raise TooMuchDeleted
                 await asyncio.sleep(RETRY_S)
         for chunk_id, owner in owners.items():
-            self._admitted[owner.account_id] += max(lengths[chunk_id], MIN_COUNTED_CHUNK_BYTES)
+            self._bytes_since_check[owner.account_id] += max(lengths[chunk_id], MIN_COUNTED_CHUNK_BYTES)
         return set(owners)
 
     async def admit_tickets(self, upload_id: str, length: int) -> bool:
@@ -81,7 +81,7 @@ class ChunkWriter:
         owner = await self._db.quick_read(unused_chunks.get_upload_owner, upload_id)
         if not await self._trim_if_due(owner):
             return False
-        self._admitted[owner.account_id] += max(length, MIN_COUNTED_CHUNK_BYTES)
+        self._bytes_since_check[owner.account_id] += max(length, MIN_COUNTED_CHUNK_BYTES)
         return True
 
     async def store(self, chunk: ChunkData, placement: ChunkPlacement | None = None) -> StoredCopies:
@@ -121,15 +121,15 @@ class ChunkWriter:
         return placement if len(placement.stores) >= placement.wanted else None
 
     def _is_check_due(self, owner: UploadOwner) -> bool:
-        return self._admitted[owner.account_id] >= check_interval_bytes(owner.quota_bytes)
+        return self._bytes_since_check[owner.account_id] >= check_interval_bytes(owner.quota_bytes)
 
     async def _trim_if_due(self, owner: UploadOwner) -> bool:
         """Delete an owner's excess unused chunks if a check is due. Return False if too many must stay for now."""
-        async with self._checks.setdefault(owner.account_id, asyncio.Lock()):
+        async with self._check_locks.setdefault(owner.account_id, asyncio.Lock()):
             if self._is_check_due(owner):
                 if not await self._reclaiming.trim(owner.account_id, owner.quota_bytes):
                     return False
-                del self._admitted[owner.account_id]
+                del self._bytes_since_check[owner.account_id]
             return True
 
     async def _send(self, chunk: ChunkData, placement: ChunkPlacement) -> StoredCopies:
@@ -139,7 +139,7 @@ class ChunkWriter:
         PoolFull, `store` can free up space and retry.
         """
         nodes = self._nodes
-        heard_at = {store.name: nodes.last_heartbeat_at(store.name) for store in placement.stores}
+        heartbeat_times = {store.name: nodes.last_heartbeat_at(store.name) for store in placement.stores}
         failures: list[CloudError] = []
 
         def report(name: str, chunk_id: str, error: CloudError) -> None:
@@ -147,13 +147,15 @@ class ChunkWriter:
             nodes.report(name, chunk_id, error)
 
         try:
-            names = await ReplicatedStore(placement.stores, placement.wanted, placement.quorum, report).put(chunk)
+            node_ids = await ReplicatedStore(placement.stores, placement.wanted, placement.quorum, report).put(chunk)
         except QuorumMissed as error:
             if not all(isinstance(failure, DiskFull) for failure in failures):
                 raise
             # The nodes had less free space than they last reported.
-            usable = len(placement.stores) - len(failures)
-            raise nodes.placement_error(len(chunk.data), usable, placement.quorum, set(heard_at)) from error
-        for name in names:
-            nodes.record_placement(name, len(chunk.data), heard_at[name])
-        return StoredCopies(names, placement.quorum)
+            usable_count = len(placement.stores) - len(failures)
+            raise nodes.placement_error(
+                len(chunk.data), usable_count, placement.quorum, set(heartbeat_times)
+            ) from error
+        for name in node_ids:
+            nodes.record_placement(name, len(chunk.data), heartbeat_times[name])
+        return StoredCopies(node_ids, placement.quorum)

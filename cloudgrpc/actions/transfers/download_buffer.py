@@ -57,7 +57,7 @@ class DownloadBuffer:
         self._budget = parts.budget
         self._spool_folder = parts.spool_folder
         self._length = length
-        self._share = share
+        self._reservation = share
         self._pieces: Bytes = ()
         self._was_read = False
         self._spool: SpoolFile | None = None
@@ -99,15 +99,15 @@ class DownloadBuffer:
         """Cancel the fetch, and free the memory and the spool."""
         self._task.cancel()
         self._pieces = ()
-        self._release_share()
+        self._release_memory()
         # Closing a file flushes its buffer, which fails if the disk is full.
         with suppress(OSError):
             self._files.close()
 
     async def _run(self, fetch: Callable[[], Awaitable[Bytes]], *, is_lagging: bool) -> None:
         """Reserve memory, fetch the chunk, wake the readers, and later spill the chunk if it is large."""
-        share = self._share or await self._budget.reserve_download(self._length, is_lagging=is_lagging)
-        self._share = share
+        share = self._reservation or await self._budget.reserve_download(self._length, is_lagging=is_lagging)
+        self._reservation = share
         try:
             with self._budget.demote_if_slow(share):
                 self._pieces = await fetch()
@@ -123,14 +123,14 @@ class DownloadBuffer:
             await self._wait_for_fast_readers()
             await self._spill()
         else:
-            self._release_share()
+            self._release_memory()
 
     async def _wait_for_fast_readers(self) -> None:
         """Wait for MAX_IN_MEMORY_S, or less if no one is reading the chunk and other transfers need its memory."""
         for _ in range(round(MAX_IN_MEMORY_S / IDLE_S)):
             self._was_read = False
             await asyncio.sleep(IDLE_S)
-            is_memory_wanted = self._share and self._share.turns.waiting
+            is_memory_wanted = self._reservation and self._reservation.turns.waiting
             if is_memory_wanted and not self._was_read:
                 return
 
@@ -141,11 +141,11 @@ class DownloadBuffer:
             for piece in self._pieces:
                 await spool.write(piece)
             self._spool = spool
-        self._release_share()
-        self._share = None if self._spool else self._budget.try_reserve_prefetch(self._length, is_lagging=True)
-        if not self._share:
+        self._release_memory()
+        self._reservation = None if self._spool else self._budget.try_reserve_prefetch(self._length, is_lagging=True)
+        if not self._reservation:
             self._pieces = ()
 
-    def _release_share(self) -> None:
-        if self._share:
-            self._share.release()
+    def _release_memory(self) -> None:
+        if self._reservation:
+            self._reservation.release()

@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 
 # The number of chunks looked up per query, covering 128 MiB of a file. On SQLite the query runs in the event loop, so
 # it must be quick.
-PIECES_PER_QUERY = 32
+CHUNKS_PER_QUERY = 32
 
 # A download starts by holding the minimum number of chunks, and increases that to the maximum if it has to wait.
 MIN_HELD_CHUNKS = 2
@@ -88,7 +88,7 @@ class OpenDownload:
     def can_download_directly(self) -> bool:
         return self.file.seal is not None and self.length > DIRECT_THRESHOLD_BYTES and self.payer is None
 
-    def cache_priority(self, piece: VersionChunk) -> CachePriority | None:
+    def cache_priority(self, record: VersionChunk) -> CachePriority | None:
         """Return a chunk's cache priority if it's likely to be needed again, otherwise None.
 
         Caching every chunk would slow down large downloads.
@@ -103,7 +103,7 @@ class OpenDownload:
         is_read_in_ranges = is_video or self.length < self.file.size_bytes
         first_index = self.offset // CHUNK_BYTES
         last_index = chunk_count(self.end) - 1
-        index = piece.position - self.first_position
+        index = record.position - self.first_position
         if is_read_in_ranges and index in {first_index, last_index}:
             return CachePriority.CONTENT
         return None
@@ -130,24 +130,24 @@ class _ChunkReader:
 
     fetches: ChunkFetches
     name: str
-    piece: VersionChunk
+    record: VersionChunk
     priority: CachePriority | None
     is_proof: bool
-    held: DownloadBuffer | None = None
+    buffer: DownloadBuffer | None = None
 
     async def hold(self, earlier: int = 0) -> bool:
-        self.held = await self.fetches.hold(self.piece, self.priority, is_proof=self.is_proof, earlier=earlier)
-        return self.held is not None
+        self.buffer = await self.fetches.hold(self.record, self.priority, is_proof=self.is_proof, earlier=earlier)
+        return self.buffer is not None
 
     def close(self) -> None:
-        if self.held:
-            self.fetches.release(self.piece, self.held)
-        self.held = None
+        if self.buffer:
+            self.fetches.release(self.record, self.buffer)
+        self.buffer = None
 
     async def read(self, offset: int, max_bytes: int = PIECE_BYTES) -> memoryview:
         """Return some of the chunk's bytes, starting at `offset`. Raises: DataLost, CopiesUnreachable."""
         try:
-            while (data := await self.held.read(offset, max_bytes) if self.held else None) is None:
+            while (data := await self.buffer.read(offset, max_bytes) if self.buffer else None) is None:
                 self.close()
                 await self.hold()
         except NodeUnavailable as error:
@@ -159,7 +159,7 @@ class _ChunkReader:
     async def read_all(self) -> Bytes:
         pieces = []
         offset = 0
-        while offset < self.piece.length:
+        while offset < self.record.length:
             pieces.append(await self.read(offset))
             offset += len(pieces[-1])
         return pieces
@@ -173,9 +173,9 @@ class Downloads:
         self.access_check = parts.access_check
         self._db = parts.db
         self._silence_s = parts.silence_s
-        self._batches = SmallDownloads(parts)
-        self._ahead = ReadAhead(parts.db, self._batches)
-        self._count: Callable[[int], object] = parts.meters.transferred_bytes.labels("out").inc
+        self._small_downloads = SmallDownloads(parts)
+        self._read_ahead = ReadAhead(parts.db, self._small_downloads)
+        self._count_sent_bytes: Callable[[int], object] = parts.meters.transferred_bytes.labels("out").inc
 
     async def open(
         self, person: Principal, file_id: str, version: int = 0, offset: int = 0, length: int | None = None
@@ -212,16 +212,18 @@ class Downloads:
             return
         file = opened.file
         offset = opened.offset
-        first = opened.first_position
+        first_position = opened.first_position
         piece_bytes = PIECE_BYTES
         page = functools.partial(chunk_lists.list_chunks, file.version_id, seal=file.seal)
-        chunks = FileChunks(file.name, first + chunk_count(opened.end), page, opened.cache_priority)
+        chunks = FileChunks(file.name, first_position + chunk_count(opened.end), page, opened.cache_priority)
         recheck = AccessRecheck(self._db, functools.partial(access.check_download, opened.reader, file))
-        async with contextlib.aclosing(self._iter_readings(chunks, first + offset // CHUNK_BYTES)) as readings:
-            async for reading in readings:
-                start = (reading.piece.position - first) * CHUNK_BYTES
-                while offset < min(opened.end, start + reading.piece.length):
-                    data = await reading.read(offset - start, min(piece_bytes, opened.end - offset))
+        async with contextlib.aclosing(
+            self._iter_chunk_readers(chunks, first_position + offset // CHUNK_BYTES)
+        ) as readers:
+            async for reader in readers:
+                chunk_offset = (reader.record.position - first_position) * CHUNK_BYTES
+                while offset < min(opened.end, chunk_offset + reader.record.length):
+                    data = await reader.read(offset - chunk_offset, min(piece_bytes, opened.end - offset))
                     await recheck.admit(len(data))
                     self.access_check.count(opened.payer, len(data), has_more=offset + len(data) < opened.end)
                     started_at = clock.monotonic()
@@ -238,105 +240,107 @@ class Downloads:
         Raises: the same errors as `send`.
         """
         file = opened.file
-        piece = opened.first
-        if piece is None or file.size_bytes > SLOW_PIECE_BYTES:
+        record = opened.first
+        if record is None or file.size_bytes > SLOW_PIECE_BYTES:
             return None
-        content = await self._ahead.content(file, piece)
+        content = await self._read_ahead.content(file, record)
         if content is None:
-            content = await self.read_chunk(file.name, piece, opened.cache_priority(piece))
+            content = await self.read_chunk(file.name, record, opened.cache_priority(record))
         if not is_smoke_test_address(opened.reader.email):
-            self._count(opened.length)
+            self._count_sent_bytes(opened.length)
         self.access_check.count(opened.payer, opened.length)
         return content[opened.offset : opened.end]
 
     async def read_batch(self, person: Principal, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
         """Download a batch of small files. See `SmallDownloads.download`."""
-        return await self._batches.download(person, file_ids)
+        return await self._small_downloads.download(person, file_ids)
 
     async def read_chunk(
-        self, name: str, piece: VersionChunk, priority: CachePriority | None = None, *, is_proof: bool = False
+        self, name: str, record: VersionChunk, priority: CachePriority | None = None, *, is_proof: bool = False
     ) -> bytes:
         """Return one chunk of the file `name`, using `ChunkFetches.hold`. Raises: DataLost, CopiesUnreachable."""
-        with contextlib.closing(_ChunkReader(self.fetches, name, piece, priority, is_proof)) as reading:
-            return b"".join(await reading.read_all())
+        with contextlib.closing(_ChunkReader(self.fetches, name, record, priority, is_proof)) as reader:
+            return b"".join(await reader.read_all())
 
     async def read(self, chunks: FileChunks, position: int) -> AsyncGenerator[tuple[VersionChunk, Bytes]]:
         """Yield the chunks in order, starting at `position`. The caller must close the generator.
 
         Raises: DataLost, CopiesUnreachable, Missing, and any error from `chunks.page`.
         """
-        async with contextlib.aclosing(self._iter_readings(chunks, position)) as readings:
-            async for reading in readings:
-                yield reading.piece, await reading.read_all()
+        async with contextlib.aclosing(self._iter_chunk_readers(chunks, position)) as readers:
+            async for reader in readers:
+                yield reader.record, await reader.read_all()
 
     async def send_piece(self, write: Write, piece: memoryview, delivered_bytes: Callable[[], int]) -> None:
         """Send a single piece in the same way as `send`. Raises: PeerSilent."""
         loop = asyncio.get_running_loop()
         timer: asyncio.TimerHandle
 
-        def check(before: int) -> None:
+        def check_progress(previously_delivered: int) -> None:
             nonlocal timer
-            if (delivered := delivered_bytes()) > before:
-                timer = loop.call_later(self._silence_s, check, delivered)
+            if (delivered := delivered_bytes()) > previously_delivered:
+                timer = loop.call_later(self._silence_s, check_progress, delivered)
             else:
-                silence.reschedule(loop.time())
+                idle_timeout.reschedule(loop.time())
 
         # Delay the first check until the buffers between the gateway and the client have filled up.
-        timer = loop.call_later(MAX_IN_MEMORY_S, check, -1)
+        timer = loop.call_later(MAX_IN_MEMORY_S, check_progress, -1)
         try:
-            async with asyncio.timeout(None) as silence:
+            async with asyncio.timeout(None) as idle_timeout:
                 await write(piece)
         except TimeoutError:
             raise PeerSilent(seconds=self._silence_s) from None
         finally:
             timer.cancel()
-        self._count(len(piece))
+        self._count_sent_bytes(len(piece))
 
-    async def _iter_readings(self, chunks: FileChunks, position: int) -> AsyncGenerator[_ChunkReader]:
+    async def _iter_chunk_readers(self, chunks: FileChunks, position: int) -> AsyncGenerator[_ChunkReader]:
         """Yield each chunk once its fetch has finished, and prefetch the next few."""
-        ahead = collections.deque[_ChunkReader]()
+        readers = collections.deque[_ChunkReader]()
         window = MIN_HELD_CHUNKS
-        pieces = self._iter_chunk_records(chunks, position)
+        records = self._iter_chunk_records(chunks, position)
         try:
-            upcoming = await anext(pieces, None)
-            while upcoming or ahead:
-                while upcoming and len(ahead) < window:
-                    priority = chunks.priority(upcoming) if chunks.priority else None
-                    reading = _ChunkReader(self.fetches, chunks.name, upcoming, priority, is_proof=not chunks.priority)
-                    if not await reading.hold(len(ahead)):
+            next_record = await anext(records, None)
+            while next_record or readers:
+                while next_record and len(readers) < window:
+                    priority = chunks.priority(next_record) if chunks.priority else None
+                    reader = _ChunkReader(
+                        self.fetches, chunks.name, next_record, priority, is_proof=not chunks.priority
+                    )
+                    if not await reader.hold(len(readers)):
                         break
-                    ahead.append(reading)
-                    if upcoming := await anext(pieces, None):
+                    readers.append(reader)
+                    if next_record := await anext(records, None):
                         # Let this fetch choose its node, so that the next fetch sees that node as busy.
                         await asyncio.sleep(0)
-                held = ahead[0].held
-                if held and not held.settled.is_set():
+                buffer = readers[0].buffer
+                if buffer and not buffer.settled.is_set():
                     window = min(window + 1, MAX_HELD_CHUNKS)
                     with contextlib.suppress(TimeoutError):
                         async with asyncio.timeout(MAX_IN_MEMORY_S):
-                            await held.settled.wait()
-                    if not held.settled.is_set():
+                            await buffer.settled.wait()
+                    if not buffer.settled.is_set():
                         continue
-                yield ahead[0]
+                yield readers[0]
                 # If the chunk is no longer in memory, the client is slower than the nodes and doesn't need extra
                 # read-ahead.
-                if not (held and held.is_in_memory):
+                if not (buffer and buffer.is_in_memory):
                     window = MIN_HELD_CHUNKS
-                ahead.popleft().close()
+                readers.popleft().close()
         finally:
-            for reading in ahead:
-                reading.close()
-            await pieces.aclose()
+            for reader in readers:
+                reader.close()
+            await records.aclose()
 
     async def _iter_chunk_records(self, chunks: FileChunks, position: int) -> AsyncGenerator[VersionChunk]:
         """Yield the chunks' database records from `position` onwards, reading them in pages. Raises: Missing."""
         while position < chunks.count:
-            page = await self._db.quick_read(chunks.page, position - 1, min(PIECES_PER_QUERY, chunks.count - position))
+            page = await self._db.quick_read(chunks.page, position - 1, min(CHUNKS_PER_QUERY, chunks.count - position))
             if not page:
                 raise Missing(what=chunks.name)
-            for piece in page:
+            for record in page:
                 # A gap means that the file was purged during the download and its rows are being deleted.
-                if piece.position != position:
+                if record.position != position:
                     raise Missing(what=chunks.name)
-                yield piece
+                yield record
                 position += 1

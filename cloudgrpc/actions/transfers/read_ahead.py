@@ -29,7 +29,7 @@ MAX_CHUNKS_PER_FOLDER = BATCH_FILES + 16
 TTL_S = 2.0
 
 # Kept short, because an unresponsive node must not delay files that are stored on other nodes.
-PATIENCE_S = 0.3
+PREFETCH_TIMEOUT_S = 0.3
 
 # Each small file that a client reads allows this many more chunks to be prefetched from its folder. This limits waste
 # when the client reads the files in a different order from the prefetch.
@@ -43,29 +43,29 @@ class _ReadAheadFolder:
     credit: int = 0
     # Keyed by chunk ID, oldest first.
     chunks: dict[str, bytes] = field(default_factory=dict)
-    fetching: asyncio.Lock = field(default_factory=asyncio.Lock)
+    prefetch_lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
 
 class ReadAhead:
     def __init__(self, database: Database, batches: SmallDownloads) -> None:
         self._db = database
-        self._batches = batches
+        self._small_downloads = batches
         self._folders: dict[str, _ReadAheadFolder] = {}
 
-    async def content(self, file: File, piece: VersionChunk) -> bytes | None:
-        """Return a file's verified content, or None if the caller must fetch it. `piece` is its first chunk."""
+    async def content(self, file: File, record: VersionChunk) -> bytes | None:
+        """Return a file's verified content, or None if the caller must fetch it. `record` is its first chunk."""
         if file.size_bytes > MAX_FILE_BYTES or not file.parent_id:
             return None
-        folder = self._get_folder(file.parent_id)
+        folder = self._get_or_track_folder(file.parent_id)
         folder.credit = min(folder.credit + CREDIT_PER_READ, BATCH_FILES)
-        if piece.chunk_id not in folder.chunks:
+        if record.chunk_id not in folder.chunks:
             with suppress(TimeoutError):
-                async with asyncio.timeout(PATIENCE_S), folder.fetching:
-                    if piece.chunk_id not in folder.chunks and folder.credit >= MIN_CREDIT:
+                async with asyncio.timeout(PREFETCH_TIMEOUT_S), folder.prefetch_lock:
+                    if record.chunk_id not in folder.chunks and folder.credit >= MIN_CREDIT:
                         await self._prefetch_from(file, folder)
-        return decrypt_content(piece, folder.chunks.pop(piece.chunk_id, None))
+        return decrypt_content(record, folder.chunks.pop(record.chunk_id, None))
 
-    def _get_folder(self, folder_id: str) -> _ReadAheadFolder:
+    def _get_or_track_folder(self, folder_id: str) -> _ReadAheadFolder:
         if folder_id not in self._folders:
             if len(self._folders) == MAX_FOLDERS:
                 del self._folders[next(iter(self._folders))]
@@ -76,7 +76,9 @@ class ReadAhead:
     async def _prefetch_from(self, file: File, folder: _ReadAheadFolder) -> None:
         count = folder.credit
         folder.credit = 0
-        pieces = await self._db.quick_read(small_downloads.first_chunks_from, file, count)
-        wanted = [piece for piece in pieces if piece.length <= MAX_FILE_BYTES and piece.chunk_id not in folder.chunks]
-        fetched = await self._batches.fetch(wanted)
+        records = await self._db.quick_read(small_downloads.first_chunks_from, file, count)
+        wanted = [
+            record for record in records if record.length <= MAX_FILE_BYTES and record.chunk_id not in folder.chunks
+        ]
+        fetched = await self._small_downloads.fetch(wanted)
         folder.chunks = dict([*folder.chunks.items(), *fetched.items()][-MAX_CHUNKS_PER_FOLDER:])

@@ -32,13 +32,13 @@ class ReplicaRead:
         self._lane = lane
         self._length = length
         self._began_at = clock.monotonic()
-        self._longest_s = lane.expected_s()
+        self._longest_estimate_s = lane.expected_s()
 
     def lags_behind(self, other: TransferLane) -> bool:
         """Return whether it's worth asking another node as well. It isn't if both are equally slow."""
         expected_s = self._lane.expected_s()
-        self._longest_s = max(self._longest_s, expected_s)
-        if clock.monotonic() - self._began_at > 2 * self._longest_s + LAG_S:
+        self._longest_estimate_s = max(self._longest_estimate_s, expected_s)
+        if clock.monotonic() - self._began_at > 2 * self._longest_estimate_s + LAG_S:
             self._lane.record_lag()
             return True
         return expected_s > 2 * max(other.expected_s(self._length), LAG_S)

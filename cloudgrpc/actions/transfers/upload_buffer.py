@@ -48,42 +48,44 @@ class UploadBuffer:
         Raises: TooManySlow, and any error from `arriving`.
         """
         try:
-            with ExitStack() as held:
-                await self._collect(arriving, held)
-                share = await self.budget.reserve_upload(self.length, self.account, is_lagging=self.is_lagging())
+            with ExitStack() as resources:
+                await self._collect(arriving, resources)
+                reservation = await self.budget.reserve_upload(self.length, self.account, is_lagging=self.is_lagging())
                 try:
                     if self._spool:
                         self._parts = await self._spool.read_all()
                 except BaseException:
-                    share.release()
+                    reservation.release()
                     raise
         except (BodyTooLarge, OSError) as error:
             # Either the disk is full, or we timed out waiting for a spool slot.
             raise TooManySlow from error
-        return self._parts, share
+        return self._parts, reservation
 
-    async def _collect(self, arriving: AsyncIterator[memoryview], held: ExitStack) -> None:
+    async def _collect(self, arriving: AsyncIterator[memoryview], resources: ExitStack) -> None:
         """Receive the chunk into memory, moving all of it to a spool file if the memory budget runs out.
 
-        `held` keeps the memory and the spool file until the caller has taken over the chunk.
+        `resources` keeps the memory and the spool file until the caller has taken over the chunk.
         """
-        memory = held.enter_context(Share(self.budget.arriving, self.account))
+        memory = resources.enter_context(Share(self.budget.arriving, self.account))
         async for part in arriving:
             self._parts.append(part)
             if not self._spool and not memory.try_grow(len(part)) and self.length > MAX_UNSPOOLED_BYTES:
-                self._spool = await self._open_spool(held)
+                self._spool = await self._open_spool(resources)
             if self._spool:
                 await self._spool.write(*self._parts)
                 self._parts.clear()
                 memory.release()
 
-    async def _open_spool(self, held: ExitStack) -> SpoolFile:
+    async def _open_spool(self, resources: ExitStack) -> SpoolFile:
         """Wait for a spool slot and open a spool file.
 
         Raises: TimeoutError if the sender's other chunks keep using all its slots, unless slow nodes are the cause.
         """
         async with asyncio.timeout(None if self.is_lagging() else self.spool_wait_s):
             if self.device is not None:
-                held.enter_context(await self.budget.spooled_of_guests.take(1, self.account))
-            held.enter_context(await self.budget.spooled.take(1, self.account if self.device is None else self.device))
-        return held.enter_context(open_spool(self.folder, MIN_RESERVE_BYTES))
+                resources.enter_context(await self.budget.spooled_of_guests.take(1, self.account))
+            resources.enter_context(
+                await self.budget.spooled.take(1, self.account if self.device is None else self.device)
+            )
+        return resources.enter_context(open_spool(self.folder, MIN_RESERVE_BYTES))

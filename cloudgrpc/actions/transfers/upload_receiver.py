@@ -118,8 +118,8 @@ class ChunkRange:
 
     def is_needed_for_preview(self, position: int) -> bool:
         """Return whether generating previews will read this chunk."""
-        first, last = CHUNKS_READ.get(self.media_kind, (0, 0))
-        return position < first or (not self.may_grow and position >= chunk_count(self.size_bytes) - last)
+        head_count, tail_count = CHUNKS_READ.get(self.media_kind, (0, 0))
+        return position < head_count or (not self.may_grow and position >= chunk_count(self.size_bytes) - tail_count)
 
     def range_length(self, positions: range) -> int:
         start = max(positions.start * CHUNK_BYTES, self.start_bytes)
@@ -149,12 +149,12 @@ class ByteReader:
         count: Callable[[int], object],
     ) -> None:
         self._read = read
-        self._count = count
-        self._announced = announced
+        self._count_bytes = count
+        self._announced_bytes = announced
         self._silence_s = get_idle_timeout_s(VISITOR.get().client, silence_s)
         self._wrong_size = wrong_size
-        self._received = 0
-        self._left = EMPTY
+        self._received_bytes = 0
+        self._unread = EMPTY
         # True while the reader is waiting for the client.
         self.is_waiting = False
 
@@ -165,20 +165,20 @@ class ByteReader:
     async def parts(self, length: int) -> AsyncIterator[memoryview]:
         """Yield the same parts as `take`, as they arrive."""
         while length:
-            if not self._left:
-                self._left = await self._read_message()
-                if not self._left:
-                    raise self._wrong_size(announced=self._announced, received=self._received)
-            part = self._left[:length]
+            if not self._unread:
+                self._unread = await self._read_message()
+                if not self._unread:
+                    raise self._wrong_size(announced=self._announced_bytes, received=self._received_bytes)
+            part = self._unread[:length]
             # Even an empty view would keep its whole message in memory.
-            self._left = self._left[length:] if len(self._left) > length else EMPTY
+            self._unread = self._unread[length:] if len(self._unread) > length else EMPTY
             length -= len(part)
             yield part
 
     async def expect_end(self) -> None:
         """Check that the client sends no more than it announced. Raises: `wrong_size`."""
-        if self._left or await self._read_message():
-            raise self._wrong_size(announced=self._announced, received=f"more than {self._announced}")
+        if self._unread or await self._read_message():
+            raise self._wrong_size(announced=self._announced_bytes, received=f"more than {self._announced_bytes}")
 
     async def _read_message(self) -> memoryview:
         self.is_waiting = True
@@ -188,8 +188,8 @@ class ByteReader:
         except TimeoutError as error:
             raise PeerSilent(seconds=self._silence_s) from error
         self.is_waiting = False
-        self._received += len(data)
-        self._count(len(data))
+        self._received_bytes += len(data)
+        self._count_bytes(len(data))
         return data
 
 
@@ -225,25 +225,25 @@ class UploadReceiver:
             parts.meters.transferred_bytes.labels("in").inc,
         )
         self._seal = seal
-        self._compresses = chunk_range.is_compressible and parts.may_compress()
+        self._should_compress = chunk_range.is_compressible and parts.may_compress()
         self._content = content
-        self._note = note
-        self._first = planned
-        self._to_plan = chunk_range.positions[len(planned) :]
+        self._on_digest = note
+        self._initial_plan = planned
+        self._unplanned_positions = chunk_range.positions[len(planned) :]
         self._planned: asyncio.Queue[PlannedChunk] = asyncio.Queue()
         for chunk in planned:
             self._planned.put_nowait(chunk)
         # The chunks whose acknowledgements haven't been recorded yet.
-        self.unwritten: list[StoredChunk] = []
+        self.pending_acks: list[StoredChunk] = []
         # The earliest time for the next write of acknowledgements, on the event loop's clock. If the range has only one
         # chunk, the caller writes its acknowledgement.
-        self._write_after = 0.0 if len(chunk_range.positions) > 1 else math.inf
+        self._next_ack_write_at = 0.0 if len(chunk_range.positions) > 1 else math.inf
         # The number of chunks currently being sent to nodes.
-        self._at_nodes = 0
-        self._is_write_waiting = False
+        self._chunks_in_flight = 0
+        self._is_ack_writer_waiting = False
         # Once all chunks have arrived, the caller writes the remaining acknowledgements.
-        self._has_all = False
-        self._write_now = asyncio.Event()
+        self._has_all_chunks = False
+        self._write_acks_now = asyncio.Event()
         # The smallest quorum used for any chunk.
         self.quorum = parts.nodes.settings.write_quorum
 
@@ -252,11 +252,11 @@ class UploadReceiver:
 
         Raises: the range's `wrong_size` error, PeerSilent, TooManySlow, UploadEnded, and any error from `ChunkWriter`.
         """
-        renewing = asyncio.create_task(self._keep_lease())
+        lease_task = asyncio.create_task(self._keep_renewing_lease())
         try:
-            async with asyncio.TaskGroup() as sending:
+            async with asyncio.TaskGroup() as send_tasks:
                 try:
-                    await self._receive_all(sending)
+                    await self._receive_all(send_tasks)
                 except BaseException:
                     if self._range.is_kept:
                         # Give newly created tasks a chance to start. Once started, they store their chunk even if
@@ -266,13 +266,13 @@ class UploadReceiver:
         except BaseExceptionGroup as group:
             raise _first_error(group) from group
         finally:
-            renewing.cancel()
+            lease_task.cancel()
 
-    async def _keep_lease(self) -> None:
+    async def _keep_renewing_lease(self) -> None:
         """Keep renewing the lease while the upload waits for nodes or memory, which can outlast a lease."""
         while True:
             await asyncio.sleep(self._range.lease_us / 3_000_000)
-            if self._at_nodes or not self._reader.is_waiting:
+            if self._chunks_in_flight or not self._reader.is_waiting:
                 # A failure can be ignored here, because recording the next acknowledgement will hit the same error.
                 with suppress(CloudError):
                     await self._db.run(uploads.record_progress, self._range.upload_id, [], [], self._range.lease_us)
@@ -280,7 +280,9 @@ class UploadReceiver:
     async def run_and_record(self) -> None:
         """Run like `run`, but also record the first IDs and the last acknowledgements, even after an error."""
         try:
-            await self._db.run(uploads.record_progress, self._range.upload_id, [], self._first, self._range.lease_us)
+            await self._db.run(
+                uploads.record_progress, self._range.upload_id, [], self._initial_plan, self._range.lease_us
+            )
             await self.run()
         except BaseException:
             with suppress(CloudError):
@@ -292,26 +294,26 @@ class UploadReceiver:
             raise
         await self._write_acks([])
 
-    async def _receive_all(self, sending: asyncio.TaskGroup) -> None:
+    async def _receive_all(self, send_tasks: asyncio.TaskGroup) -> None:
         for position in self._range.positions:
             if self._planned.empty():
-                self._write_now.set()
+                self._write_acks_now.set()
             planned = await self._planned.get()
             length = self._range.range_length(range(position, position + 1))
-            parts, share = await self._new_incoming_chunk(length).receive(self._read_and_admit(planned, length))
+            parts, reservation = await self._create_buffer(length).receive(self._read_and_admit(planned, length))
             try:
                 chunk = await self._prepare(planned, length, parts)
             except BaseException:
-                share.release()
+                reservation.release()
                 raise
-            sending.create_task(self._send(chunk, length, share)).add_done_callback(share.release)
+            send_tasks.create_task(self._send(chunk, length, reservation)).add_done_callback(reservation.release)
             # Without this, the bytes would stay in memory outside the budget until the next chunk arrives.
             del parts, chunk
         await self._reader.expect_end()
-        self._has_all = True
-        self._write_now.set()
+        self._has_all_chunks = True
+        self._write_acks_now.set()
 
-    def _new_incoming_chunk(self, length: int) -> UploadBuffer:
+    def _create_buffer(self, length: int) -> UploadBuffer:
         """Prepare to receive one chunk. Visitors to an account's links share a budget separate from the owner's."""
         parts = self._parts
         account_id = self._range.account_id
@@ -345,7 +347,7 @@ class UploadReceiver:
         else:
             chunk = await asyncio.to_thread(self._digest_and_encrypt, planned, parts)
         if self._content is not None:
-            self._note(self._content)
+            self._on_digest(self._content)
         if self._seal and self._range.is_needed_for_preview(planned.position - self._range.shift):
             self._cache.put(chunk, CachePriority.CONTENT)
         return chunk
@@ -354,27 +356,27 @@ class UploadReceiver:
         if self._content is not None:
             self._content.add(planned.chunk_id, parts)
         position = planned.position - self._range.shift
-        return build_chunk(self._seal, planned.chunk_id, position, parts, compress=self._compresses)
+        return build_chunk(self._seal, planned.chunk_id, position, parts, compress=self._should_compress)
 
-    async def _send(self, chunk: ChunkData, length: int, share: Share) -> None:
+    async def _send(self, chunk: ChunkData, length: int, reservation: Share) -> None:
         """Store a chunk on nodes and release its memory. When due, write acknowledgements and plan more IDs."""
         storing = self._store(chunk, length)
-        with share, self._parts.budget.demote_if_slow(share):
+        with reservation, self._parts.budget.demote_if_slow(reservation):
             await (_run_to_completion(storing) if self._range.is_kept else storing)
             # The bytes must be freed before another chunk gets their share of the budget.
             del chunk, storing
-        if not self._is_write_waiting and await self._wait_until_write_due():
-            self._write_after = asyncio.get_running_loop().time() + RECEIPTS_EVERY_S
-            self._write_now.clear()
-            upcoming = self._range.plan(self._to_plan[: len(self.unwritten)])
-            self._to_plan = self._to_plan[len(upcoming) :]
-            await self._write_acks(upcoming)
+        if not self._is_ack_writer_waiting and await self._wait_until_write_due():
+            self._next_ack_write_at = asyncio.get_running_loop().time() + RECEIPTS_EVERY_S
+            self._write_acks_now.clear()
+            newly_planned = self._range.plan(self._unplanned_positions[: len(self.pending_acks)])
+            self._unplanned_positions = self._unplanned_positions[len(newly_planned) :]
+            await self._write_acks(newly_planned)
 
-    async def _write_acks(self, upcoming: list[PlannedChunk]) -> None:
-        stored = self.unwritten
-        self.unwritten = []
-        await self._db.run(uploads.record_progress, self._range.upload_id, stored, upcoming, self._range.lease_us)
-        for chunk in upcoming:
+    async def _write_acks(self, newly_planned: list[PlannedChunk]) -> None:
+        stored = self.pending_acks
+        self.pending_acks = []
+        await self._db.run(uploads.record_progress, self._range.upload_id, stored, newly_planned, self._range.lease_us)
+        for chunk in newly_planned:
             self._planned.put_nowait(chunk)
 
     async def _wait_until_write_due(self) -> bool:
@@ -382,28 +384,28 @@ class UploadReceiver:
 
         A single waiting task writes the acknowledgements for all chunks stored in the meantime.
         """
-        if asyncio.get_running_loop().time() >= self._write_after:
+        if asyncio.get_running_loop().time() >= self._next_ack_write_at:
             return True
-        self._is_write_waiting = True
+        self._is_ack_writer_waiting = True
         with suppress(TimeoutError):
-            async with asyncio.timeout_at(self._write_after):
-                await self._write_now.wait()
-        self._is_write_waiting = False
-        return not self._has_all
+            async with asyncio.timeout_at(self._next_ack_write_at):
+                await self._write_acks_now.wait()
+        self._is_ack_writer_waiting = False
+        return not self._has_all_chunks
 
     async def _store(self, chunk: ChunkData, length: int) -> None:
         """Store a chunk on nodes and queue its acknowledgement.
 
         `length` is the chunk's size before compression and encryption.
         """
-        self._at_nodes += 1
+        self._chunks_in_flight += 1
         try:
             copies = await self._storing.store(chunk)
         finally:
-            self._at_nodes -= 1
+            self._chunks_in_flight -= 1
         self.quorum = min(self.quorum, copies.quorum)
         saved = saved_bytes(self._seal, chunk, length)
-        self.unwritten.append(StoredChunk(chunk.chunk_id, length, chunk.checksum, copies.node_ids, saved))
+        self.pending_acks.append(StoredChunk(chunk.chunk_id, length, chunk.checksum, copies.node_ids, saved))
 
 
 def plan_chunk(position: int) -> PlannedChunk:

@@ -1,7 +1,7 @@
 """Upload a file as a single stream.
 
 begin    reserve quota and open the upload with its own data key         (transaction)
-chunks   store them on nodes (see `intake`)
+chunks   store them on nodes (see `upload_receiver`)
 commit   once every chunk has reached its write quorum, record the last  (transaction), and only then respond
          acknowledgements and make the upload the latest version
 abort    on any failure, release the quota; the chunks become orphans    (transaction)
@@ -39,7 +39,7 @@ class Uploads:
     def __init__(self, parts: TransferContext, settings: Drive) -> None:
         self._parts = parts
         self._lease_us = int(settings.upload_lease_s * 1_000_000)
-        self._keep = settings.keep_versions
+        self._keep_versions = settings.keep_versions
         self.limits = limits_from_settings(settings)
         # Locks keyed by account and request_id, so that attempts at the same upload begin in arrival order. Each
         # attempt replaces the one that began before it. Without the lock, the first attempt could begin after its retry
@@ -78,18 +78,18 @@ class Uploads:
         planned = chunk_range.plan()
         content = ContentDigest(for_upload(request.size_bytes, request.stated_checksums))
         try:
-            async with self._begin_lock(request):
+            async with self._get_begin_lock(request):
                 begun = await run(upload_start.begin, upload_id, request, planned, self._lease_us, self.limits)
             # An earlier attempt with this request ID already succeeded.
             if isinstance(begun, UploadResult):
                 return begun
-            intake = UploadReceiver(self._parts, chunk_range, planned, read, seal=begun.seal, content=content)
-            await intake.run()
+            receiver = UploadReceiver(self._parts, chunk_range, planned, read, seal=begun.seal, content=content)
+            await receiver.run()
             content.verify_checksums(request.name)
-            sent = upload_commit.StoredUpload(
-                upload_id, intake.unwritten, content.digest, intake.quorum, checksums=content.checksums
+            stored_upload = upload_commit.StoredUpload(
+                upload_id, receiver.pending_acks, content.digest, receiver.quorum, checksums=content.checksums
             )
-            return await run(commit, sent, self._keep)
+            return await run(commit, stored_upload, self._keep_versions)
         except BaseException as error:
             await run(uploads.abort_all, [upload_id], sorted(chunk_range.unsent))
             await rejected_overwrites.record(self._parts.db, [(request, error)])
@@ -101,7 +101,7 @@ class Uploads:
         """Check that the nodes can take a file's first chunk. Raises: NodesTooFew, PoolFull."""
         await self._parts.storing.check_space(min(size_bytes, CHUNK_BYTES))
 
-    def _begin_lock(self, request: UploadRequest) -> asyncio.Lock:
+    def _get_begin_lock(self, request: UploadRequest) -> asyncio.Lock:
         if not request.request_id:
             return asyncio.Lock()
         return self._begin_locks.setdefault((request.person.account_id, request.request_id), asyncio.Lock())

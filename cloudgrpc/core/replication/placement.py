@@ -74,8 +74,8 @@ def accepted_quorum(quorum: int, node_count: int) -> int:
     as many copies as the healthy online nodes allow, and repair creates the rest. Once enough nodes have been added,
     the full quorum applies again, even though the setting is still in the settings file.
     """
-    absent_count = 2
-    return max(1, min(quorum, node_count - absent_count))
+    tolerated_offline_count = 2
+    return max(1, min(quorum, node_count - tolerated_offline_count))
 
 
 def order(
@@ -99,12 +99,12 @@ def order(
     claiming a huge capacity gives no early advantage.
     """
     suitable = [(node, draw) for node, draw in zip(candidates, draws, strict=True) if node.free_bytes >= max(length, 1)]
-    runner_up_bytes = min(sorted(node.free_bytes for node, _ in suitable)[-2:], default=0)
+    second_largest_free_bytes = min(sorted(node.free_bytes for node, _ in suitable)[-2:], default=0)
 
     def rank(pair: tuple[PlacementCandidate, float]) -> tuple[bool, bool, float]:
         node, draw = pair
-        first = NEW_NODE_SHARE * min(node.free_bytes, runner_up_bytes)
-        weight = first ** (1 - node.earned) * node.free_bytes**node.earned
+        new_node_weight = NEW_NODE_SHARE * min(node.free_bytes, second_largest_free_bytes)
+        weight = new_node_weight ** (1 - node.earned) * node.free_bytes**node.earned
         return node.is_suspect, node.is_crowded, -math.log(draw) / weight
 
     copies_by_zone = Counter(taken)
