@@ -59,6 +59,7 @@ class MemoryBudget:
         total_bytes = min(max(memory_bytes // MEMORY_PER_BYTE, MIN_BYTES), MAX_BYTES)
 
         def create_pool(sixteenths: int, chunks_per_account: int) -> FairSemaphore:
+            """Create a pool with this fraction of the budget, capped so that one account can't fill it."""
             capacity = total_bytes * sixteenths // 16
             return FairSemaphore(capacity, min(chunks_per_account * CHUNK_BYTES, capacity * 5 // 6))
 

@@ -77,7 +77,10 @@ class ChunkWriter:
         return set(owners)
 
     async def admit_tickets(self, upload_id: str, length: int) -> bool:
-        """Return, without waiting, whether an upload can get tickets for `length` more bytes."""
+        """Return, without waiting, whether an upload can get tickets to send `length` more bytes directly to nodes.
+
+        It can't while its owner has too many unused chunks waiting to be deleted.
+        """
         owner = await self._db.quick_read(unused_chunks.get_upload_owner, upload_id)
         if not await self._trim_if_due(owner):
             return False
@@ -121,6 +124,7 @@ class ChunkWriter:
         return placement if len(placement.stores) >= placement.wanted else None
 
     def _is_check_due(self, owner: UploadOwner) -> bool:
+        """Return whether the owner has uploaded enough for their limit on unused chunks to need checking again."""
         return self._bytes_since_check[owner.account_id] >= check_interval_bytes(owner.quota_bytes)
 
     async def _trim_if_due(self, owner: UploadOwner) -> bool:

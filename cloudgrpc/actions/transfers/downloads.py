@@ -86,6 +86,7 @@ class OpenDownload:
 
     @property
     def can_download_directly(self) -> bool:
+        """Whether the client may fetch from nodes: the range is encrypted, large and not charged to an allowance."""
         return self.file.seal is not None and self.length > DIRECT_THRESHOLD_BYTES and self.payer is None
 
     def cache_priority(self, record: VersionChunk) -> CachePriority | None:
@@ -136,6 +137,10 @@ class _ChunkReader:
     buffer: DownloadBuffer | None = None
 
     async def hold(self, earlier: int = 0) -> bool:
+        """Start or join the chunk's fetch. Return False if it's a read-ahead that has to wait.
+
+        `earlier` is the number of chunks that the download already holds.
+        """
         self.buffer = await self.fetches.hold(self.record, self.priority, is_proof=self.is_proof, earlier=earlier)
         return self.buffer is not None
 
@@ -147,6 +152,7 @@ class _ChunkReader:
     async def read(self, offset: int, max_bytes: int = PIECE_BYTES) -> memoryview:
         """Return some of the chunk's bytes, starting at `offset`. Raises: DataLost, CopiesUnreachable."""
         try:
+            # None means that the chunk hasn't been fetched yet, or was dropped and must be fetched again.
             while (data := await self.buffer.read(offset, max_bytes) if self.buffer else None) is None:
                 self.close()
                 await self.hold()
@@ -229,6 +235,8 @@ class Downloads:
                     started_at = clock.monotonic()
                     await self.send_piece(write, data, delivered_bytes)
                     if clock.monotonic() - started_at > SLOW_WRITE_S:
+                        # Send a slow client smaller pieces. If its progress only shows after each whole piece, use
+                        # the smallest, so that it doesn't time out.
                         piece_bytes = SMALL_BYTES if delivered_bytes() else SLOW_PIECE_BYTES
                     offset += len(data)
 
@@ -246,6 +254,7 @@ class Downloads:
         content = await self._read_ahead.content(file, record)
         if content is None:
             content = await self.read_chunk(file.name, record, opened.cache_priority(record))
+        # Leave the server's own file test out of the traffic metrics.
         if not is_smoke_test_address(opened.reader.email):
             self._count_sent_bytes(opened.length)
         self.access_check.count(opened.payer, opened.length)
@@ -258,7 +267,12 @@ class Downloads:
     async def read_chunk(
         self, name: str, record: VersionChunk, priority: CachePriority | None = None, *, is_proof: bool = False
     ) -> bytes:
-        """Return one chunk of the file `name`, using `ChunkFetches.hold`. Raises: DataLost, CopiesUnreachable."""
+        """Return the content of one chunk of the file `name`.
+
+        `is_proof` skips the cache and shared fetches, to prove that a node stores the chunk.
+
+        Raises: DataLost, CopiesUnreachable.
+        """
         with contextlib.closing(_ChunkReader(self.fetches, name, record, priority, is_proof)) as reader:
             return b"".join(await reader.read_all())
 
@@ -272,7 +286,7 @@ class Downloads:
                 yield reader.record, await reader.read_all()
 
     async def send_piece(self, write: Write, piece: memoryview, delivered_bytes: Callable[[], int]) -> None:
-        """Send a single piece in the same way as `send`. Raises: PeerSilent."""
+        """Write a piece to the client, waiting for as long as `delivered_bytes()` keeps growing. Raises: PeerSilent."""
         loop = asyncio.get_running_loop()
         timer: asyncio.TimerHandle
 
@@ -281,9 +295,11 @@ class Downloads:
             if (delivered := delivered_bytes()) > previously_delivered:
                 timer = loop.call_later(self._silence_s, check_progress, delivered)
             else:
+                # The client has stalled, so time out now.
                 idle_timeout.reschedule(loop.time())
 
-        # Delay the first check until the buffers between the gateway and the client have filled up.
+        # Delay the first check until the buffers between the gateway and the client have filled up. With -1, that
+        # check always passes and only takes a baseline.
         timer = loop.call_later(MAX_IN_MEMORY_S, check_progress, -1)
         try:
             async with asyncio.timeout(None) as idle_timeout:
@@ -295,7 +311,7 @@ class Downloads:
         self._count_sent_bytes(len(piece))
 
     async def _iter_chunk_readers(self, chunks: FileChunks, position: int) -> AsyncGenerator[_ChunkReader]:
-        """Yield each chunk once its fetch has finished, and prefetch the next few."""
+        """Yield a reader for each chunk once its fetch has finished, and prefetch the next few."""
         readers = collections.deque[_ChunkReader]()
         window = MIN_HELD_CHUNKS
         records = self._iter_chunk_records(chunks, position)
@@ -315,6 +331,7 @@ class Downloads:
                         await asyncio.sleep(0)
                 buffer = readers[0].buffer
                 if buffer and not buffer.settled.is_set():
+                    # The client is waiting for the nodes, so read further ahead.
                     window = min(window + 1, MAX_HELD_CHUNKS)
                     with contextlib.suppress(TimeoutError):
                         async with asyncio.timeout(MAX_IN_MEMORY_S):

@@ -172,6 +172,7 @@ class ChunkFetches:
             return task
 
         def report_failure(node_id: str, chunk_id: str, error: CloudError) -> None:
+            # A node isn't at fault if its copy matches what was uploaded but can't be decrypted.
             if node_id not in intact_node_ids:
                 self._nodes.report(node_id, chunk_id, error)
 
@@ -209,7 +210,7 @@ async def _fetch_and_decrypt(
         return [plaintext[start : start + PIECE_BYTES] for start in range(0, len(plaintext), PIECE_BYTES)]
 
     # The encryption's authentication tag detects damage more reliably than a checksum. Computing the checksum as well
-    # cost 2% of a download's CPU time.
+    # cost 2% of a download's CPU time, so `require_checksum` only compares the one that the node reports.
     chunk = require_checksum(await _fetch_unverified(record, store), record.checksum)
     try:
         pieces = await decrypt_chunk_async(record.seal, record.position, chunk, record.length, PIECE_BYTES)
@@ -222,6 +223,7 @@ async def _fetch_and_decrypt(
 
 
 async def _fetch_unverified(record: VersionChunk, store: NodeClient) -> ChunkData:
+    """Fetch a node's copy of a chunk, leaving the caller to check it for damage."""
     is_small = record.length < MIN_MEASURED_BYTES
     if not (is_small and store.line.inward.is_slow):
         return await store.fetch(record.chunk_id)

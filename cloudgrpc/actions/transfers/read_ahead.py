@@ -53,7 +53,10 @@ class ReadAhead:
         self._folders: dict[str, _ReadAheadFolder] = {}
 
     async def content(self, file: File, record: VersionChunk) -> bytes | None:
-        """Return a file's verified content, or None if the caller must fetch it. `record` is its first chunk."""
+        """Return a small file's verified content from prefetched chunks, or None if the caller must fetch it.
+
+        `record` is its first chunk. Each read earns the folder credit: the number of chunks that it may prefetch.
+        """
         if file.size_bytes > MAX_FILE_BYTES or not file.parent_id:
             return None
         folder = self._get_or_track_folder(file.parent_id)
@@ -61,11 +64,13 @@ class ReadAhead:
         if record.chunk_id not in folder.chunks:
             with suppress(TimeoutError):
                 async with asyncio.timeout(PREFETCH_TIMEOUT_S), folder.prefetch_lock:
+                    # Another request may have fetched the chunk while we waited for the lock.
                     if record.chunk_id not in folder.chunks and folder.credit >= MIN_CREDIT:
                         await self._prefetch_from(file, folder)
         return decrypt_content(record, folder.chunks.pop(record.chunk_id, None))
 
     def _get_or_track_folder(self, folder_id: str) -> _ReadAheadFolder:
+        """Return a folder's prefetch state. To limit memory, states expire and the oldest is evicted when necessary."""
         if folder_id not in self._folders:
             if len(self._folders) == MAX_FOLDERS:
                 del self._folders[next(iter(self._folders))]
@@ -74,6 +79,7 @@ class ReadAhead:
         return self._folders[folder_id]
 
     async def _prefetch_from(self, file: File, folder: _ReadAheadFolder) -> None:
+        """Spend the folder's credit on fetching `file` and the small files after it, keeping the newest chunks."""
         count = folder.credit
         folder.credit = 0
         records = await self._db.quick_read(small_downloads.first_chunks_from, file, count)

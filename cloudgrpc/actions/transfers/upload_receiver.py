@@ -122,6 +122,7 @@ class ChunkRange:
         return position < head_count or (not self.may_grow and position >= chunk_count(self.size_bytes) - tail_count)
 
     def range_length(self, positions: range) -> int:
+        """Return how many bytes the client must send for the chunks at these positions."""
         start = max(positions.start * CHUNK_BYTES, self.start_bytes)
         return max(0, min(positions.stop * CHUNK_BYTES, self.size_bytes) - start)
 
@@ -163,7 +164,7 @@ class ByteReader:
         return [part async for part in self.parts(length)]
 
     async def parts(self, length: int) -> AsyncIterator[memoryview]:
-        """Yield the same parts as `take`, as they arrive."""
+        """Yield the next `length` bytes as they arrive, keeping the rest of a message for the next call."""
         while length:
             if not self._unread:
                 self._unread = await self._read_message()
@@ -259,8 +260,8 @@ class UploadReceiver:
                     await self._receive_all(send_tasks)
                 except BaseException:
                     if self._range.is_kept:
-                        # Give newly created tasks a chance to start. Once started, they store their chunk even if
-                        # cancelled.
+                        # The upload can be resumed, so give newly created tasks a chance to start. Once started, they
+                        # store their chunk even if cancelled.
                         await asyncio.sleep(0)
                     raise
         except BaseExceptionGroup as group:
@@ -271,6 +272,7 @@ class UploadReceiver:
     async def _keep_renewing_lease(self) -> None:
         """Keep renewing the lease while the upload waits for nodes or memory, which can outlast a lease."""
         while True:
+            # Sleep for a third of the lease.
             await asyncio.sleep(self._range.lease_us / 3_000_000)
             if self._chunks_in_flight or not self._reader.is_waiting:
                 # A failure can be ignored here, because recording the next acknowledgement will hit the same error.
@@ -278,7 +280,10 @@ class UploadReceiver:
                     await self._db.run(uploads.record_progress, self._range.upload_id, [], [], self._range.lease_us)
 
     async def run_and_record(self) -> None:
-        """Run like `run`, but also record the first IDs and the last acknowledgements, even after an error."""
+        """Receive and store the chunks, and save the upload's progress in the database even after an error.
+
+        Unlike `run`, this also records the first chunk IDs and the last acknowledgements.
+        """
         try:
             await self._db.run(
                 uploads.record_progress, self._range.upload_id, [], self._initial_plan, self._range.lease_us
@@ -295,8 +300,10 @@ class UploadReceiver:
         await self._write_acks([])
 
     async def _receive_all(self, send_tasks: asyncio.TaskGroup) -> None:
+        """Read each chunk from the client, and store it in the background while the next one arrives."""
         for position in self._range.positions:
             if self._planned.empty():
+                # New chunk IDs are recorded with the acknowledgements, so bring that write forward.
                 self._write_acks_now.set()
             planned = await self._planned.get()
             length = self._range.range_length(range(position, position + 1))
@@ -368,11 +375,13 @@ class UploadReceiver:
         if not self._is_ack_writer_waiting and await self._wait_until_write_due():
             self._next_ack_write_at = asyncio.get_running_loop().time() + RECEIPTS_EVERY_S
             self._write_acks_now.clear()
+            # Plan one new chunk for each stored one, to keep the same number of IDs ready.
             newly_planned = self._range.plan(self._unplanned_positions[: len(self.pending_acks)])
             self._unplanned_positions = self._unplanned_positions[len(newly_planned) :]
             await self._write_acks(newly_planned)
 
     async def _write_acks(self, newly_planned: list[PlannedChunk]) -> None:
+        """Record the stored chunks and the new chunk IDs in one transaction, then make those IDs available."""
         stored = self.pending_acks
         self.pending_acks = []
         await self._db.run(uploads.record_progress, self._range.upload_id, stored, newly_planned, self._range.lease_us)
@@ -391,6 +400,7 @@ class UploadReceiver:
             async with asyncio.timeout_at(self._next_ack_write_at):
                 await self._write_acks_now.wait()
         self._is_ack_writer_waiting = False
+        # Once all chunks have arrived, the caller of `run` writes the remaining acknowledgements.
         return not self._has_all_chunks
 
     async def _store(self, chunk: ChunkData, length: int) -> None:

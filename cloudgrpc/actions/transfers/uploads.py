@@ -94,6 +94,7 @@ class Uploads:
             await run(uploads.abort_all, [upload_id], sorted(chunk_range.unsent))
             await rejected_overwrites.record(self._parts.db, [(request, error)])
             if isinstance(error, UploadEnded):
+                # If it was aborted because a link, key or share was revoked, report that instead.
                 await self._parts.db.read(revoked_uploads.raise_if_access_lost, request)
             raise
 
@@ -102,6 +103,8 @@ class Uploads:
         await self._parts.storing.check_space(min(size_bytes, CHUNK_BYTES))
 
     def _get_begin_lock(self, request: UploadRequest) -> asyncio.Lock:
+        """Return the lock that stops an upload from beginning after its own retry and replacing it."""
         if not request.request_id:
+            # Retries can't be recognised without a request ID, so no one shares this lock.
             return asyncio.Lock()
         return self._begin_locks.setdefault((request.person.account_id, request.request_id), asyncio.Lock())

@@ -104,6 +104,7 @@ def order(
     def rank(pair: tuple[PlacementCandidate, float]) -> tuple[bool, bool, float]:
         node, draw = pair
         new_node_weight = NEW_NODE_SHARE * min(node.free_bytes, second_largest_free_bytes)
+        # Geometric interpolation: the new node's weight when `earned` is 0, and its free space when it's 1.
         weight = new_node_weight ** (1 - node.earned) * node.free_bytes**node.earned
         return node.is_suspect, node.is_crowded, -math.log(draw) / weight
 
