@@ -140,7 +140,8 @@ async def get_first_intact(
     pending: dict[asyncio.Future[Result], Store] = {}
     try:
         while pending or untried:
-            if untried and (not pending or lags(next(reversed(pending.values())), untried[0])):
+            latest_pending = next(reversed(pending.values()), None)
+            if untried and (latest_pending is None or lags(latest_pending, untried[0])):
                 store = untried.popleft()
                 pending[asyncio.ensure_future(get(store))] = store
             done, _ = await asyncio.wait(pending, timeout=LAG_CHECK_INTERVAL_S, return_when=asyncio.FIRST_COMPLETED)

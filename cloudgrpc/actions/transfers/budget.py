@@ -87,9 +87,8 @@ class MemoryBudget:
 
         Here and in the methods below, `is_lagging` means that a node is known to be slow.
         """
-        return await self._choose_pool(length, self.to_slow_nodes if is_lagging else self.to_nodes).take(
-            length, account
-        )
+        pool = self._choose_pool(length, self.to_slow_nodes if is_lagging else self.to_nodes)
+        return await pool.take(length, account)
 
     async def reserve_download(self, length: int, *, is_lagging: bool = False) -> Share:
         """Wait for memory to download `length` bytes from a node."""
@@ -98,7 +97,8 @@ class MemoryBudget:
     def try_reserve_prefetch(self, length: int, *, is_lagging: bool = False) -> Share | None:
         """Reserve memory for a prefetch, or return None if other transfers may need it more."""
         pool = self._choose_pool(length, self.from_slow_nodes if is_lagging else self.from_nodes)
-        return pool.try_take(length) if pool.taken + 2 * length <= pool.capacity else None
+        leaves_space_for_another = pool.taken + 2 * length <= pool.capacity
+        return pool.try_take(length) if leaves_space_for_another else None
 
     @contextmanager
     def demote_if_slow(self, share: Share) -> Iterator[None]:
@@ -108,9 +108,8 @@ class MemoryBudget:
             await asyncio.sleep(LAGGING_S)
             await share.move_to(self.to_slow_nodes if share.turns is self.to_nodes else self.from_slow_nodes)
 
-        demotion = (
-            asyncio.create_task(demote_after_delay()) if share.turns in {self.to_nodes, self.from_nodes} else None
-        )
+        is_in_fast_pool = share.turns in {self.to_nodes, self.from_nodes}
+        demotion = asyncio.create_task(demote_after_delay()) if is_in_fast_pool else None
         try:
             yield
         finally:

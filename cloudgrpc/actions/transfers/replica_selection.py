@@ -38,7 +38,8 @@ class ReplicaRead:
         """Return whether it's worth asking another node as well. It isn't if both are equally slow."""
         expected_s = self._lane.expected_s()
         self._longest_estimate_s = max(self._longest_estimate_s, expected_s)
-        if clock.monotonic() - self._began_at > 2 * self._longest_estimate_s + LAG_S:
+        is_overdue = clock.monotonic() - self._began_at > 2 * self._longest_estimate_s + LAG_S
+        if is_overdue:
             self._lane.record_lag()
             return True
         return expected_s > 2 * max(other.expected_s(self._length), LAG_S)

@@ -70,7 +70,8 @@ class UploadBuffer:
         memory = resources.enter_context(Share(self.budget.arriving, self.account))
         async for part in arriving:
             self._parts.append(part)
-            if not self._spool and not memory.try_grow(len(part)) and self.length > MAX_UNSPOOLED_BYTES:
+            is_over_budget = not self._spool and not memory.try_grow(len(part))
+            if is_over_budget and self.length > MAX_UNSPOOLED_BYTES:
                 self._spool = await self._open_spool(resources)
             if self._spool:
                 await self._spool.write(*self._parts)

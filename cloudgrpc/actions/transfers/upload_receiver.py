@@ -119,7 +119,8 @@ class ChunkRange:
     def is_needed_for_preview(self, position: int) -> bool:
         """Return whether generating previews will read this chunk."""
         head_count, tail_count = CHUNKS_READ.get(self.media_kind, (0, 0))
-        return position < head_count or (not self.may_grow and position >= chunk_count(self.size_bytes) - tail_count)
+        is_end_known = not self.may_grow
+        return position < head_count or (is_end_known and position >= chunk_count(self.size_bytes) - tail_count)
 
     def range_length(self, positions: range) -> int:
         """Return how many bytes the client must send for the chunks at these positions."""
@@ -274,7 +275,8 @@ class UploadReceiver:
         while True:
             # Sleep for a third of the lease.
             await asyncio.sleep(self._range.lease_us / 3_000_000)
-            if self._chunks_in_flight or not self._reader.is_waiting:
+            is_waiting_for_server = self._chunks_in_flight > 0 or not self._reader.is_waiting
+            if is_waiting_for_server:
                 # A failure can be ignored here, because recording the next acknowledgement will hit the same error.
                 with suppress(CloudError):
                     await self._db.run(uploads.record_progress, self._range.upload_id, [], [], self._range.lease_us)
@@ -372,6 +374,10 @@ class UploadReceiver:
             await (_run_to_completion(storing) if self._range.is_kept else storing)
             # The bytes must be freed before another chunk gets their share of the budget.
             del chunk, storing
+        await self._write_acks_when_due()
+
+    async def _write_acks_when_due(self) -> None:
+        """Record the stored chunks in one batch and plan more IDs, unless another task is already waiting to do so."""
         if not self._is_ack_writer_waiting and await self._wait_until_write_due():
             self._next_ack_write_at = asyncio.get_running_loop().time() + RECEIPTS_EVERY_S
             self._write_acks_now.clear()
