@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from pathlib import Path
     from typing import TypeVar
 
-    Answer = TypeVar("Answer")
+    T = TypeVar("T")
 
 log = logging.getLogger(__name__)
 
@@ -87,12 +87,12 @@ class DiskStore:
             self._read_only.record_failure(folder.trouble)
         self._tombstones = Tombstones(clock)
         self._listings = ChunkListingCache()
-        self._counting = threading.Lock()
+        self._usage_lock = threading.Lock()
         # One writer per subfolder at a time, so that checks made before a rename still hold after it.
-        self._writing = {prefix: threading.Lock() for prefix in PREFIXES}
+        self._subfolder_locks = {prefix: threading.Lock() for prefix in PREFIXES}
         self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix="disk")
         # A separate pool, because threads in the pool above wait for these tasks. Sharing one pool could deadlock.
-        self._flushing = ThreadPoolExecutor(FLUSH_THREADS, thread_name_prefix="flush")
+        self._flush_threads = ThreadPoolExecutor(FLUSH_THREADS, thread_name_prefix="flush")
 
     @classmethod
     def open(
@@ -117,7 +117,7 @@ class DiskStore:
         store = cls(folder, capacity_bytes=capacity_bytes, reserve_bytes=reserve_bytes, disk=disk, clock=clock)
         try:
             with store._translate_errors():
-                store._count_all()
+                store._count_stored_chunks()
         except DiskFailed:
             store.close()
             raise
@@ -136,9 +136,9 @@ class DiskStore:
         return self._folder.path
 
     async def put(self, chunk: ChunkData) -> tuple[str, ...]:
-        (outcome,) = await self.put_each([chunk])
-        if outcome is not None:
-            raise outcome
+        (error,) = await self.put_each([chunk])
+        if error is not None:
+            raise error
         return (self.name,)
 
     async def put_each(self, chunks: Sequence[ChunkData]) -> list[CloudError | None]:
@@ -157,9 +157,9 @@ class DiskStore:
         ID was recently deleted.
         """
         check_chunk(chunk)
-        (outcome,) = self._put_each([chunk], may_replace=False)
-        if outcome is not None:
-            raise outcome
+        (error,) = self._put_each([chunk], may_replace=False)
+        if error is not None:
+            raise error
 
     def open_unverified(self, chunk_id: str, length: int) -> int:
         """Open a chunk's file and return the descriptor, which the caller must close.
@@ -181,7 +181,7 @@ class DiskStore:
     async def get(self, chunk_id: str) -> ChunkData:
         return await self.get_as(chunk_id, lambda chunk: replace(chunk, data=bytes(chunk.data)))
 
-    async def get_as(self, chunk_id: str, make: Callable[[ChunkData], Answer]) -> Answer:
+    async def get_as(self, chunk_id: str, make: Callable[[ChunkData], T]) -> T:
         """Call `make` with the chunk and return the result.
 
         `make` runs on one of this store's threads, and the chunk's data is only valid until it returns. Raises: the
@@ -223,10 +223,10 @@ class DiskStore:
     def close(self) -> None:
         """Wait for pending work to finish, then unlock the folder for other processes."""
         self._threads.shutdown()
-        self._flushing.shutdown()
+        self._flush_threads.shutdown()
         self._folder.close()
 
-    async def _run_in_thread(self, work: Callable[[], Answer]) -> Answer:
+    async def _run_in_thread(self, work: Callable[[], T]) -> T:
         return await asyncio.get_running_loop().run_in_executor(self._threads, work)
 
     def _put_each(self, chunks: Sequence[ChunkData], *, may_replace: bool = True) -> list[CloudError | None]:
@@ -235,7 +235,7 @@ class DiskStore:
         `may_replace` is False for a chunk uploaded by a client, which must not replace another intact chunk or
         resurrect one that was recently deleted.
         """
-        outcomes: dict[int, CloudError | None] = {}
+        errors: dict[int, CloudError | None] = {}
         files: dict[int, NewFile] = {}
         with contextlib.ExitStack() as locks:
             # Taking the locks in a fixed order prevents deadlocks.
@@ -243,9 +243,9 @@ class DiskStore:
                 locks.enter_context(self._lock_subfolder(prefix))
             for index, chunk in enumerate(chunks):
                 try:
-                    file = self._prepare(chunk, may_replace=may_replace)
+                    file = self._prepare_write(chunk, may_replace=may_replace)
                 except CloudError as error:
-                    outcomes[index] = error
+                    errors[index] = error
                 else:
                     if file is not None:
                         files[index] = file
@@ -254,18 +254,18 @@ class DiskStore:
             ):
                 if failure is not None:
                     self._adjust_usage(-1, -len(chunks[index].data))
-                    outcomes[index] = self._handle_os_error(failure, writing=True)
-        return [outcomes.get(index) for index in range(len(chunks))]
+                    errors[index] = self._handle_os_error(failure, writing=True)
+        return [errors.get(index) for index in range(len(chunks))]
 
-    def _run_parallel(self, work: Callable[[Answer], None], items: Sequence[Answer]) -> None:
+    def _run_parallel(self, work: Callable[[T], None], items: Sequence[T]) -> None:
         """Run `work` for each item, on up to `FLUSH_THREADS` threads at a time."""
         if len(items) <= 1:
             run_sequentially(work, items)
         else:
             batches = [items[number::FLUSH_THREADS] for number in range(min(FLUSH_THREADS, len(items)))]
-            list(self._flushing.map(partial(run_sequentially, work), batches))
+            list(self._flush_threads.map(partial(run_sequentially, work), batches))
 
-    def _prepare(self, chunk: ChunkData, *, may_replace: bool) -> NewFile | None:
+    def _prepare_write(self, chunk: ChunkData, *, may_replace: bool) -> NewFile | None:
         """Reserve storage for a chunk and return the file to write, or None if the chunk is already stored.
 
         Raises: ChunkRefused, DiskFull, DiskFailed.
@@ -278,7 +278,7 @@ class DiskStore:
                 # An earlier attempt may have been interrupted after its rename but before this flush.
                 self._disk.fsync_folder(path.parent)
                 return None
-            self._reserve(len(chunk.data))
+            self._reserve_space(len(chunk.data))
         temp_path = self._folder.tmp / f"{chunk.chunk_id}.{secrets.token_hex(4)}"
         return NewFile(temp_path, path, [_pack_header(chunk), chunk.data])
 
@@ -305,31 +305,31 @@ class DiskStore:
         self._quarantine(path)
         return False
 
-    def _get(self, chunk_id: str, make: Callable[[ChunkData], Answer]) -> Answer:
-        """Call `make` with the verified chunk and return the result. Quarantine the file if it's damaged."""
+    def _get(self, chunk_id: str, convert: Callable[[ChunkData], T]) -> T:
+        """Call `convert` with the verified chunk and return the result. Quarantine the file if it's damaged."""
         path = self._folder.chunk_path(chunk_id)
         with self._translate_errors():
             try:
-                return make(self._read(path))
+                return convert(self._read(path))
             except ChunkCorrupt:
                 with self._lock_subfolder(path.parent.name):
                     # Read again under the lock: a writer may have replaced the damaged file in the meantime.
                     try:
-                        return make(self._read(path))
+                        return convert(self._read(path))
                     except ChunkCorrupt:
                         self._quarantine(path)
                         raise
 
-    def _get_each(self, chunk_ids: Sequence[str], free_bytes: int) -> Iterator[ChunkData | CloudError]:
-        """Yield each chunk or its error. `free_bytes` is the size limit for the response."""
+    def _get_each(self, chunk_ids: Sequence[str], remaining_bytes: int) -> Iterator[ChunkData | CloudError]:
+        """Yield each chunk or its error. `remaining_bytes` is the size limit for the response."""
         for chunk_id in chunk_ids:
             try:
                 chunk = self._get(chunk_id, lambda read: ChunkData(read.chunk_id, bytes(read.data), read.checksum))
             except CloudError as error:
                 yield error
                 continue
-            free_bytes -= len(chunk.data)
-            if free_bytes < 0:
+            remaining_bytes -= len(chunk.data)
+            if remaining_bytes < 0:
                 raise InvalidField(field="chunk_ids", reason="must not request more data than fits in one response")
             yield chunk
 
@@ -387,17 +387,17 @@ class DiskStore:
                 if len(ids) < limit and prefix >= after[:2]:
                     modified_ns = (self._folder.path / prefix).stat().st_mtime_ns
                     ids += self._listings.page(
-                        prefix, modified_ns, after, limit - len(ids), partial(self._list, prefix)
+                        prefix, modified_ns, after, limit - len(ids), partial(self._list_chunk_ids, prefix)
                     )
         return ids
 
-    def _list(self, prefix: str) -> list[str]:
+    def _list_chunk_ids(self, prefix: str) -> list[str]:
         return sorted(entry.name for entry in self._scan_subfolder(prefix))
 
     @contextlib.contextmanager
     def _lock_subfolder(self, prefix: str) -> Iterator[None]:
         """Hold a subfolder's write lock, and invalidate its cached listing afterwards."""
-        with self._writing[prefix]:
+        with self._subfolder_locks[prefix]:
             try:
                 yield
             finally:
@@ -425,7 +425,7 @@ class DiskStore:
             quarantined = sum(1 for _ in self._folder.quarantine.iterdir())
             return FreeSpace(self._disk.free_bytes(self._folder.path), quarantined)
 
-    def _count_all(self) -> None:
+    def _count_stored_chunks(self) -> None:
         for prefix in PREFIXES:
             for entry in self._scan_subfolder(prefix):
                 try:
@@ -434,7 +434,7 @@ class DiskStore:
                     # One damaged inode must not take the disk's other chunks offline.
                     log.warning("couldn't read %s: %s", entry.path, error)
 
-    def _reserve(self, length: int) -> None:
+    def _reserve_space(self, length: int) -> None:
         """Count a chunk before it's written, so that concurrent writers can't exceed the node's capacity.
 
         Raises: DiskFull, OSError.
@@ -442,18 +442,18 @@ class DiskStore:
         if self._disk.free_bytes(self._folder.path) - length < self._reserve_bytes:
             self._read_only.record_no_space(length)
             raise DiskFull(node_id=self.name)
-        with self._counting:
+        with self._usage_lock:
             if self.used_bytes + length > self.capacity_bytes:
                 self._read_only.record_no_space(length)
                 raise DiskFull(node_id=self.name)
             self.used_bytes += length
             self.chunk_count += 1
 
-    def _adjust_usage(self, chunks: int, length: int) -> None:
-        with self._counting:
-            self.chunk_count += chunks
+    def _adjust_usage(self, chunks_delta: int, bytes_delta: int) -> None:
+        with self._usage_lock:
+            self.chunk_count += chunks_delta
             # The total could go negative if a file's size changed after it was counted.
-            self.used_bytes = max(self.used_bytes + length, 0)
+            self.used_bytes = max(self.used_bytes + bytes_delta, 0)
 
     @contextlib.contextmanager
     def _translate_errors(self, *, writing: bool = False) -> Iterator[None]:

@@ -131,9 +131,9 @@ class DiskOperations:
 
 @dataclass(frozen=True)
 class NewFile:
-    """A file to be written at the temporary path `aside` and then renamed to `target`."""
+    """A file to be written at the temporary path `temp_path` and then renamed to `target`."""
 
-    aside: Path
+    temp_path: Path
     target: Path
     pieces: Sequence[bytes | memoryview]
 
@@ -141,7 +141,7 @@ class NewFile:
 def write_durably(disk: DiskOperations, file: NewFile) -> None:
     """Write a file atomically: after a power failure, `target` has all of the new content or none of it.
 
-    Raises: OSError, in which case neither `aside` nor a new `target` is left behind.
+    Raises: OSError, in which case neither `temp_path` nor a new `target` is left behind.
     """
     (failure,) = write_together(disk, [file])
     if failure is not None:
@@ -164,38 +164,38 @@ def write_together(
     The files share a single flush if the file system allows it. Otherwise, they're flushed concurrently: on a busy
     disk, 48 files of 4 KiB took 12 ms each when flushed sequentially, and 5 ms each with eight concurrent flushes.
     """
-    writings = [_PendingWrite(disk, file) for file in files]
+    writes = [_PendingWrite(disk, file) for file in files]
     # Only the flushes wait for the disk. In the other steps, multiple threads would just block each other.
-    run_sequentially(partial(_PendingWrite.attempt, step=_PendingWrite.write), writings)
-    if not _flush_together(disk, writings):
-        run_all(partial(_PendingWrite.attempt, step=_PendingWrite.flush), writings)
-    run_sequentially(partial(_PendingWrite.attempt, step=_PendingWrite.rename), writings)
-    folders: dict[Path, list[_PendingWrite]] = {}
-    for writing in writings:
-        if writing.failure is None:
-            folders.setdefault(writing.file.target.parent, []).append(writing)
-    run_all(partial(_flush_folder, disk), list(folders.items()))
-    return [writing.failure for writing in writings]
+    run_sequentially(partial(_PendingWrite.attempt, step=_PendingWrite.write), writes)
+    if not _flush_together(disk, writes):
+        run_all(partial(_PendingWrite.attempt, step=_PendingWrite.flush), writes)
+    run_sequentially(partial(_PendingWrite.attempt, step=_PendingWrite.rename), writes)
+    writes_by_folder: dict[Path, list[_PendingWrite]] = {}
+    for pending in writes:
+        if pending.failure is None:
+            writes_by_folder.setdefault(pending.file.target.parent, []).append(pending)
+    run_all(partial(_flush_folder, disk), list(writes_by_folder.items()))
+    return [pending.failure for pending in writes]
 
 
-def _flush_together(disk: DiskOperations, writings: Sequence[_PendingWrite]) -> bool:
+def _flush_together(disk: DiskOperations, writes: Sequence[_PendingWrite]) -> bool:
     """Try to sync all files in one flush, and return whether that handled them. If it fails, they all fail."""
     try:
-        return disk.flush_together([pending.descriptor for pending in writings if pending.descriptor is not None])
+        return disk.flush_together([pending.descriptor for pending in writes if pending.descriptor is not None])
     except OSError as error:
-        for writing in writings:
-            writing.fail(writing.failure or error)
+        for pending in writes:
+            pending.fail(pending.failure or error)
         return True
 
 
 def _flush_folder(disk: DiskOperations, folder: tuple[Path, Sequence[_PendingWrite]]) -> None:
     """Flush a folder. If that fails, mark every file that was written to it as failed."""
-    path, writings = folder
+    path, writes = folder
     try:
         disk.fsync_folder(path)
     except OSError as error:
-        for writing in writings:
-            writing.fail(error)
+        for pending in writes:
+            pending.fail(error)
 
 
 class _PendingWrite:
@@ -206,7 +206,7 @@ class _PendingWrite:
         self.failure: OSError | None = None
         self._disk = disk
         self.descriptor: int | None = None
-        self._path = file.aside
+        self._path = file.temp_path
 
     def attempt(self, step: Callable[[_PendingWrite], None]) -> None:
         if self.failure is None:
@@ -304,7 +304,7 @@ def _write_directly(descriptor: int, pieces: Sequence[bytes | memoryview], lengt
         memory = memoryview(image)
         pieces = pieces[:1]
     else:
-        memory = memoryview(_aligned.memory)
+        memory = memoryview(_thread_buffer.memory)
     offset = 0
     for piece in pieces:
         memory[offset : offset + len(piece)] = piece
@@ -320,14 +320,14 @@ def _read_directly(descriptor: int, head_bytes: int, file_bytes: int) -> tuple[b
     """
     # Only use as much of the buffer as the file needs. The kernel would fill the rest with zeros, which took 2.5% of
     # the nodes' CPU time during a download.
-    memory = memoryview(_aligned.memory)[: -(-file_bytes // BLOCK_BYTES) * BLOCK_BYTES]
-    length = 0
+    memory = memoryview(_thread_buffer.memory)[: -(-file_bytes // BLOCK_BYTES) * BLOCK_BYTES]
+    total_bytes = 0
     # A direct read returns an incomplete block only at the end of the file.
-    while read := os.preadv(descriptor, [memory[length:]], length):
-        length += read
-        if length % BLOCK_BYTES:
+    while read_bytes := os.preadv(descriptor, [memory[total_bytes:]], total_bytes):
+        total_bytes += read_bytes
+        if total_bytes % BLOCK_BYTES:
             break
-    return bytes(memory[:head_bytes]), memory[head_bytes:length]
+    return bytes(memory[:head_bytes]), memory[head_bytes:total_bytes]
 
 
 class _AlignedBuffer(threading.local):
@@ -337,4 +337,4 @@ class _AlignedBuffer(threading.local):
         self.memory = LargeBuffer(MAX_DIRECT_BYTES)
 
 
-_aligned = _AlignedBuffer()
+_thread_buffer = _AlignedBuffer()

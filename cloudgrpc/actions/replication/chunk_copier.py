@@ -40,12 +40,12 @@ BATCH_TIME_LIMIT_S = 30.0
 class Throttle:
     """Limits the rate of background work, and slows it down further while users are transferring files.
 
-    `busy` returns the gateway's load from users, from 0 to 1.
+    `get_load` returns the gateway's load from users, from 0 to 1.
     """
 
-    def __init__(self, mib_s: float, busy: Callable[[], float]) -> None:
+    def __init__(self, mib_s: float, get_load: Callable[[], float]) -> None:
         self.mib_s = mib_s
-        self._busy = busy
+        self._get_load = get_load
         # The monotonic time at which the rate limit allows more bytes.
         self._free_at = 0.0
 
@@ -62,7 +62,7 @@ class Throttle:
         """Wait until the rate limit allows `length` more bytes."""
         now = clock.monotonic()
         start = max(now, self._free_at)
-        self._free_at = start + length / (repair.adapt_rate(self.mib_s, self._busy()) * (1 << 20))
+        self._free_at = start + length / (repair.adapt_rate(self.mib_s, self._get_load()) * (1 << 20))
         await asyncio.sleep(start - now)
 
 
@@ -78,38 +78,40 @@ class ChunkCopier:
     def __init__(self, database: Database, nodes: NodeRegistry) -> None:
         self._db = database
         self._nodes = nodes
-        self._pace = RepairThrottle(nodes)
+        self._node_throttle = RepairThrottle(nodes)
 
     async def get_paused_nodes(self) -> set[str]:
         """Return the nodes that don't send or receive copies at this time of day."""
-        await self._pace.limits.refresh()
-        return self._pace.limits.get_paused_nodes()
+        await self._node_throttle.limits.refresh()
+        return self._node_throttle.limits.get_paused_nodes()
 
     async def copy_batch(
-        self, orders: Sequence[CopyOrder], throttle: Callable[[CopyOrder], Throttle], stop: Stop
+        self, orders: Sequence[CopyOrder], get_throttle: Callable[[CopyOrder], Throttle], stop: Stop
     ) -> CopyBatchResult:
         """Make the copies in order, a few at a time, until `stop` returns True. Orders for busy nodes are deferred."""
         paused = await self.get_paused_nodes() if orders else set()
         view = await self._nodes.view()
         usable = view.keys() - paused
-        open_orders = (replace(order, sources=tuple(filter(usable.__contains__, order.sources))) for order in orders)
-        queue = [order for order in open_orders if order.sources and order.target in usable]
+        trimmed_orders = (replace(order, sources=tuple(filter(usable.__contains__, order.sources))) for order in orders)
+        queue = [order for order in trimmed_orders if order.sources and order.target in usable]
         result = CopyBatchResult([], [])
 
-        async def work() -> None:
+        async def copy_from_queue() -> None:
             while queue and not stop():
                 if (order := self._pop_ready_order(queue)) is None:
                     await asyncio.sleep(POLL_INTERVAL_S)
                     continue
                 source, target = (self._nodes.store(view[node_id]) for node_id in (order.sources[0], order.target))
-                wait = throttle(order).acquire(order.length)
-                is_made = await self._pace.copy(source, target, order.length, wait, partial(self._copy, order))
-                (result.made if is_made else result.failed).append(order)
+                rate_limit_wait = get_throttle(order).acquire(order.length)
+                is_copied = await self._node_throttle.copy(
+                    source, target, order.length, rate_limit_wait, partial(self._copy, order)
+                )
+                (result.made if is_copied else result.failed).append(order)
 
         try:
             async with asyncio.TaskGroup() as workers:
                 for _ in range(MAX_CONCURRENT_COPIES):
-                    workers.create_task(work())
+                    workers.create_task(copy_from_queue())
         except ExceptionGroup as failures:
             raise failures.exceptions[0] from failures
         if result.made:
@@ -118,17 +120,17 @@ class ChunkCopier:
 
     def _pop_ready_order(self, queue: list[CopyOrder]) -> CopyOrder | None:
         """Pop the first order whose nodes are available, and move the available source to the front of its list."""
-        busy = set()
+        busy_routes = set()
         for index, order in enumerate(queue):
-            if (route := (order.sources, order.target, order.length >= LARGE_BYTES)) in busy:
+            if (route := (order.sources, order.target, order.length >= LARGE_BYTES)) in busy_routes:
                 continue
             for source in [
                 node_id for node_id in order.sources if not self._nodes.is_suspect(node_id)
             ] or order.sources:
-                if self._pace.can_start(source, order.target, order.length):
+                if self._node_throttle.can_start(source, order.target, order.length):
                     del queue[index]
                     return replace(order, sources=tuple(sorted(order.sources, key=source.__ne__)))
-            busy.add(route)
+            busy_routes.add(route)
         return None
 
     async def _copy(self, order: CopyOrder) -> bool:
@@ -136,7 +138,7 @@ class ChunkCopier:
         view = await self._nodes.view()
         if order.target not in view:
             return False
-        heard_at = self._nodes.last_heartbeat_at(order.target)
+        heartbeat_at = self._nodes.last_heartbeat_at(order.target)
         for source in sorted(order.sources, key=self._nodes.is_suspect):
             if source not in view:
                 continue
@@ -158,6 +160,6 @@ class ChunkCopier:
                     continue
                 self._nodes.report(source, order.chunk_id, error)
             else:
-                self._nodes.record_placement(order.target, order.length, heard_at)
+                self._nodes.record_placement(order.target, order.length, heartbeat_at)
                 return await self._db.run(copies.add_good, order.chunk_id, order.target)
         return False

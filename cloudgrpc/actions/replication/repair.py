@@ -40,23 +40,25 @@ class RepairBackoff:
 
     def __init__(self) -> None:
         self._failures: dict[str, int] = {}
-        self._until: dict[str, float] = {}
+        self._retry_at: dict[str, float] = {}
 
-    def get_delayed(self) -> frozenset[str]:
+    def get_delayed_chunks(self) -> frozenset[str]:
         now = clock.monotonic()
-        return frozenset(chunk_id for chunk_id, until in self._until.items() if until > now)
+        return frozenset(chunk_id for chunk_id, retry_at in self._retry_at.items() if retry_at > now)
 
     def record(self, result: CopyBatchResult) -> None:
         now = clock.monotonic()
         for chunk_id in {order.chunk_id for order in result.failed}:
             self._failures[chunk_id] = self._failures.get(chunk_id, 0) + 1
-            self._until[chunk_id] = now + repair.COPY_BACKOFF.delay_s(self._failures[chunk_id])
+            self._retry_at[chunk_id] = now + repair.COPY_BACKOFF.delay_s(self._failures[chunk_id])
         # Entries also expire, because there's no notification when another gateway makes the copy or it's no longer
         # needed.
-        expired = {chunk_id for chunk_id, until in self._until.items() if until + repair.COPY_BACKOFF.max_s < now}
+        expired = {
+            chunk_id for chunk_id, retry_at in self._retry_at.items() if retry_at + repair.COPY_BACKOFF.max_s < now
+        }
         for chunk_id in expired | {order.chunk_id for order in result.made}:
             self._failures.pop(chunk_id, None)
-            self._until.pop(chunk_id, None)
+            self._retry_at.pop(chunk_id, None)
 
 
 class ChunkRepair:
@@ -79,13 +81,13 @@ class ChunkRepair:
         self._db = database
         self._nodes = nodes
         self._copier = copier
-        self._fast = fast
-        self._slow = slow
+        self._fast_throttle = fast
+        self._slow_throttle = slow
         self._meters = meters
         self._checked_at: dict[tuple[str, str], float] = {}
         self._backoff = RepairBackoff()
         # The chunk ID after which the scan of bad copies resumes.
-        self._bad_after = ""
+        self._bad_copy_cursor = ""
 
     async def restore_missing(self, survey: CopyDistribution, stop: Stop) -> tuple[bool, bool]:
         """Restore one batch of missing copies.
@@ -101,16 +103,16 @@ class ChunkRepair:
         paused = await self._copier.get_paused_nodes() if survey.lacks_copies else set()
         survey = survey.with_offline_nodes(paused).without_targets(paused)
         suspects = self._get_suspect_nodes(survey)
-        orders = await self._plan(survey.with_offline_nodes(suspects), self._backoff.get_delayed())
-        is_last = not orders
-        if is_last and (suspects or self._backoff.get_delayed()):
+        orders = await self._plan(survey.with_offline_nodes(suspects), self._backoff.get_delayed_chunks())
+        is_last_resort = not orders
+        if is_last_resort and (suspects or self._backoff.get_delayed_chunks()):
             orders = await self._plan(survey)
 
         def stop_or_replan() -> bool:
-            return stop() or (not is_last and not self._get_suspect_nodes(survey) <= suspects)
+            return stop() or (not is_last_resort and not self._get_suspect_nodes(survey) <= suspects)
 
         result = await self._copier.copy_batch(
-            orders, lambda order: self._fast if order.is_urgent else self._slow, stop_or_replan
+            orders, lambda order: self._fast_throttle if order.is_urgent else self._slow_throttle, stop_or_replan
         )
         self._backoff.record(result)
         made = result.made
@@ -118,18 +120,20 @@ class ChunkRepair:
         self._meters.repaired_bytes.inc(sum(order.length for order in made))
         if made:
             log.info("restored %d missing copies", len(made))
-        return bool(made or (result.failed and not is_last)), bool(orders)
+        return bool(made or (result.failed and not is_last_resort)), bool(orders)
 
     async def check_bad_copies(self) -> None:
         """Remove a batch of replaced bad copies, and recheck bad copies whose chunks have no good copy left."""
-        if (span := await self._db.read(copies.find_next_bad_span, self._bad_after, BATCH)) is None:
+        if (span := await self._db.read(copies.find_next_bad_span, self._bad_copy_cursor, BATCH)) is None:
             return
-        self._bad_after = span.last
+        self._bad_copy_cursor = span.last
         factor = self._nodes.settings.replication_factor
         if replaced := await self._db.read(copies.find_replaced_bad, factor, BATCH, span):
             await self._db.run(copies.delete_bad, replaced, factor)
         now = clock.monotonic()
-        self._checked_at = {pair: at for pair, at in self._checked_at.items() if now - at < RECHECK_INTERVAL_S}
+        self._checked_at = {
+            pair: checked_at for pair, checked_at in self._checked_at.items() if now - checked_at < RECHECK_INTERVAL_S
+        }
         for bad_copy in await self._db.read(copies.find_recheck_candidates, MAX_RECHECKS_PER_RUN, span):
             if (bad_copy.chunk_id, bad_copy.node_id) not in self._checked_at:
                 self._checked_at[bad_copy.chunk_id, bad_copy.node_id] = now
@@ -138,19 +142,21 @@ class ChunkRepair:
     def _get_suspect_nodes(self, survey: CopyDistribution) -> set[str]:
         return {node_id for node_id in survey.members if self._nodes.is_suspect(node_id)}
 
-    async def _plan(self, survey: CopyDistribution, waiting: Collection[str] = frozenset()) -> list[CopyOrder]:
-        """Choose sources and targets for one batch of under-replicated chunks, excluding those in `waiting`."""
+    async def _plan(self, survey: CopyDistribution, delayed_ids: Collection[str] = frozenset()) -> list[CopyOrder]:
+        """Choose sources and targets for one batch of under-replicated chunks, excluding those in `delayed_ids`."""
         view = await self._nodes.view()
         online = frozenset(node.node_id for node in view.values() if node.is_online)
         zones = {node.node_id: node.failure_zone for node in view.values()}
-        shortages = await self._db.read(copies.find_shortages, survey, BATCH, waiting)
+        shortages = await self._db.read(copies.find_shortages, survey, BATCH, delayed_ids)
         if not shortages:
             return []
         paused = await self._copier.get_paused_nodes()
-        takers = {
-            node_id: taker for node_id, taker in (await self._nodes.writable_nodes()).items() if node_id not in paused
+        targets = {
+            node_id: candidate
+            for node_id, candidate in (await self._nodes.writable_nodes()).items()
+            if node_id not in paused
         }
-        return repair.plan(shortages, takers, online, lambda: random.uniform(1e-9, 1), zones)  # noqa: S311 - no secret
+        return repair.plan(shortages, targets, online, lambda: random.uniform(1e-9, 1), zones)  # noqa: S311 - no secret
 
     async def _recheck(self, bad_copy: SuspectCopy) -> None:
         """Mark a bad copy as good if it's readable again, for example because a missing disk or folder is back."""

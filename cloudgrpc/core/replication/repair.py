@@ -54,29 +54,29 @@ def plan(
     shortages: Sequence[UnderReplicatedChunk],
     nodes: Mapping[str, PlacementCandidate],
     online: frozenset[str],
-    draw: Callable[[], float],
+    draw_random: Callable[[], float],
     zones: Mapping[str, str] | None = None,
 ) -> list[CopyOrder]:
     """Return the copies to create: urgent ones first, then chunks with the fewest copies.
 
     Chunks with no online copy or no suitable target are skipped. `nodes` contains the nodes that accept new chunks, and
-    `online` the nodes that copies can be read from. `draw` returns a new random number in (0, 1). `zones` maps node IDs
-    to zones, for nodes that have one.
+    `online` the nodes that copies can be read from. `draw_random` returns a new random number in (0, 1). `zones` maps
+    node IDs to zones, for nodes that have one.
     """
     orders = []
-    planned: dict[str, int] = {}
+    planned_bytes: dict[str, int] = {}
     for shortage in sorted(shortages, key=lambda item: (not item.is_urgent, len(item.holders))):
         sources = tuple(node for node in shortage.holders if node in online)
         if not sources:
             continue
         candidates = [
-            replace(node, free_bytes=node.free_bytes - planned.get(node.node_id, 0))
+            replace(node, free_bytes=node.free_bytes - planned_bytes.get(node.node_id, 0))
             for node in nodes.values()
             if node.node_id not in shortage.excluded_ids and node.node_id not in shortage.holders
         ]
-        taken = [zone_key(node_id, (zones or {}).get(node_id, "")) for node_id in shortage.counted]
-        for target in _choose_targets(shortage, candidates, taken, draw):
-            planned[target.node_id] = planned.get(target.node_id, 0) + shortage.length
+        taken_zones = [zone_key(node_id, (zones or {}).get(node_id, "")) for node_id in shortage.counted]
+        for target in _choose_targets(shortage, candidates, taken_zones, draw_random):
+            planned_bytes[target.node_id] = planned_bytes.get(target.node_id, 0) + shortage.length
             orders.append(
                 CopyOrder(
                     shortage.chunk_id,
@@ -90,13 +90,13 @@ def plan(
     return orders
 
 
-def adapt_rate(mib_s: float, busy: float) -> float:
+def adapt_rate(mib_s: float, load: float) -> float:
     """Return the repair rate, reduced for current user traffic. `mib_s` is the full rate.
 
-    `busy` is the fraction of the gateway's chunk slots in use, from 0 to 1. An idle gateway copies at the full rate,
+    `load` is the fraction of the gateway's chunk slots in use, from 0 to 1. An idle gateway copies at the full rate,
     and a fully loaded gateway at a quarter of it.
     """
-    return mib_s * max(MIN_RATE_FRACTION, 1 - busy)
+    return mib_s * max(MIN_RATE_FRACTION, 1 - load)
 
 
 def audit_pause_s(elapsed_s: float) -> float:
@@ -107,17 +107,17 @@ def audit_pause_s(elapsed_s: float) -> float:
 def _choose_targets(
     shortage: UnderReplicatedChunk,
     candidates: Sequence[PlacementCandidate],
-    taken: Collection[str],
-    draw: Callable[[], float],
+    taken_zones: Collection[str],
+    draw_random: Callable[[], float],
 ) -> list[PlacementCandidate]:
     """Choose the target nodes for the missing copies.
 
     `order` puts zones without a copy first, except for suspect nodes. Some copies are only needed because the existing
     ones are in too few zones, and these are never created in a zone that already has a copy.
     """
-    zones = list(taken)
+    zones = list(taken_zones)
     targets: list[PlacementCandidate] = []
-    for target in order(candidates, shortage.length, [draw() for _ in candidates], zones):
+    for target in order(candidates, shortage.length, [draw_random() for _ in candidates], zones):
         is_new_zone = target.zone_key not in zones
         if len(targets) < shortage.missing - shortage.spread or (len(targets) < shortage.missing and is_new_zone):
             targets.append(target)

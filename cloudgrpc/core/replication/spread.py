@@ -180,9 +180,9 @@ def find_shortfall(holders: Collection[str], members: Mapping[str, ReplicaNode],
 
 def _is_replicated_after_return(holders: Sequence[ReplicaNode], wanted: int) -> bool:
     """Return whether a holder is expected back online and the chunk will then have all its copies."""
-    awaited = [member for member in holders if member.is_expected_back]
+    expected_back = [member for member in holders if member.is_expected_back]
     present = [member for member in holders if member.counts and not member.is_expected_back]
-    return bool(awaited) and len(present) + len(awaited) >= wanted
+    return bool(expected_back) and len(present) + len(expected_back) >= wanted
 
 
 def find_surplus(holders: Iterable[str], members: Mapping[str, ReplicaNode], wanted: int) -> list[str]:
@@ -243,19 +243,23 @@ def plan_next_move(
     is low on space, because repair would recreate those copies the next time the target goes offline.
     """
     members = _recalculate_usage(survey)
-    staying = [member for member in members.values() if member.is_online and member.is_staying and member.is_trusted]
-    mean = sum(member.used_bytes for member in staying) / max(sum(member.capacity_bytes for member in staying), 1)
-    by_fullness = sorted(staying, key=lambda member: (member.fullness, member.node_id))
+    eligible_nodes = [
+        member for member in members.values() if member.is_online and member.is_staying and member.is_trusted
+    ]
+    mean_fullness = sum(member.used_bytes for member in eligible_nodes) / max(
+        sum(member.capacity_bytes for member in eligible_nodes), 1
+    )
+    by_fullness = sorted(eligible_nodes, key=lambda member: (member.fullness, member.node_id))
     for target in (member for member in by_fullness if member.takes):
         for source in reversed(by_fullness):
             if source.fullness - target.fullness <= gap:
                 break
             if target.is_often_away and not (source.is_often_away or source.is_short_of_space):
                 continue
-            excess = source.used_bytes - mean * source.capacity_bytes
+            excess_bytes = source.used_bytes - mean_fullness * source.capacity_bytes
             share = max(NEW_NODE_SHARE, (earned or {}).get(target.node_id, 1.0))
-            deficit = share * mean * target.capacity_bytes - target.used_bytes
-            max_bytes = int(min(excess, deficit, target.free_bytes))
+            deficit_bytes = share * mean_fullness * target.capacity_bytes - target.used_bytes
+            max_bytes = int(min(excess_bytes, deficit_bytes, target.free_bytes))
             groups = _find_movable_groups(survey, members, source.node_id, target.node_id)
             if groups and max_bytes > 0:
                 return RebalanceMove(source.node_id, target.node_id, max_bytes, groups)

@@ -110,38 +110,45 @@ def record_copy_events(orders: Sequence[CopyOrder]) -> None:
 
 
 def find_shortages(
-    survey: CopyDistribution, limit: int, waiting: Collection[str] = frozenset()
+    survey: CopyDistribution, limit: int, delayed_ids: Collection[str] = frozenset()
 ) -> list[UnderReplicatedChunk]:
     """Return referenced chunks that have too few good copies, or whose copies could span more zones.
 
     Urgent chunks come first, then those with the fewest copies. Every chunk returned has a copy on an online node, and
-    there's another node that can store a new copy. Chunks that can't be repaired right now and chunks in `waiting` are
-    excluded, as they would otherwise fill the list and block the rest.
+    there's another node that can store a new copy. Chunks that can't be repaired right now and chunks in `delayed_ids`
+    are excluded, as they would otherwise fill the list and block the rest.
 
     A copy counts if its node isn't draining and is either online or only briefly offline.
     """
-    by_group = {group: find_shortfall(group.holders, survey.members, survey.wanted) for group in survey.groups}
-    by_holders = {group.holders: lack for group, lack in by_group.items() if lack}
-    ranks: dict[tuple[bool, int, int], list[ChunkGroup]] = {}
-    for group, lack in by_group.items():
-        if lack:
-            ranks.setdefault((not lack.is_urgent, lack.counted, -lack.max_free_bytes), []).append(group)
+    deficit_by_group = {group: find_shortfall(group.holders, survey.members, survey.wanted) for group in survey.groups}
+    deficit_by_holders = {group.holders: deficit for group, deficit in deficit_by_group.items() if deficit}
+    groups_by_priority: dict[tuple[bool, int, int], list[ChunkGroup]] = {}
+    for group, deficit in deficit_by_group.items():
+        if deficit:
+            groups_by_priority.setdefault((not deficit.is_urgent, deficit.counted, -deficit.max_free_bytes), []).append(
+                group
+            )
     # A group is all the chunks whose good copies are on the same nodes, and its rank is its sort key for repair. Only
     # search for chunks that fit on some node: `-rank[2]` is `max_free_bytes`, the most free space on a node that could
     # accept a copy.
-    chosen = spread.find_chunks([(ranks[rank], -rank[2]) for rank in sorted(ranks)], limit, waiting)
-    excluded_ids = _find_barred_nodes([chunk.chunk_id for chunk in chosen]) if chosen else {}
+    chosen = spread.find_chunks(
+        [(groups_by_priority[priority], -priority[2]) for priority in sorted(groups_by_priority)], limit, delayed_ids
+    )
+    excluded_ids = _find_nodes_with_pending_deletion([chunk.chunk_id for chunk in chosen]) if chosen else {}
     return [
         _build_shortage(
-            chunk, by_holders[frozenset(chunk.holders)], survey.members, excluded_ids.get(chunk.chunk_id, frozenset())
+            chunk,
+            deficit_by_holders[frozenset(chunk.holders)],
+            survey.members,
+            excluded_ids.get(chunk.chunk_id, frozenset()),
         )
         for chunk in chosen
-        if frozenset(chunk.holders) in by_holders
+        if frozenset(chunk.holders) in deficit_by_holders
     ]
 
 
 def _build_shortage(
-    chunk: ChunkLocations, lack: CopyDeficit, members: Mapping[str, ReplicaNode], excluded_ids: frozenset[str]
+    chunk: ChunkLocations, deficit: CopyDeficit, members: Mapping[str, ReplicaNode], excluded_ids: frozenset[str]
 ) -> UnderReplicatedChunk:
     """Combine a chunk with its group's shortfall to build the input for repair planning.
 
@@ -153,11 +160,11 @@ def _build_shortage(
         length=chunk.length,
         checksum=chunk.checksum,
         holders=chunk.holders,
-        excluded_ids=excluded_ids | lack.too_full,
-        missing=lack.missing,
-        spread=lack.missing - lack.copies,
+        excluded_ids=excluded_ids | deficit.too_full,
+        missing=deficit.missing,
+        spread=deficit.missing - deficit.copies,
         counted=tuple(node_id for node_id in chunk.holders if node_id in members and members[node_id].counts),
-        is_urgent=lack.is_urgent,
+        is_urgent=deficit.is_urgent,
     )
 
 
@@ -167,7 +174,7 @@ def find_next_bad_span(after: str, limit: int) -> IdSpan | None:
     Replacing a disk leaves millions of bad copies, so each run only examines some of them. The search wraps around at
     the end.
     """
-    if ids := _bad_after(after, limit):
+    if ids := _bad_chunk_ids_after(after, limit):
         return IdSpan(after, ids[-1] if len(ids) == limit else END)
     return find_next_bad_span("", limit) if after else None
 
@@ -224,7 +231,7 @@ def _has_enough_copies(factor: int) -> Any:
     return count >= wanted_copies(factor, count_staying_nodes())
 
 
-def _find_barred_nodes(chunk_ids: Sequence[str]) -> dict[str, frozenset[str]]:
+def _find_nodes_with_pending_deletion(chunk_ids: Sequence[str]) -> dict[str, frozenset[str]]:
     """Map each chunk to the nodes that still have to delete their copy of it."""
     doomed = Copy.select(Copy.chunk, Copy.node).where(Copy.chunk.in_(list(chunk_ids)) & (Copy.state == "doomed"))
     strays = Stray.select(Stray.chunk_id, Stray.node).where(
@@ -237,5 +244,5 @@ def _find_barred_nodes(chunk_ids: Sequence[str]) -> dict[str, frozenset[str]]:
 
 
 @prepared.rows(str)
-def _bad_after(after: str, limit: int) -> Any:
+def _bad_chunk_ids_after(after: str, limit: int) -> Any:
     return Copy.select(Copy.chunk).where(IS_BAD, Copy.chunk > after).order_by(Copy.chunk).limit(limit)

@@ -137,7 +137,7 @@ def prune_chunk_rows(grace_us: int, limit: int) -> int:
     return prune_matching_chunk_rows(True, 2 * grace_us, limit) if _has_orphan_older_than(2 * grace_us) else 0
 
 
-def prune_matching_chunk_rows(chunks: Any, age_us: int, limit: int) -> int:
+def prune_matching_chunk_rows(condition: Any, age_us: int, limit: int) -> int:
     """Like `prune_chunk_rows`, but for chunks that match a condition, with `age_us` instead of two grace periods."""
     if is_read_only():
         return 0
@@ -145,13 +145,17 @@ def prune_matching_chunk_rows(chunks: Any, age_us: int, limit: int) -> int:
     unused = [
         chunk.chunk_id
         for chunk in Chunk.select(Chunk.chunk_id)
-        .where(Chunk.unreferenced_at < min(oldest_inventory_at, confirmed_now()) - age_us, chunks)
+        .where(Chunk.unreferenced_at < min(oldest_inventory_at, confirmed_now()) - age_us, condition)
         .where(~fn.EXISTS(Copy.select().where(Copy.chunk == Chunk.chunk_id)))
         .where(~fn.EXISTS(Stray.select().where(Stray.chunk_id == Chunk.chunk_id)))
         .limit(limit)
     ]
     referenced = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk).where(Extent.chunk.in_(unused)))}
-    return int(Chunk.delete().where(Chunk.chunk_id.in_([one for one in unused if one not in referenced])).execute())
+    return int(
+        Chunk.delete()
+        .where(Chunk.chunk_id.in_([chunk_id for chunk_id in unused if chunk_id not in referenced]))
+        .execute()
+    )
 
 
 def find_unknown_or_expired(chunk_ids: Sequence[str], grace_us: int) -> set[str]:
@@ -171,7 +175,7 @@ def begin_page(node_id: str, after: str, max_copies: int) -> tuple[int, str]:
     Without the limit, an emptied node would return a single page, and all its copies would be updated in one
     transaction.
     """
-    last = _copy_at(node_id, after, skipped=max_copies - 1)
+    last = _chunk_id_at_offset(node_id, after, skipped=max_copies - 1)
     return now(), last or ""
 
 
@@ -193,24 +197,26 @@ def find_differences(
         raise NodeUnknown(node_id=node_id)
     on_node = set(listed)
     page = (node_id, span[0], span[1] or END)
-    copies = set(_copies_in(*page))
-    strays = dict(_strays_in(*page))
+    copies = set(_copies_in_range(*page))
+    is_marked_by_stray = dict(_strays_in_range(*page))
     # Reread the copies after reading the upload chunks. That way, a chunk whose upload is committed in between appears
     # in at least one of the results.
     unrecorded = on_node - copies
-    unrecorded -= _filter_ids(UploadChunk.chunk_id, unrecorded)
-    unrecorded -= _filter_ids(Copy.chunk, unrecorded, Copy.node == node_id)
-    good = _count_good_copies(unrecorded)
+    unrecorded -= _find_ids_in(UploadChunk.chunk_id, unrecorded)
+    unrecorded -= _find_ids_in(Copy.chunk, unrecorded, Copy.node == node_id)
+    good_counts = _count_good_copies(unrecorded)
     rescued = {
-        one for one in _filter_ids(Extent.chunk, unrecorded) if good.get(one, 0) < wanted and not strays.get(one)
+        chunk_id
+        for chunk_id in _find_ids_in(Extent.chunk, unrecorded)
+        if good_counts.get(chunk_id, 0) < wanted and not is_marked_by_stray.get(chunk_id)
     }
     absent = copies - on_node
     return InventoryDifferences(
-        missing=sorted(_filter_ids(Copy.chunk, absent, _good_copy_condition(node_id, listed_at))) if absent else [],
-        strays_gone=strays.keys() - on_node,
-        new_strays=unrecorded - rescued - strays.keys(),
+        missing=sorted(_find_ids_in(Copy.chunk, absent, _good_copy_condition(node_id, listed_at))) if absent else [],
+        strays_gone=is_marked_by_stray.keys() - on_node,
+        new_strays=unrecorded - rescued - is_marked_by_stray.keys(),
         rescued=rescued,
-        unknown=len(unrecorded - _filter_ids(Chunk.chunk_id, unrecorded)),
+        unknown=len(unrecorded - _find_ids_in(Chunk.chunk_id, unrecorded)),
     )
 
 
@@ -251,15 +257,15 @@ def find_due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> lis
         return []
     wanted = wanted_copies(factor, count_staying_nodes())
     is_needed = fn.EXISTS(Extent.select().where(Extent.chunk == Stray.chunk_id))
-    keepers_count = Copy.select(fn.COUNT(Copy.node)).where((Copy.chunk == Stray.chunk_id) & (Copy.state == "good"))
+    good_copy_count = Copy.select(fn.COUNT(Copy.node)).where((Copy.chunk == Stray.chunk_id) & (Copy.state == "good"))
     query = (
         Stray.select(Stray.chunk_id, is_needed)
         .where((Stray.node == node_id) & Stray.doomed_at.is_null() & (Stray.first_seen_at < deletion_cutoff(grace_us)))
-        .where(~is_needed | (keepers_count >= wanted))
+        .where(~is_needed | (good_copy_count >= wanted))
     )
     due = []
-    for chunk_id, needs_keepers in rows(query.limit(limit)):
-        if not needs_keepers:
+    for chunk_id, is_referenced in rows(query.limit(limit)):
+        if not is_referenced:
             due.append(DueStray(chunk_id, checksum="", keepers=()))
             continue
         keepers = rows(Copy.select(Copy.node).where((Copy.chunk == chunk_id) & (Copy.state == "good")))
@@ -303,7 +309,7 @@ def mark_stray_for_deletion(node_id: str, chunk_id: str, grace_us: int, verified
 
 def _has_orphan_older_than(age_us: int) -> bool:
     """Return whether any chunk has been unreferenced for this long. Most runs stop at this check."""
-    return _has_unreferenced(confirmed_now() - age_us)
+    return _has_chunk_unreferenced_before(confirmed_now() - age_us)
 
 
 def _good_copy_condition(node_id: str, listed_at: int) -> Any:
@@ -341,7 +347,7 @@ def _count_good_copies(ids: set[str]) -> dict[str, int]:
     return dict(pair for batch in _batches(ids) for pair in rows(counts.where(Copy.chunk.in_(batch))))
 
 
-def _filter_ids(column: Any, ids: set[str], condition: Any = True) -> set[str]:
+def _find_ids_in(column: Any, ids: set[str], condition: Any = True) -> set[str]:
     """Return the given IDs that appear in `column`, considering only rows that match `condition`."""
     query = column.model.select(column).where(condition)
     return {chunk_id for batch in _batches(ids) for (chunk_id,) in rows(query.where(column.in_(batch)))}
@@ -356,18 +362,18 @@ def _batches(ids: set[str]) -> Iterator[list[str]]:
 
 # These queries are executed for every node in every maintenance run.
 @prepared.rows(str)
-def _copies_in(node_id: str, after: str, last: str) -> Any:
+def _copies_in_range(node_id: str, after: str, last: str) -> Any:
     return Copy.select(Copy.chunk).where(Copy.node == node_id, within(Copy.chunk, after, last))
 
 
 @prepared.row(str)
-def _copy_at(node_id: str, after: str, skipped: int) -> Any:
+def _chunk_id_at_offset(node_id: str, after: str, skipped: int) -> Any:
     query = Copy.select(Copy.chunk).where(Copy.node == node_id, Copy.chunk > after)
     return query.order_by(Copy.chunk).limit(1).offset(skipped)
 
 
 @prepared.rows(tuple[str, int])
-def _strays_in(node_id: str, after: str, last: str) -> Any:
+def _strays_in_range(node_id: str, after: str, last: str) -> Any:
     query = Stray.select(Stray.chunk_id, Stray.doomed_at.is_null(False))
     return query.where(Stray.node == node_id, within(Stray.chunk_id, after, last))
 
@@ -398,5 +404,5 @@ def _node_exists(node_id: str) -> Any:
 
 
 @prepared.exists
-def _has_unreferenced(before: int) -> Any:
+def _has_chunk_unreferenced_before(before: int) -> Any:
     return Chunk.select(Chunk.chunk_id).where(Chunk.unreferenced_at < before).limit(1)
