@@ -136,6 +136,7 @@ class DiskStore:
         return self._folder.path
 
     async def put(self, chunk: ChunkData) -> tuple[str, ...]:
+        """Store a chunk durably, and return the IDs of the nodes that stored it: only this one."""
         (error,) = await self.put_each([chunk])
         if error is not None:
             raise error
@@ -179,6 +180,7 @@ class DiskStore:
             raise self._handle_os_error(error, writing=False) from error
 
     async def get(self, chunk_id: str) -> ChunkData:
+        """Return a verified chunk. Its data is copied, because the read buffer may be reused."""
         return await self.get_as(chunk_id, lambda chunk: replace(chunk, data=bytes(chunk.data)))
 
     async def get_as(self, chunk_id: str, make: Callable[[ChunkData], T]) -> T:
@@ -200,11 +202,13 @@ class DiskStore:
         return await self._run_in_thread(lambda: list(self._get_each(chunk_ids, max_bytes)))
 
     async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
+        """Delete the chunks, and return the IDs of those that couldn't be deleted."""
         for chunk_id in chunk_ids:
             check_id(chunk_id)
         return await self._run_in_thread(lambda: [chunk_id for chunk_id in chunk_ids if not self._delete(chunk_id)])
 
     async def page(self, after: str, limit: int) -> list[str]:
+        """Return up to `limit` chunk IDs that sort after `after`, in order."""
         check_page_token(after)
         return await self._run_in_thread(lambda: self._page(after, limit))
 
@@ -253,6 +257,7 @@ class DiskStore:
                 files, write_together(self._disk, list(files.values()), self._run_parallel), strict=True
             ):
                 if failure is not None:
+                    # Release the space that `_prepare_write` reserved.
                     self._adjust_usage(-1, -len(chunks[index].data))
                     errors[index] = self._handle_os_error(failure, writing=True)
         return [errors.get(index) for index in range(len(chunks))]
@@ -349,6 +354,7 @@ class DiskStore:
         return verify_chunk(path.name, head, data)
 
     def _quarantine(self, path: Path) -> None:
+        """Move a file to the quarantine folder, and stop counting it as a stored chunk."""
         target = self._folder.quarantine / f"{path.name}.{secrets.token_hex(4)}"
         stored_bytes = _stored_bytes(path.stat().st_size)
         self._disk.rename(path, target)
@@ -362,11 +368,13 @@ class DiskStore:
         """
         path = self._folder.chunk_path(chunk_id)
         with self._lock_subfolder(path.parent.name):
+            # Stop a late upload by a client from bringing the chunk back.
             self._tombstones.add(chunk_id)
             try:
                 stored_bytes = _stored_bytes(path.stat().st_size)
                 self._disk.unlink(path)
             except FileNotFoundError:
+                # If the subfolder is missing too, the disk may be unmounted and the chunk may still exist.
                 return path.parent.is_dir()
             except OSError as error:
                 log.warning("couldn't delete chunk %s: %s", chunk_id, error)
@@ -379,7 +387,7 @@ class DiskStore:
         """Return up to `limit` chunk IDs after `after`, in order. There is one subfolder per ID prefix."""
         ids: list[str] = []
         with self._translate_errors():
-            # This request is just a probe to check that the disk is readable.
+            # No chunk can follow the highest ID, so this request is just a probe to check that the disk is readable.
             if after == LAST_ID:
                 next(self._scan_subfolder(after[:2]), None)
                 return []
@@ -464,6 +472,7 @@ class DiskStore:
             raise self._handle_os_error(error, writing=writing) from error
 
     def _handle_os_error(self, error: OSError, *, writing: bool) -> CloudError:
+        """Log a disk error and return the error to raise. A failed write makes the node temporarily read-only."""
         if writing:
             self._read_only.record_failure(error)
         log.error("%s: %s", self._folder.path, error)
@@ -485,4 +494,5 @@ def _pack_header(chunk: ChunkData) -> bytes:
 
 
 def _stored_bytes(file_bytes: int) -> int:
+    """Return how much of a chunk file counts as used storage: everything except its header."""
     return max(file_bytes - HEADER.size, 0)

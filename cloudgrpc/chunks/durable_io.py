@@ -49,6 +49,7 @@ class FileImage(LargeBuffer):
     content_bytes = 0
 
     def content(self, head_bytes: int, content_bytes: int) -> memoryview:
+        """Reserve `head_bytes` for the header, and return the area after it for the caller to fill."""
         self.head_bytes = head_bytes
         self.content_bytes = content_bytes
         return memoryview(self)[head_bytes : head_bytes + content_bytes]
@@ -209,6 +210,7 @@ class _PendingWrite:
         self._path = file.temp_path
 
     def attempt(self, step: Callable[[_PendingWrite], None]) -> None:
+        """Run a step unless an earlier one failed. Record its error, so that the other files can continue."""
         if self.failure is None:
             try:
                 step(self)
@@ -289,6 +291,7 @@ def _fall_back_to_buffered(descriptor: int) -> Iterator[None]:
 
 
 def _write_all(descriptor: int, remaining: list[memoryview]) -> None:
+    """Write all the buffers in `remaining`, continuing after partial writes. This empties the list."""
     while remaining:
         written = os.writev(descriptor, remaining)
         while remaining and written >= len(remaining[0]):
@@ -301,6 +304,7 @@ def _write_directly(descriptor: int, pieces: Sequence[bytes | memoryview], lengt
     """Write whole blocks, as direct I/O requires, then truncate the file to its real length."""
     image = memoryview(pieces[-1]).obj
     if isinstance(image, FileImage) and list(map(len, pieces)) == [image.head_bytes, image.content_bytes]:
+        # The content is already in place in an aligned buffer, so only the header needs copying.
         memory = memoryview(image)
         pieces = pieces[:1]
     else:

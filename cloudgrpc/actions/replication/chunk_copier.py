@@ -56,6 +56,7 @@ class Throttle:
 
     @property
     def is_free(self) -> bool:
+        """Whether `acquire` would return without waiting."""
         return self._free_at <= clock.monotonic()
 
     async def acquire(self, length: int) -> None:
@@ -102,6 +103,7 @@ class ChunkCopier:
                     await asyncio.sleep(POLL_INTERVAL_S)
                     continue
                 source, target = (self._nodes.store(view[node_id]) for node_id in (order.sources[0], order.target))
+                # Not awaited here: `copy` first reserves both nodes, so that other workers see them as busy.
                 rate_limit_wait = get_throttle(order).acquire(order.length)
                 is_copied = await self._node_throttle.copy(
                     source, target, order.length, rate_limit_wait, partial(self._copy, order)
@@ -120,6 +122,7 @@ class ChunkCopier:
 
     def _pop_ready_order(self, queue: list[CopyOrder]) -> CopyOrder | None:
         """Pop the first order whose nodes are available, and move the available source to the front of its list."""
+        # Orders with the same nodes and size class are ready at the same time, so only the first needs checking.
         busy_routes = set()
         for index, order in enumerate(queue):
             if (route := (order.sources, order.target, order.length >= LARGE_BYTES)) in busy_routes:
@@ -138,7 +141,9 @@ class ChunkCopier:
         view = await self._nodes.view()
         if order.target not in view:
             return False
+        # Read this before copying, because a later heartbeat may already include the new chunk in its usage.
         heartbeat_at = self._nodes.last_heartbeat_at(order.target)
+        # Try recently unreachable nodes last.
         for source in sorted(order.sources, key=self._nodes.is_suspect):
             if source not in view:
                 continue

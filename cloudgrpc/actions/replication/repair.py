@@ -47,6 +47,7 @@ class RepairBackoff:
         return frozenset(chunk_id for chunk_id, retry_at in self._retry_at.items() if retry_at > now)
 
     def record(self, result: CopyBatchResult) -> None:
+        """Delay the chunks that failed in this batch, and clear the delay for those that were copied."""
         now = clock.monotonic()
         for chunk_id in {order.chunk_id for order in result.failed}:
             self._failures[chunk_id] = self._failures.get(chunk_id, 0) + 1
@@ -109,6 +110,7 @@ class ChunkRepair:
             orders = await self._plan(survey)
 
         def stop_or_replan() -> bool:
+            """Return whether to end the batch: on request, or to plan around a node that has just failed."""
             return stop() or (not is_last_resort and not self._get_suspect_nodes(survey) <= suspects)
 
         result = await self._copier.copy_batch(
@@ -140,6 +142,7 @@ class ChunkRepair:
                 await self._recheck(bad_copy)
 
     def _get_suspect_nodes(self, survey: CopyDistribution) -> set[str]:
+        """Return the nodes that were recently unreachable."""
         return {node_id for node_id in survey.members if self._nodes.is_suspect(node_id)}
 
     async def _plan(self, survey: CopyDistribution, delayed_ids: Collection[str] = frozenset()) -> list[CopyOrder]:
@@ -156,6 +159,7 @@ class ChunkRepair:
             for node_id, candidate in (await self._nodes.writable_nodes()).items()
             if node_id not in paused
         }
+        # Placement takes the logarithm of the random number, so it can't be 0.
         return repair.plan(shortages, targets, online, lambda: random.uniform(1e-9, 1), zones)  # noqa: S311 - no secret
 
     async def _recheck(self, bad_copy: SuspectCopy) -> None:

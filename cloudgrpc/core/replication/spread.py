@@ -213,7 +213,11 @@ def find_surplus(holders: Iterable[str], members: Mapping[str, ReplicaNode], wan
 
 
 def _find_removable(keepers: Sequence[ReplicaNode], wanted: int) -> list[ReplicaNode]:
-    """Return the candidates for deleting a single copy. There must be more `keepers` than `wanted`."""
+    """Return the nodes that could give up their copy of a chunk. There must be more `keepers` than `wanted`.
+
+    Unless the reliable nodes alone have too many copies, the extra ones cover for a frequently offline node. Those are
+    only deleted from nodes that are low on space.
+    """
     reliable = [member for member in keepers if not member.is_often_away]
     if len(reliable) > wanted:
         return [member for member in reliable if _keeps_zones_without(member, reliable, wanted)]
@@ -239,8 +243,10 @@ def plan_next_move(
 
     A move never takes a node past the mean fullness of all nodes, so nothing has to be moved back later. A chunk is
     only moved if that makes its copy on the fuller node the surplus one. A new node is only filled to the fraction of
-    the mean given in `earned`. A frequently offline node only receives copies from a reliable node if the reliable node
-    is low on space, because repair would recreate those copies the next time the target goes offline.
+    the mean that it has `earned` by passing spot checks.
+
+    A frequently offline node only receives copies from a reliable node if the reliable node is low on space,
+    because repair would recreate those copies the next time the target goes offline.
     """
     members = _recalculate_usage(survey)
     eligible_nodes = [

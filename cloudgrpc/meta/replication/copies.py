@@ -169,7 +169,7 @@ def _build_shortage(
 
 
 def find_next_bad_span(after: str, limit: int) -> IdSpan | None:
-    """Return the span that covers the next `limit` bad copies, or None if there are no bad copies.
+    """Return the range of chunk IDs that covers the next `limit` bad copies, or None if there are no bad copies.
 
     Replacing a disk leaves millions of bad copies, so each run only examines some of them. The search wraps around at
     the end.

@@ -86,7 +86,7 @@ class DueStray:
 
 
 def mark_orphans_for_deletion(grace_us: int, limit: int) -> int:
-    """Mark all copies of orphans past their grace period for deletion. Return the number of copies marked."""
+    """Mark copies for deletion if no file has used their chunk for the grace period. Return the number marked."""
     if is_read_only() or not _has_orphan_older_than(grace_us):
         return 0
     due = [
@@ -138,7 +138,11 @@ def prune_chunk_rows(grace_us: int, limit: int) -> int:
 
 
 def prune_matching_chunk_rows(condition: Any, age_us: int, limit: int) -> int:
-    """Like `prune_chunk_rows`, but for chunks that match a condition, with `age_us` instead of two grace periods."""
+    """Delete the rows for unreferenced chunks that match `condition` and have no copies. Return the number deleted.
+
+    A row is kept until every node has listed its files at least `age_us` after the chunk became unreferenced, so that
+    files left by a crashed upload aren't counted as unknown.
+    """
     if is_read_only():
         return 0
     oldest_inventory_at = Node.select(fn.MIN(fn.COALESCE(Node.inventory_at, 0))).scalar() or 0
@@ -159,9 +163,9 @@ def prune_matching_chunk_rows(condition: Any, age_us: int, limit: int) -> int:
 
 
 def find_unknown_or_expired(chunk_ids: Sequence[str], grace_us: int) -> set[str]:
-    """Return the given chunks (up to `BATCH`) that are unknown or are orphans past their grace period.
+    """Return the given chunks (up to `BATCH`) that a cache can discard. This is read-only.
 
-    This is read-only.
+    These chunks aren't part of an upload, and are either unknown or have been unreferenced for the grace period.
     """
     is_kept = Chunk.unreferenced_at.is_null() | (Chunk.unreferenced_at > now() - grace_us)
     kept = Chunk.select(Chunk.chunk_id).where(Chunk.chunk_id.in_(list(chunk_ids)), is_kept)
@@ -170,7 +174,7 @@ def find_unknown_or_expired(chunk_ids: Sequence[str], grace_us: int) -> set[str]
 
 
 def begin_page(node_id: str, after: str, max_copies: int) -> tuple[int, str]:
-    """Return `listed_at` for the next inventory page, and the ID that it must end at ("" for no limit).
+    """Return the database time, and the last chunk ID for the next page of a node's file list ("" for no limit).
 
     Without the limit, an emptied node would return a single page, and all its copies would be updated in one
     transaction.
@@ -188,8 +192,8 @@ def find_differences(
     the node's files. `listed_at` is the database time just before the list was requested, so copies recorded after that
     may not be in the list. `wanted` is the target number of copies per chunk.
 
-    A file with no copy row is rescued if its chunk is referenced and has too few good copies, unless the file is marked
-    for deletion.
+    A file with no copy row is a stray. It's rescued (kept as a copy) if its chunk is referenced and has too few good
+    copies, unless the file is marked for deletion.
 
     Raises: NodeUnknown if the node was removed in the meantime.
     """
@@ -245,7 +249,7 @@ def record_differences(
 
 
 def find_due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[DueStray]:
-    """Return the strays on a node whose grace period has expired.
+    """Return a node's strays (files with no copy row) whose grace period has expired.
 
     The list is empty while garbage collection is stopped on the node. Strays whose chunks have too few good copies are
     excluded.
@@ -277,7 +281,9 @@ def find_due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> lis
 def mark_stray_for_deletion(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[str], factor: int) -> bool:
     """Recheck that a stray can be deleted, and mark it for deletion. Return False if it must be kept.
 
-    A stray is kept if it has become a copy, belongs to an upload in progress, or is still in its grace period. It's
+    A stray is a file on a node that has no copy row.
+
+    It's kept if it has become a copy, belongs to an upload in progress, or is still in its grace period. It's
     also kept if a file needs the chunk and too few good copies were verified. `verified` is the nodes whose good copies
     have just been read.
     """
@@ -374,12 +380,14 @@ def _chunk_id_at_offset(node_id: str, after: str, skipped: int) -> Any:
 
 @prepared.rows(tuple[str, int])
 def _strays_in_range(node_id: str, after: str, last: str) -> Any:
+    """Select each stray's chunk ID and whether it's marked for deletion."""
     query = Stray.select(Stray.chunk_id, Stray.doomed_at.is_null(False))
     return query.where(Stray.node == node_id, within(Stray.chunk_id, after, last))
 
 
 @prepared.exists
 def _is_collecting(node_id: str) -> Any:
+    """Check whether garbage collection is enabled on the node."""
     return Node.select(Node.node_id).where((Node.node_id == node_id) & Node.is_collecting)
 
 
@@ -390,6 +398,7 @@ def _has_strays(node_id: str) -> Any:
 
 @prepared.rows(str)
 def _copies_to_delete(node_id: str, limit: int) -> Any:
+    # `NOT_GOOD` looks redundant, but SQLite needs it to use the partial index.
     return Copy.select(Copy.chunk).where((Copy.node == node_id) & (Copy.state == "doomed") & NOT_GOOD).limit(limit)
 
 
