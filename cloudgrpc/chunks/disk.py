@@ -253,9 +253,8 @@ class DiskStore:
                 else:
                     if file is not None:
                         files[index] = file
-            for index, failure in zip(
-                files, write_together(self._disk, list(files.values()), self._run_parallel), strict=True
-            ):
+            failures = write_together(self._disk, list(files.values()), self._run_parallel)
+            for index, failure in zip(files, failures, strict=True):
                 if failure is not None:
                     # Release the space that `_prepare_write` reserved.
                     self._adjust_usage(-1, -len(chunks[index].data))
@@ -275,7 +274,10 @@ class DiskStore:
 
         Raises: ChunkRefused, DiskFull, DiskFailed.
         """
-        if compute_checksum(chunk.data) != chunk.checksum or (not may_replace and chunk.chunk_id in self._tombstones):
+        if compute_checksum(chunk.data) != chunk.checksum:
+            raise ChunkRefused(chunk_id=chunk.chunk_id)
+        would_undo_deletion = not may_replace and chunk.chunk_id in self._tombstones
+        if would_undo_deletion:
             raise ChunkRefused(chunk_id=chunk.chunk_id)
         path = self._folder.chunk_path(chunk.chunk_id)
         with self._translate_errors(writing=True):

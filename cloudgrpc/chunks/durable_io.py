@@ -300,6 +300,10 @@ def _write_all(descriptor: int, remaining: list[memoryview]) -> None:
             remaining[0] = remaining[0][written:]
 
 
+def _round_up_to_block(length: int) -> int:
+    return (length + BLOCK_BYTES - 1) // BLOCK_BYTES * BLOCK_BYTES
+
+
 def _write_directly(descriptor: int, pieces: Sequence[bytes | memoryview], length: int) -> None:
     """Write whole blocks, as direct I/O requires, then truncate the file to its real length."""
     image = memoryview(pieces[-1]).obj
@@ -313,7 +317,7 @@ def _write_directly(descriptor: int, pieces: Sequence[bytes | memoryview], lengt
     for piece in pieces:
         memory[offset : offset + len(piece)] = piece
         offset += len(piece)
-    _write_all(descriptor, [memory[: -(-length // BLOCK_BYTES) * BLOCK_BYTES]])
+    _write_all(descriptor, [memory[: _round_up_to_block(length)]])
     os.ftruncate(descriptor, length)
 
 
@@ -324,7 +328,7 @@ def _read_directly(descriptor: int, head_bytes: int, file_bytes: int) -> tuple[b
     """
     # Only use as much of the buffer as the file needs. The kernel would fill the rest with zeros, which took 2.5% of
     # the nodes' CPU time during a download.
-    memory = memoryview(_thread_buffer.memory)[: -(-file_bytes // BLOCK_BYTES) * BLOCK_BYTES]
+    memory = memoryview(_thread_buffer.memory)[: _round_up_to_block(file_bytes)]
     total_bytes = 0
     # A direct read returns an incomplete block only at the end of the file.
     while read_bytes := os.preadv(descriptor, [memory[total_bytes:]], total_bytes):

@@ -93,7 +93,9 @@ class ChunkCopier:
         paused = await self.get_paused_nodes() if orders else set()
         view = await self._nodes.view()
         usable = view.keys() - paused
-        trimmed_orders = (replace(order, sources=tuple(filter(usable.__contains__, order.sources))) for order in orders)
+        trimmed_orders = (
+            replace(order, sources=tuple(node_id for node_id in order.sources if node_id in usable)) for order in orders
+        )
         queue = [order for order in trimmed_orders if order.sources and order.target in usable]
         result = CopyBatchResult([], [])
 
@@ -125,14 +127,15 @@ class ChunkCopier:
         # Orders with the same nodes and size class are ready at the same time, so only the first needs checking.
         busy_routes = set()
         for index, order in enumerate(queue):
-            if (route := (order.sources, order.target, order.length >= LARGE_BYTES)) in busy_routes:
+            route = (order.sources, order.target, order.length >= LARGE_BYTES)
+            if route in busy_routes:
                 continue
-            for source in [
-                node_id for node_id in order.sources if not self._nodes.is_suspect(node_id)
-            ] or order.sources:
+            healthy_sources = [node_id for node_id in order.sources if not self._nodes.is_suspect(node_id)]
+            for source in healthy_sources or order.sources:
                 if self._node_throttle.can_start(source, order.target, order.length):
                     del queue[index]
-                    return replace(order, sources=tuple(sorted(order.sources, key=source.__ne__)))
+                    other_sources = [node_id for node_id in order.sources if node_id != source]
+                    return replace(order, sources=(source, *other_sources))
             busy_routes.add(route)
         return None
 

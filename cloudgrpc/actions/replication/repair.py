@@ -111,7 +111,7 @@ class ChunkRepair:
 
         def stop_or_replan() -> bool:
             """Return whether to end the batch: on request, or to plan around a node that has just failed."""
-            return stop() or (not is_last_resort and not self._get_suspect_nodes(survey) <= suspects)
+            return stop() or (not is_last_resort and bool(self._get_suspect_nodes(survey) - suspects))
 
         result = await self._copier.copy_batch(
             orders, lambda order: self._fast_throttle if order.is_urgent else self._slow_throttle, stop_or_replan
@@ -122,7 +122,8 @@ class ChunkRepair:
         self._meters.repaired_bytes.inc(sum(order.length for order in made))
         if made:
             log.info("restored %d missing copies", len(made))
-        return bool(made or (result.failed and not is_last_resort)), bool(orders)
+        should_continue = bool(made or (result.failed and not is_last_resort))
+        return should_continue, bool(orders)
 
     async def check_bad_copies(self) -> None:
         """Remove a batch of replaced bad copies, and recheck bad copies whose chunks have no good copy left."""

@@ -119,7 +119,8 @@ def _choose_targets(
     targets: list[PlacementCandidate] = []
     for target in order(candidates, shortage.length, [draw_random() for _ in candidates], zones):
         is_new_zone = target.zone_key not in zones
-        if len(targets) < shortage.missing - shortage.spread or (len(targets) < shortage.missing and is_new_zone):
+        accepts_any_zone = len(targets) < shortage.missing - shortage.spread
+        if accepts_any_zone or (len(targets) < shortage.missing and is_new_zone):
             targets.append(target)
             zones.append(target.zone_key)
     return targets

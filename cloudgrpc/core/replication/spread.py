@@ -252,9 +252,9 @@ def plan_next_move(
     eligible_nodes = [
         member for member in members.values() if member.is_online and member.is_staying and member.is_trusted
     ]
-    mean_fullness = sum(member.used_bytes for member in eligible_nodes) / max(
-        sum(member.capacity_bytes for member in eligible_nodes), 1
-    )
+    total_used_bytes = sum(member.used_bytes for member in eligible_nodes)
+    total_capacity_bytes = sum(member.capacity_bytes for member in eligible_nodes)
+    mean_fullness = total_used_bytes / max(total_capacity_bytes, 1)
     by_fullness = sorted(eligible_nodes, key=lambda member: (member.fullness, member.node_id))
     for target in (member for member in by_fullness if member.takes):
         for source in reversed(by_fullness):

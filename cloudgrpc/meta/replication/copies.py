@@ -104,7 +104,7 @@ def record_copy_events(orders: Sequence[CopyOrder]) -> None:
     """Record one event for each node that received copies in a batch."""
     for node_id in sorted({order.target for order in orders}):
         node_orders = [order for order in orders if order.target == node_id]
-        kind = kinds.ChunksCopied if node_orders[1:] else kinds.ChunkCopied
+        kind = kinds.ChunksCopied if len(node_orders) > 1 else kinds.ChunkCopied
         size = sum(order.length for order in node_orders)
         events.record(kind(node_id=node_id, chunk_id=node_orders[0].chunk_id, copies=len(node_orders), bytes=size))
 
@@ -125,15 +125,14 @@ def find_shortages(
     groups_by_priority: dict[tuple[bool, int, int], list[ChunkGroup]] = {}
     for group, deficit in deficit_by_group.items():
         if deficit:
-            groups_by_priority.setdefault((not deficit.is_urgent, deficit.counted, -deficit.max_free_bytes), []).append(
-                group
-            )
-    # A group is all the chunks whose good copies are on the same nodes, and its rank is its sort key for repair. Only
-    # search for chunks that fit on some node: `-rank[2]` is `max_free_bytes`, the most free space on a node that could
-    # accept a copy.
-    chosen = spread.find_chunks(
-        [(groups_by_priority[priority], -priority[2]) for priority in sorted(groups_by_priority)], limit, delayed_ids
-    )
+            priority = (not deficit.is_urgent, deficit.counted, -deficit.max_free_bytes)
+            groups_by_priority.setdefault(priority, []).append(group)
+    # A group is all the chunks whose good copies are on the same nodes. Only search for chunks that fit on some node.
+    searches = []
+    for priority in sorted(groups_by_priority):
+        max_free_bytes = -priority[2]
+        searches.append((groups_by_priority[priority], max_free_bytes))
+    chosen = spread.find_chunks(searches, limit, delayed_ids)
     excluded_ids = _find_nodes_with_pending_deletion([chunk.chunk_id for chunk in chosen]) if chosen else {}
     return [
         _build_shortage(

@@ -134,7 +134,10 @@ def prune_chunk_rows(grace_us: int, limit: int) -> int:
     inventory at least two grace periods after the chunk became unreferenced. This is safe even if nodes or gateways
     have been offline for a long time.
     """
-    return prune_matching_chunk_rows(True, 2 * grace_us, limit) if _has_orphan_older_than(2 * grace_us) else 0
+    age_us = 2 * grace_us
+    if not _has_orphan_older_than(age_us):
+        return 0
+    return prune_matching_chunk_rows(condition=True, age_us=age_us, limit=limit)
 
 
 def prune_matching_chunk_rows(condition: Any, age_us: int, limit: int) -> int:
@@ -155,11 +158,8 @@ def prune_matching_chunk_rows(condition: Any, age_us: int, limit: int) -> int:
         .limit(limit)
     ]
     referenced = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk).where(Extent.chunk.in_(unused)))}
-    return int(
-        Chunk.delete()
-        .where(Chunk.chunk_id.in_([chunk_id for chunk_id in unused if chunk_id not in referenced]))
-        .execute()
-    )
+    deletable = [chunk_id for chunk_id in unused if chunk_id not in referenced]
+    return int(Chunk.delete().where(Chunk.chunk_id.in_(deletable)).execute())
 
 
 def find_unknown_or_expired(chunk_ids: Sequence[str], grace_us: int) -> set[str]:
