@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from cloudgrpc.system.tcp_counters import Peers
 
     Answer = TypeVar("Answer")
-    Watch = Callable[[CloudError | None], object]
+    HealthCallback = Callable[[CloudError | None], object]
 
 IDS_PER_DELETE = 10_000
 IDS_PER_PAGE = 50_000
@@ -96,17 +96,17 @@ class RemoteStore:
         *,
         current_tls: Callable[[], rpc.Tls] | None = None,
         expected: str = "",
-        watch: Watch = lambda _: None,
+        watch: HealthCallback = lambda _: None,
         carriers: Peers = tuple,
     ) -> None:
         self.name = node_id or rpc.address(host, port)
         self._timeout_s = timeout_s
-        self._watch = watch
+        self._report_health = watch
         self._secret = secret
         self._node_id = node_id
         # On a slow connection, small chunks would wait for seconds behind the buffers filled by a large chunk. They get
         # a separate connection, which is only opened in that case.
-        self._channel, self._bypass = (
+        self._channel, self._small_chunk_channel = (
             ClusterChannel(host, port, _NodeRpcs, current_tls=current_tls, expected=expected) for _ in range(2)
         )
         # Monitors traffic to and from the node, to tell a slow request from a stalled one.
@@ -121,7 +121,7 @@ class RemoteStore:
             # by 215 MiB instead of 175 MiB.
             chunk.wire, chunk.data = pack_store_request(chunk.chunk_id, [chunk.data], chunk.checksum)
         if len(chunk.wire) > MAX_BATCHED_BYTES:
-            await self._send(lambda calls: calls.store, chunk.wire)
+            await self._send_chunks(lambda calls: calls.store, chunk.wire)
         else:
             await self._batcher.put(chunk.wire)
         return (self.name,)
@@ -145,25 +145,25 @@ class RemoteStore:
         """
         request = pb.RetrieveChunksRequest(chunk_ids=map(check_id, chunk_ids))
 
-        def retrieve(calls: _NodeRpcs) -> Any:
-            return (self._bypass.calls if self.line.inward.is_slow else calls).stub.RetrieveChunks
+        def select_rpc(calls: _NodeRpcs) -> Any:
+            return (self._small_chunk_channel.calls if self.line.inward.is_slow else calls).stub.RetrieveChunks
 
         try:
-            response = await self._call(retrieve, request, watch=lambda _: None)
+            response = await self._call(select_rpc, request, report_health=lambda _: None)
         except CloudError as error:
             cause = error.__cause__
             if isinstance(cause, grpc.aio.AioRpcError) and cause.code() is grpc.StatusCode.UNIMPLEMENTED:
                 # Older nodes don't have this RPC. That isn't a node failure, so fetch the chunks individually.
                 return await asyncio.gather(*map(self._fetch_or_error, chunk_ids))
             if not self._closed:
-                self._watch(error)
+                self._report_health(error)
             raise
         if len(response.chunks) != len(chunk_ids):
             raise self._unavailable("it didn't return a result for every chunk")
         outcomes: list[ChunkData | CloudError] = []
         for chunk_id, result in zip(chunk_ids, response.chunks, strict=True):
             failure = _error_from_outcome(result.outcome)
-            self._watch(failure)
+            self._report_health(failure)
             outcomes.append(failure or ChunkData(chunk_id, result.chunk_data, result.checksum))
         return outcomes
 
@@ -180,7 +180,7 @@ class RemoteStore:
         for start in range(0, len(chunk_ids), IDS_PER_DELETE):
             batch = pb.DeleteChunksRequest(chunk_ids=chunk_ids[start : start + IDS_PER_DELETE])
             failed_ids += (
-                await self._call(lambda calls: calls.stub.DeleteChunks, batch, load=PayloadRoute.OUTWARD)
+                await self._call(lambda calls: calls.stub.DeleteChunks, batch, route=PayloadRoute.OUTWARD)
             ).failed_chunk_ids
         return failed_ids
 
@@ -212,8 +212,8 @@ class RemoteStore:
         await self._call(
             lambda calls: calls.stub.CopyChunk,
             request,
-            load=PayloadRoute.ELSEWHERE,
-            watch=lambda failure: self._watch(None if failure and failure.is_told else failure),
+            route=PayloadRoute.ELSEWHERE,
+            report_health=lambda failure: self._report_health(None if failure and failure.is_told else failure),
         )
 
     async def verify(self, claims: Sequence[ExpectedChunk]) -> VerificationResult:
@@ -225,8 +225,10 @@ class RemoteStore:
             chunks=[pb.ChunkClaim(chunk_id=check_id(claim.chunk_id), checksum=claim.checksum) for claim in claims]
         )
         read_s = sum(claim.length for claim in claims) / MIN_READ_BYTES_S
-        timeouts = 1 + math.ceil(read_s / self._timeout_s)
-        response = await self._call(lambda calls: calls.stub.VerifyChunks, request, timeouts=timeouts)
+        timeout_multiplier = 1 + math.ceil(read_s / self._timeout_s)
+        response = await self._call(
+            lambda calls: calls.stub.VerifyChunks, request, timeout_multiplier=timeout_multiplier
+        )
         outcomes = [_error_from_outcome(outcome) for outcome in response.outcomes]
         if len(outcomes) != len(claims):
             raise self._unavailable("it didn't return a result for every chunk")
@@ -239,35 +241,35 @@ class RemoteStore:
         """
         request = pb.GetDirectAccessRequest()
         # Don't report failures: an older node that doesn't have this RPC isn't unhealthy.
-        reply = await self._call(lambda calls: calls.stub.GetDirectAccess, request, watch=lambda _: None)
-        is_offered = 0 < reply.port <= 65535 and reply.keys
-        return DirectAccess(reply.host, reply.port, reply.keys[:2], reply.clock_ms) if is_offered else None
+        response = await self._call(lambda calls: calls.stub.GetDirectAccess, request, report_health=lambda _: None)
+        is_offered = 0 < response.port <= 65535 and response.keys
+        return DirectAccess(response.host, response.port, response.keys[:2], response.clock_ms) if is_offered else None
 
     async def upkeep_limits(self) -> MaintenanceLimits:
         """Return this node's current limits for repair and scrubbing. Raises: same as `direct_access`."""
         request = pb.GetUpkeepLimitsRequest()
-        reply = await self._call(lambda calls: calls.stub.GetUpkeepLimits, request, watch=lambda _: None)
-        return MaintenanceLimits(reply.paused, max(0.0, reply.repair_mib_s), max(0.0, reply.scrub_mib_s))
+        response = await self._call(lambda calls: calls.stub.GetUpkeepLimits, request, report_health=lambda _: None)
+        return MaintenanceLimits(response.paused, max(0.0, response.repair_mib_s), max(0.0, response.scrub_mib_s))
 
     async def _put_batch(self, packed: Sequence[bytes]) -> list[CloudError | None]:
         """Store several small chunks and return one result per chunk: None or an error.
 
         Raises: NodeUnavailable if no results were received.
         """
-        response = await self._send(
+        response = await self._send_chunks(
             lambda calls: calls.store_many,
             pack_store_requests(packed),
-            watch=lambda failure: failure and self._watch(failure),
+            report_health=lambda failure: failure and self._report_health(failure),
         )
         outcomes = [_error_from_outcome(outcome) for outcome in response.outcomes]
         for outcome in outcomes:
-            self._watch(outcome)
+            self._report_health(outcome)
         return outcomes
 
     async def close(self) -> None:
         """Close the connection. Requests in progress fail as if the node were unavailable."""
         self._closed = True
-        await asyncio.gather(self._channel.close(), self._bypass.close())
+        await asyncio.gather(self._channel.close(), self._small_chunk_channel.close())
         await self.line.close()
 
     async def _ping(self) -> bool:
@@ -277,38 +279,40 @@ class RemoteStore:
             return False
         return True
 
-    async def _send(self, method: Callable[[_NodeRpcs], Any], message: bytes, watch: Watch | None = None) -> Any:
+    async def _send_chunks(
+        self, select_rpc: Callable[[_NodeRpcs], Any], message: bytes, report_health: HealthCallback | None = None
+    ) -> Any:
         """Queue a message containing chunks on the outward lane, then send it with `_call`."""
         return await self.line.outward.run(
-            len(message), lambda: self._call(method, message, 1, watch, load=PayloadRoute.OUTWARD)
+            len(message), lambda: self._call(select_rpc, message, 1, report_health, route=PayloadRoute.OUTWARD)
         )
 
     async def _call(
         self,
-        method: Callable[[_NodeRpcs], Any],
+        select_rpc: Callable[[_NodeRpcs], Any],
         request: object,
-        timeouts: int = 1,
-        watch: Watch | None = None,
+        timeout_multiplier: int = 1,
+        report_health: HealthCallback | None = None,
         *,
-        load: PayloadRoute = PayloadRoute.INWARD,
+        route: PayloadRoute = PayloadRoute.INWARD,
     ) -> Any:
         """Send a request to the node and return the response.
 
-        `method` selects the RPC. It's loosely typed because the generated stubs have synchronous types. `watch`
-        overrides the store's own `watch` callback.
+        `select_rpc` selects the RPC. It's loosely typed because the generated stubs have synchronous types.
+        `report_health` overrides the store's own callback.
 
         Raises: the node's error; NodeUnavailable.
         """
         if self._closed:
             raise self._unavailable("the connection was closed")
-        watch = watch or self._watch
+        report_health = report_health or self._report_health
         try:
-            async with self.line.limit(load, self._timeout_s * timeouts):
-                response = await self._call_with_retries(method, request)
+            async with self.line.limit(route, self._timeout_s * timeout_multiplier):
+                response = await self._call_with_retries(select_rpc, request)
         except (grpc.aio.AioRpcError, TimeoutError) as failure:
-            error = await self._convert_error(failure, self._timeout_s * timeouts)
+            error = await self._convert_error(failure, self._timeout_s * timeout_multiplier)
             if not self._closed:
-                watch(error)
+                report_health(error)
             raise error from failure
         except asyncio.CancelledError as error:
             # Closing a channel cancels its requests. The caller mustn't mistake that for being cancelled itself.
@@ -316,10 +320,10 @@ class RemoteStore:
             if self._closed and not (task and task.cancelling()):
                 raise self._unavailable("the connection was closed") from error
             raise
-        watch(None)
+        report_health(None)
         return response
 
-    async def _call_with_retries(self, method: Callable[[_NodeRpcs], Any], request: object) -> Any:
+    async def _call_with_retries(self, select_rpc: Callable[[_NodeRpcs], Any], request: object) -> Any:
         """Send a request, retrying if the connection reached its maximum age or broke during a long transfer.
 
         All node requests are safe to retry. After `MAX_ATTEMPTS` attempts, the last error is raised.
@@ -328,13 +332,13 @@ class RemoteStore:
         for attempts_left in reversed(range(MAX_ATTEMPTS)):
             started_at = clock.monotonic()
             try:
-                return await method(self._channel.calls)(request, metadata=metadata)
+                return await select_rpc(self._channel.calls)(request, metadata=metadata)
             except grpc.aio.AioRpcError as failure:
-                is_aged = any(text in (failure.details() or "") for text in (MAX_AGE_ERROR, PING_TIMEOUT_ERROR))
+                reached_max_age = any(text in (failure.details() or "") for text in (MAX_AGE_ERROR, PING_TIMEOUT_ERROR))
                 # A request only outlasts `_timeout_s` if the connection is slow but working. If it then fails without
                 # an error from the node, a tunnel on the way may have reached its own maximum age, so retry.
                 was_slow = clock.monotonic() - started_at > self._timeout_s and not _is_from_node(failure)
-                if self._closed or not attempts_left or not (is_aged or was_slow):
+                if self._closed or not attempts_left or not (reached_max_age or was_slow):
                     raise
         raise AssertionError("the last attempt always returns or raises")
 

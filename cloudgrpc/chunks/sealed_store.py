@@ -24,33 +24,33 @@ INLINE_BYTES = 64 << 10
 
 
 def build_chunk(
-    seal: ContentCipher | None,
+    cipher: ContentCipher | None,
     chunk_id: str,
     position: int,
     parts: Sequence[bytes | memoryview],
     *,
     compress: bool = False,
 ) -> ChunkData:
-    """Build a chunk that is ready to send, encrypting it with `seal` if one is given.
+    """Build a chunk that is ready to send, encrypting it with `cipher` if one is given.
 
     An unencrypted chunk is never compressed, because only encryption can authenticate whether compression was used.
     """
-    if seal is None:
+    if cipher is None:
         return ChunkData.from_parts(chunk_id, parts)
-    frame = compress_if_worthwhile(parts) if compress else None
-    parts = [frame] if frame else parts
-    sealed = memoryview(bytearray(sum(map(len, parts)) + TAG_BYTES))
-    seal.close(chunk_id, position, parts, sealed, ZSTD if frame else b"")
-    return ChunkData.from_parts(chunk_id, [sealed])
+    compressed = compress_if_worthwhile(parts) if compress else None
+    parts = [compressed] if compressed else parts
+    ciphertext = memoryview(bytearray(sum(map(len, parts)) + TAG_BYTES))
+    cipher.close(chunk_id, position, parts, ciphertext, ZSTD if compressed else b"")
+    return ChunkData.from_parts(chunk_id, [ciphertext])
 
 
-def saved_bytes(seal: ContentCipher | None, chunk: ChunkData, length: int) -> int:
+def saved_bytes(cipher: ContentCipher | None, chunk: ChunkData, length: int) -> int:
     """Return how many bytes `build_chunk` saved by compressing content of the given length."""
-    return length + TAG_BYTES - len(chunk.data) if seal else 0
+    return length + TAG_BYTES - len(chunk.data) if cipher else 0
 
 
 def decrypt_chunk(
-    seal: ContentCipher, position: int, chunk: ChunkData, length: int, piece_bytes: int
+    cipher: ContentCipher, position: int, chunk: ChunkData, length: int, piece_bytes: int
 ) -> Sequence[memoryview]:
     """Decrypt and verify a chunk whose content is `length` bytes long.
 
@@ -58,23 +58,23 @@ def decrypt_chunk(
 
     Raises: ChunkCorrupt.
     """
-    stored = len(chunk.data) - TAG_BYTES
-    if stored == length:
+    stored_bytes = len(chunk.data) - TAG_BYTES
+    if stored_bytes == length:
         pieces = [memoryview(bytearray(min(piece_bytes, length - start))) for start in range(0, length, piece_bytes)]
-        seal.open(chunk.chunk_id, position, chunk.data, *pieces)
+        cipher.open(chunk.chunk_id, position, chunk.data, *pieces)
         return pieces
-    if 0 < stored < length:
-        frame = memoryview(bytearray(stored))
-        seal.open(chunk.chunk_id, position, chunk.data, frame, codec=ZSTD)
-        if content := decompress(frame, length, piece_bytes):
+    if 0 < stored_bytes < length:
+        compressed = memoryview(bytearray(stored_bytes))
+        cipher.open(chunk.chunk_id, position, chunk.data, compressed, codec=ZSTD)
+        if content := decompress(compressed, length, piece_bytes):
             return content
     raise ChunkCorrupt(chunk_id=chunk.chunk_id)
 
 
 async def decrypt_chunk_async(
-    seal: ContentCipher, position: int, chunk: ChunkData, length: int, piece_bytes: int
+    cipher: ContentCipher, position: int, chunk: ChunkData, length: int, piece_bytes: int
 ) -> Sequence[memoryview]:
     """Call `decrypt_chunk`, in a thread if the chunk is large. Decryption and decompression release the GIL."""
     if length < INLINE_BYTES:
-        return decrypt_chunk(seal, position, chunk, length, piece_bytes)
-    return await asyncio.to_thread(decrypt_chunk, seal, position, chunk, length, piece_bytes)
+        return decrypt_chunk(cipher, position, chunk, length, piece_bytes)
+    return await asyncio.to_thread(decrypt_chunk, cipher, position, chunk, length, piece_bytes)

@@ -113,25 +113,27 @@ class Accounts:
     ) -> None:
         self.devices = DeviceKey(digest_key)
         self._db = database
-        self._key = digest_key.encode()
+        self._digest_key = digest_key.encode()
         self._deliver = deliver
         self._promise = promise
         self._limits = limits
-        self._codes = anonymous_limits.SignInLimit("codes", limits.codes_per_hour, limits.peer_codes_per_hour)
-        self._tries = anonymous_limits.SignInLimit("tries", limits.tries_per_hour, limits.peer_tries_per_hour)
-        self._budget = budget
+        self._code_request_limits = anonymous_limits.SignInLimit(
+            "codes", limits.codes_per_hour, limits.peer_codes_per_hour
+        )
+        self._attempt_limits = anonymous_limits.SignInLimit("tries", limits.tries_per_hour, limits.peer_tries_per_hour)
+        self._email_budget = budget
         self._site = site
-        self._page = page
+        self._web_app_url = page
         self._gives_codes = gives_codes
         self._rate_limiter = RateLimiter(limits.calls_per_second)
         # When to next record a use, for each session and each (key, IP address) pair.
         self._next_touch_s: dict[str, float] = {}
-        self._touching: set[asyncio.Task[None]] = set()
-        self._mailing: set[asyncio.Task[None]] = set()
+        self._last_used_tasks: set[asyncio.Task[None]] = set()
+        self._email_tasks: set[asyncio.Task[None]] = set()
 
     @property
     def mails_codes(self) -> bool:
-        return self._budget is not None
+        return self._email_budget is not None
 
     def identify_device(self, device_token: str) -> None:
         """Attribute the rest of this request to the token's device, if the token is valid."""
@@ -155,24 +157,28 @@ class Accounts:
         seed = secrets.token_hex(16)
         code, token = self._derive_code_and_token(seed)
         resend_limit = self._resend_limit(anonymous_limits.subject_key(address, visitor))
-        unused_limits = [
-            *self._codes.failure_limits(address, visitor),
+        unused_code_limits = [
+            *self._code_request_limits.failure_limits(address, visitor),
             *self._unused_email_limits(address, visitor).party_limits,
         ]
-        rules = [resend_limit, self._codes.request_limit(address, visitor), *unused_limits]
+        limits = [resend_limit, self._code_request_limits.request_limit(address, visitor), *unused_code_limits]
         digest = self._digest("code", f"{address}:{code}")
         mail_id = secrets.token_hex(16)
-        spend = partial(email_budget.take_for_code, self._budget, mail_id, address, visitor) if self._budget else None
-        remember = partial(accounts.issue_code, seed=seed, link_digest=self._digest("link", token))
-        stored = await self._db.run(remember, address, digest, rules, visitor, spend)
-        grant = stored.grant
-        (code, token) = self._derive_code_and_token(stored.seed)
-        link = sign_in_link(self._page, token) if self._page and link_path else ""
+        charge_budget = (
+            partial(email_budget.take_for_code, self._email_budget, mail_id, address, visitor)
+            if self._email_budget
+            else None
+        )
+        issue_code = partial(accounts.issue_code, seed=seed, link_digest=self._digest("link", token))
+        stored_code = await self._db.run(issue_code, address, digest, limits, visitor, charge_budget)
+        grant = stored_code.grant
+        (code, token) = self._derive_code_and_token(stored_code.seed)
+        link = sign_in_link(self._web_app_url, token) if self._web_app_url and link_path else ""
         # The reserve is the part of the daily email budget that only addresses with an account can use.
         if grant is EmailGrant.RESERVE:
             _start_background_task(
                 self._deliver_code(address, code, link, mail_id, language),
-                self._mailing,
+                self._email_tasks,
                 "couldn't deliver a sign-in code",
             )
         elif grant is EmailGrant.MAIL:
@@ -201,9 +207,9 @@ class Accounts:
             raise
 
     def _unused_email_limits(self, address: str, visitor: PeerInfo) -> anonymous_limits.UnusedEmailLimits:
-        if self._budget is None:
+        if self._email_budget is None:
             return anonymous_limits.NO_LIMITS
-        return anonymous_limits.unused_email_limits(address, visitor, self._budget.open_part)
+        return anonymous_limits.unused_email_limits(address, visitor, self._email_budget.open_part)
 
     async def get_resend_wait_s(self, email: str) -> int:
         """Return the seconds until another code can be sent, or 0 if the last code is no longer valid."""
@@ -215,7 +221,7 @@ class Accounts:
         return RateLimit(accounts.resend_limit_name(subject), int(self._limits.resend_s * 1_000_000), 1)
 
     async def get_warnings(self) -> list[AdminWarning]:
-        return await self._db.read(email_budget.get_warnings, self._budget) if self._budget else []
+        return await self._db.read(email_budget.get_warnings, self._email_budget) if self._email_budget else []
 
     async def verify_code(self, email: str, code: str) -> tuple[str, str]:
         """Verify a code. Return a single-use token that proves the caller owns the address, and a device token.
@@ -227,21 +233,21 @@ class Accounts:
         address = check_email(email)
         if link_code := extract_code(code):
             return await self._verify_link_or_pairing_code(address, link_code)
-        typed = code.strip()
+        typed_code = code.strip()
         visitor = VISITOR.get()
-        if not CODE_PATTERN.match(typed):
+        if not CODE_PATTERN.match(typed_code):
             expects_digits = self._gives_codes and not has_no_mailbox(address)
             raise InvalidField(
                 field="otp", reason=field_errors.NotSixDigits() if expects_digits else field_errors.CodeMistyped()
             )
         token = secrets.token_urlsafe(TOKEN_BYTES)
-        failures = self._tries.failure_limits(address, visitor)
+        failure_limits = self._attempt_limits.failure_limits(address, visitor)
         verdict, attempts_left = await self._db.run(
             accounts.verify_code,
             address,
-            self._digest("code", f"{address}:{typed}"),
+            self._digest("code", f"{address}:{typed_code}"),
             self._digest("proof", token),
-            [self._tries.request_limit(address, visitor), *failures],
+            [self._attempt_limits.request_limit(address, visitor), *failure_limits],
             visitor,
         )
         if verdict is CodeVerdict.WRONG:
@@ -249,7 +255,10 @@ class Accounts:
         if verdict is CodeVerdict.SPENT:
             raise CodeSpent(email=address)
         await self._db.run(
-            email_budget.refund_used_code, address, visitor, [*failures, *self._get_limits_until_used(address, visitor)]
+            email_budget.refund_used_code,
+            address,
+            visitor,
+            [*failure_limits, *self._build_refundable_limits(address, visitor)],
         )
         return token, self.devices.create_token_with_email(visitor, address, secrets.token_hex(16))
 
@@ -258,7 +267,10 @@ class Accounts:
         token = secrets.token_urlsafe(TOKEN_BYTES)
         proof = self.proof_digest(token)
         # The attempt is counted in its own transaction, because a wrong code rolls back the one that checks it.
-        limits = [self._tries.request_limit(address, visitor), *self._tries.failure_limits(address, visitor)]
+        limits = [
+            self._attempt_limits.request_limit(address, visitor),
+            *self._attempt_limits.failure_limits(address, visitor),
+        ]
         if wait_us := await self._db.run(rate_limits.take, limits):
             raise TooManyTries(seconds=ceil_seconds(wait_us))
         if len(code) == PAIRING_CODE_LENGTH:
@@ -294,13 +306,16 @@ class Accounts:
         # to refund.
         if await self._db.run(accounts.use_link, address, *digests, visitor) == address:
             await self._db.run(
-                email_budget.refund_used_code, address, visitor, self._get_limits_until_used(address, visitor)
+                email_budget.refund_used_code, address, visitor, self._build_refundable_limits(address, visitor)
             )
         return token, self.devices.create_token_with_email(visitor, address, secrets.token_hex(16))
 
-    def _get_limits_until_used(self, address: str, visitor: PeerInfo) -> list[RateLimit]:
+    def _build_refundable_limits(self, address: str, visitor: PeerInfo) -> list[RateLimit]:
         """Return the limits that a sign-in email counts against until it is used."""
-        return [*self._codes.failure_limits(address, visitor), *self._unused_email_limits(address, visitor).all]
+        return [
+            *self._code_request_limits.failure_limits(address, visitor),
+            *self._unused_email_limits(address, visitor).all,
+        ]
 
     async def enroll(self, email: str, full_name: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:
         """Create an account, and return its first session token and its owner.
@@ -363,7 +378,7 @@ class Accounts:
         caller = await self._db.quick_read(access_key_auth.find, digest)
         ACCOUNT.set(caller.account_id)
         self._rate_limiter.take(digest)
-        self._touch(f"{digest} {visitor.host}", access_key_auth.touch, digest, visitor)
+        self._record_use(f"{digest} {visitor.host}", access_key_auth.touch, digest, visitor)
         return caller
 
     async def authenticate(self, session_token: str) -> Caller:
@@ -386,28 +401,28 @@ class Accounts:
         ACCOUNT.set(caller.account_id)
         self._rate_limiter.take(digest)
         valid_us = SESSION_US if caller.is_import else renewal_us(caller.email, gives_codes=self._gives_codes)
-        self._touch(digest, sessions.touch, digest, valid_us)
+        self._record_use(digest, sessions.touch, digest, valid_us)
         return caller
 
     async def close(self) -> None:
-        for task in self._mailing:
+        for task in self._email_tasks:
             task.cancel()
-        await asyncio.gather(*self._touching, *self._mailing, return_exceptions=True)
+        await asyncio.gather(*self._last_used_tasks, *self._email_tasks, return_exceptions=True)
 
-    def _touch(self, cache_key: str, record: Callable[..., None], *arguments: object) -> None:
+    def _record_use(self, cache_key: str, record: Callable[..., None], *arguments: object) -> None:
         """Record the use of a session or key, at most hourly because the write costs as much as the request."""
-        moment = clock.monotonic()
-        if moment < self._next_touch_s.get(cache_key, moment):
+        now_s = clock.monotonic()
+        if now_s < self._next_touch_s.get(cache_key, now_s):
             return
         if len(self._next_touch_s) >= MAX_TOUCHED:
             self._next_touch_s.clear()
-        self._next_touch_s[cache_key] = moment + TOUCH_RETRY_S
+        self._next_touch_s[cache_key] = now_s + TOUCH_RETRY_S
 
         async def write() -> None:
             await self._db.run(record, *arguments)
-            self._next_touch_s[cache_key] = moment + TOUCH_INTERVAL_S
+            self._next_touch_s[cache_key] = now_s + TOUCH_INTERVAL_S
 
-        _start_background_task(write(), self._touching, "couldn't record when a session was last used")
+        _start_background_task(write(), self._last_used_tasks, "couldn't record when a session was last used")
 
     def new_session(self, email: str, *, stays: bool) -> tuple[str, accounts.NewSession]:
         token = secrets.token_urlsafe(TOKEN_BYTES)
@@ -431,7 +446,9 @@ class Accounts:
         return self._digest("proof", token) if token else ""
 
     def _digest(self, purpose: str, secret: str) -> str:
-        return hmac.new(self._key, f"{purpose}:{secret}".encode(errors="surrogatepass"), hashlib.sha256).hexdigest()
+        return hmac.new(
+            self._digest_key, f"{purpose}:{secret}".encode(errors="surrogatepass"), hashlib.sha256
+        ).hexdigest()
 
 
 def _start_background_task(work: Coroutine[object, None, None], running: set[asyncio.Task[None]], failure: str) -> None:

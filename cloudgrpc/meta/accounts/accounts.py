@@ -117,13 +117,13 @@ def _delete_code(email: str) -> Any:
 
 
 @prepared.row(_SessionRow)
-def _session_by_digest(digest: str, moment: int) -> Any:
-    return _live_sessions_query(moment).where(Session.digest == digest)
+def _session_by_digest(digest: str, now_us: int) -> Any:
+    return _live_sessions_query(now_us).where(Session.digest == digest)
 
 
 @prepared.row(_SessionRow)
-def _session_by_id(session_id: str, moment: int) -> Any:
-    return _live_sessions_query(moment).where(Session.session_id == session_id)
+def _session_by_id(session_id: str, now_us: int) -> Any:
+    return _live_sessions_query(now_us).where(Session.session_id == session_id)
 
 
 @dataclass(frozen=True)
@@ -148,9 +148,9 @@ class CodeStorageResult:
 def issue_code(
     email: str,
     digest: str,
-    rules: Sequence[RateLimit],
+    limits: Sequence[RateLimit],
     visitor: PeerInfo,
-    spend: Callable[[], EmailGrant] | None = None,
+    charge_budget: Callable[[], EmailGrant] | None = None,
     *,
     seed: str = "",
     link_digest: str = "",
@@ -159,18 +159,18 @@ def issue_code(
 
     This way there's never more than one code to guess, and requesting another doesn't give any extra attempts.
 
-    `rules` are the rate limits for requesting codes. Raises: TooManyCodes if any of them is exceeded.
+    `limits` are the rate limits for requesting codes. Raises: TooManyCodes if any of them is exceeded.
 
-    `spend` charges the email to a budget. Raises: MailBudgetSpent.
+    `charge_budget` charges the email to a budget. Raises: MailBudgetSpent.
 
     `digest` and `link_digest` are the digests of the new code and the emailed link, which are both derived from the
     random `seed`. If an earlier code is still valid, its seed is returned instead, so that the caller resends that
     code.
     """
-    wait = rate_limits.take(rules)
-    if wait:
-        raise TooManyCodes(seconds=ceil_seconds(wait))
-    grant = spend() if spend else EmailGrant.MAIL
+    wait_us = rate_limits.take(limits)
+    if wait_us:
+        raise TooManyCodes(seconds=ceil_seconds(wait_us))
+    grant = charge_budget() if charge_budget else EmailGrant.MAIL
     if grant is EmailGrant.NO_MAIL:
         # Store a digest that no code matches. A code that isn't emailed could only be found by guessing, and the email
         # limits don't count guesses.
@@ -180,8 +180,8 @@ def issue_code(
     now_us = now()
     # Devices that have verified the address before get a separate code, which other callers can't invalidate.
     subject = anonymous_limits.subject_key(email, visitor)
-    sent = _sent_code(subject)
-    valid_code = sent if sent and sent.is_valid(now_us) else None
+    sent_code = _sent_code(subject)
+    valid_code = sent_code if sent_code and sent_code.is_valid(now_us) else None
     if valid_code and valid_code.seed:
         seed = valid_code.seed
         update_row(OtpChallenge.email, subject, expires_at=now_us + otp.VALID_US)
@@ -203,57 +203,57 @@ def resend_limit_name(subject: str) -> str:
     return f"code {subject}"
 
 
-def resend_wait_us(subject: str, rule: RateLimit) -> int:
-    """Return the microseconds until `rule` allows another code, or 0 if the last code is no longer usable."""
+def resend_wait_us(subject: str, limit: RateLimit) -> int:
+    """Return the microseconds until `limit` allows another code, or 0 if the last code is no longer usable."""
     is_valid = (OtpChallenge.expires_at > now()) & (OtpChallenge.attempts < otp.MAX_ATTEMPTS)
     return (
-        rate_limits.get_wait_us([rule])
+        rate_limits.get_wait_us([limit])
         if OtpChallenge.select().where((OtpChallenge.email == subject) & is_valid).exists()
         else 0
     )
 
 
-def discard_code(email: str, digest: str, rule: str, visitor: PeerInfo) -> None:
+def discard_code(email: str, digest: str, limit_name: str, visitor: PeerInfo) -> None:
     """Delete the code with this digest because it couldn't be delivered. A code from an earlier email is kept.
 
-    Also reset the rate limit named `rule`, so that a new email can be requested.
+    Also reset the rate limit `limit_name`, so that a new email can be requested.
     """
     subject = anonymous_limits.subject_key(email, visitor)
     OtpChallenge.delete().where(OtpChallenge.email == subject, OtpChallenge.digest == digest).execute()
-    rate_limits.reset(rule)
+    rate_limits.reset(limit_name)
     events.record(kinds.CodeUndelivered(email=email), visitor=visitor)
 
 
 def verify_code(
-    email: str, digest: str, proof_digest: str, rules: Sequence[RateLimit], visitor: PeerInfo
+    email: str, digest: str, proof_digest: str, limits: Sequence[RateLimit], visitor: PeerInfo
 ) -> tuple[CodeVerdict, int]:
     """Check a typed code, record the attempt, and return the verdict and the number of attempts left.
 
     A correct code is deleted, and proof that the address was verified is stored under `proof_digest`. A wrong code
     doesn't raise an exception, because that would roll back the recorded attempt.
 
-    Raises: TooManyTries if a rate limit in `rules` is exceeded.
+    Raises: TooManyTries if a rate limit in `limits` is exceeded.
     """
-    wait = rate_limits.take(rules)
-    if wait:
-        raise TooManyTries(seconds=ceil_seconds(wait))
+    wait_us = rate_limits.take(limits)
+    if wait_us:
+        raise TooManyTries(seconds=ceil_seconds(wait_us))
     now_us = now()
     # Devices that have verified the address before have a separate code. For other callers, the subject is just the
     # email address.
     subject = anonymous_limits.subject_key(email, visitor)
-    sent = _sent_code(subject)
-    verdict = otp.check_code(sent, digest, now_us)
+    sent_code = _sent_code(subject)
+    verdict = otp.check_code(sent_code, digest, now_us)
     # Also try the code stored under the plain email address, because it may have been requested on a device that hasn't
     # verified the address before.
-    if subject != email and (sent is None or verdict is CodeVerdict.WRONG):
-        other_code = _sent_code(email)
-        if sent is None or otp.check_code(other_code, digest, now_us) is CodeVerdict.OK:
+    if subject != email and (sent_code is None or verdict is CodeVerdict.WRONG):
+        address_code = _sent_code(email)
+        if sent_code is None or otp.check_code(address_code, digest, now_us) is CodeVerdict.OK:
             subject = email
-            sent = other_code
-            verdict = otp.check_code(other_code, digest, now_us)
-    if sent and verdict is CodeVerdict.WRONG:
+            sent_code = address_code
+            verdict = otp.check_code(address_code, digest, now_us)
+    if sent_code and verdict is CodeVerdict.WRONG:
         OtpChallenge.update(attempts=OtpChallenge.attempts + 1).where(OtpChallenge.email == subject).execute()
-        attempts_left = otp.MAX_ATTEMPTS - sent.attempts - 1
+        attempts_left = otp.MAX_ATTEMPTS - sent_code.attempts - 1
         events.record(kinds.WrongCodeEntered(email=email, left=attempts_left), visitor=visitor)
         return verdict, attempts_left
     if verdict is CodeVerdict.OK:
@@ -320,7 +320,7 @@ def _sent_code(subject: str) -> SentCode | None:
 def enroll(
     email: str,
     full_name: str,
-    proof: str,
+    proof_digest: str,
     session: NewSession,
     policy: OvercommitPolicy,
     *,
@@ -328,12 +328,12 @@ def enroll(
 ) -> Caller:
     """Create an account with its root folder and first session.
 
-    `proof` is the digest of the verification token. If it's "", the request must come from the connection that verified
-    the address. `site` is the site settings from the configuration.
+    `proof_digest` is the digest of the verification token. If it's "", the request must come from the connection that
+    verified the address. `site` is the site settings from the configuration.
 
     Raises: ProofMissing, AccountDisabled, AlreadyEnrolled, NotInvited, PoolPromised.
     """
-    use_proof(email, proof, session.visitor)
+    use_proof(email, proof_digest, session.visitor)
     return sign_up(email, full_name, session, policy, site)
 
 
@@ -389,16 +389,16 @@ def create(
     return account
 
 
-def log_in(email: str, proof: str, session: NewSession, site: SiteSettings = DEFAULTS) -> Caller:
-    """Open a session for an existing account. `proof` and `site` are the same as for `enroll`.
+def log_in(email: str, proof_digest: str, session: NewSession, site: SiteSettings = DEFAULTS) -> Caller:
+    """Open a session for an existing account. `proof_digest` and `site` are the same as for `enroll`.
 
     Raises: ProofMissing, AccountDisabled. If there's no account: AccountUnknown, or NotInvited if one can't be created.
     """
     # Lock the row. Otherwise a session could start just after an email address change has signed out all sessions.
     account = locked(Account.select().where(Account.email == email)).first()
-    is_paired = account is not None and pairing.use_token(account.account_id, proof)
+    is_paired = account is not None and pairing.use_token(account.account_id, proof_digest)
     if not is_paired:
-        use_proof(email, proof, session.visitor)
+        use_proof(email, proof_digest, session.visitor)
     if account is None:
         # If this address can't enrol either, raise NotInvited instead of AccountUnknown.
         invitations.check_can_sign_up(email, site)
@@ -438,7 +438,7 @@ def refresh_caller(caller: Caller) -> Caller:
     return _to_caller(row, now_us)
 
 
-def _to_caller(row: _SessionRow, moment: int) -> Caller:
+def _to_caller(row: _SessionRow, now_us: int) -> Caller:
     check_enabled(row.disabled_at, row.disabled_reason)
     return Caller(
         account_id=row.account_id,
@@ -450,7 +450,7 @@ def _to_caller(row: _SessionRow, moment: int) -> Caller:
         session_expires_at=row.expires_at,
         closes_at=row.closes_at,
         # Callers use this as the request time, which saves another database query.
-        read_at=moment,
+        read_at=now_us,
         # A shell or library session counts as a device, so that mass changes can be traced to it.
         shell_id=row.session_id if is_shell(row.client) else "",
         is_import=row.client == IMPORT_CLIENT,
@@ -463,9 +463,9 @@ def _is_disabled_account_session(digest: str) -> Any:
     return query.where(Session.digest == digest, Account.disabled_at.is_null(False))
 
 
-def _live_sessions_query(moment: int) -> Any:
+def _live_sessions_query(now_us: int) -> Any:
     query = Session.select(*ACCOUNT_COLUMNS, Session.session_id, Session.expires_at, Session.client)
-    return query.join(Account).where(Session.expires_at > moment)
+    return query.join(Account).where(Session.expires_at > now_us)
 
 
 def check_enabled(disabled_at: int | None, reason: str) -> None:
@@ -518,19 +518,21 @@ def store_session(account: Account, session: NewSession) -> Caller:
     return find_caller(session.digest)
 
 
-def use_proof(email: str, proof: str, visitor: PeerInfo) -> None:
+def use_proof(email: str, proof_digest: str, visitor: PeerInfo) -> None:
     """Consume the proof that the caller controls the email address, so that it can only be used once.
 
-    Clients using the original protocol have no verification token, so `proof` is "". Instead, the connection on which
-    they verified the address is accepted for one minute.
+    Clients using the original protocol have no verification token, so `proof_digest` is "". Instead, the connection on
+    which they verified the address is accepted for one minute.
 
     Raises: ProofMissing.
     """
     now_us = now()
-    by_token = (Proof.digest == proof) & (Proof.expires_at > now_us)
-    by_peer = (Proof.peer == visitor.connection) & (Proof.peer != "") & (Proof.peer_expires_at > now_us)
-    used = Proof.delete().where((Proof.email == email) & (by_token if proof else by_peer)).execute()
-    if not used:
+    by_token = (Proof.digest == proof_digest) & (Proof.expires_at > now_us)
+    by_connection = (Proof.peer == visitor.connection) & (Proof.peer != "") & (Proof.peer_expires_at > now_us)
+    deleted_count = (
+        Proof.delete().where((Proof.email == email) & (by_token if proof_digest else by_connection)).execute()
+    )
+    if not deleted_count:
         raise ProofMissing(email=email)
 
 
@@ -546,21 +548,21 @@ def _account_status(email: str) -> Any:
 
 
 @prepared.change
-def _sweep_codes(moment: int) -> Any:
-    return OtpChallenge.delete().where(OtpChallenge.expires_at < moment)
+def _sweep_codes(now_us: int) -> Any:
+    return OtpChallenge.delete().where(OtpChallenge.expires_at < now_us)
 
 
 @prepared.change
-def _sweep_challenges(moment: int) -> Any:
-    return UsedChallenge.delete().where(UsedChallenge.expires_at < moment)
+def _sweep_challenges(now_us: int) -> Any:
+    return UsedChallenge.delete().where(UsedChallenge.expires_at < now_us)
 
 
 @prepared.change
-def _sweep_proofs(moment: int) -> Any:
-    return Proof.delete().where(Proof.expires_at < moment)
+def _sweep_proofs(now_us: int) -> Any:
+    return Proof.delete().where(Proof.expires_at < now_us)
 
 
 @prepared.rows(tuple[str, str, str])
-def _expired_sessions(moment: int) -> Any:
+def _expired_sessions(now_us: int) -> Any:
     query = Session.select(Session.digest, Account.account_id, Account.email)
-    return locked(query.join(Account).where(Session.expires_at < moment, Session.expires_at > 0))
+    return locked(query.join(Account).where(Session.expires_at < now_us, Session.expires_at > 0))

@@ -139,7 +139,7 @@ def reserve(claims: Sequence[QuotaClaim]) -> list[QuotaClaim | CloudError]:
     after = dict(before)
     outcomes = list[QuotaClaim | CloudError]()
     for claim in claims:
-        balance = after[claim.owner_id] = _reclaim_unsent(after[claim.owner_id], claim)
+        balance = after[claim.owner_id] = _abort_blocking_uploads(after[claim.owner_id], claim)
         if claim.ignores_quota or balance.can_reserve(claim.size_bytes, claim.credit_bytes):
             after[claim.owner_id] = balance.with_reservation(claim.size_bytes, claim.credit_bytes)
             outcomes.append(claim)
@@ -164,36 +164,36 @@ def unreserve(owner_id: str, size_bytes: int) -> None:
 
 
 def charge(
-    person: Principal, owner_id: str, name: str, size: int, freed: int = 0, *, file_id: str | None = None
+    person: Principal, owner_id: str, name: str, size_bytes: int, freed_bytes: int = 0, *, file_id: str | None = None
 ) -> bool:
-    """Add `size` bytes to the used storage, and return whether this overdraws the quota.
+    """Add `size_bytes` bytes to the used storage, and return whether this overdraws the quota.
 
-    `freed` is the number of bytes that the same transaction will release. The transaction must then call
+    `freed_bytes` is how much the same transaction will release. The transaction must then call
     `auto_free.repay_overdraft`, and also `auto_free.free_file_versions` if a new version of `file_id` causes an
     overdraft.
 
     Raises: QuotaExceeded.
     """
-    claim = QuotaClaim(owner_id, name, size, freed, person.account_id == owner_id, file_id=file_id)
+    claim = QuotaClaim(owner_id, name, size_bytes, freed_bytes, person.account_id == owner_id, file_id=file_id)
     before = get_balance(owner_id)
-    balance = before if before.fits(size - freed) else _reclaim_unsent(before, claim)
+    balance = before if before.fits(size_bytes - freed_bytes) else _abort_blocking_uploads(before, claim)
     unreserve(owner_id, before.reserved_bytes - balance.reserved_bytes)
-    is_overdrawn = not balance.fits(size - freed)
-    if is_overdrawn and not _can_overdraw(balance, claim, size):
-        raise _build_claim_error(balance, claim, size - freed)
-    _adjust_usage(owner_id, used_bytes=size)
+    is_overdrawn = not balance.fits(size_bytes - freed_bytes)
+    if is_overdrawn and not _can_overdraw(balance, claim, size_bytes):
+        raise _build_claim_error(balance, claim, size_bytes - freed_bytes)
+    _adjust_usage(owner_id, used_bytes=size_bytes)
     return is_overdrawn
 
 
-def has_storage_for(owner_id: str, size: int) -> bool:
-    """Return whether the owner could add `size` bytes, counting the storage that `auto_free` would free."""
+def has_storage_for(owner_id: str, size_bytes: int) -> bool:
+    """Return whether the owner could add `size_bytes` bytes, counting the storage that `auto_free` would free."""
     balance = get_balance(owner_id)
-    claim = QuotaClaim(owner_id, name="", size_bytes=size, credit_bytes=0, is_by_owner=True)
-    return balance.fits(size) or _can_overdraw(balance, claim, size)
+    claim = QuotaClaim(owner_id, name="", size_bytes=size_bytes, credit_bytes=0, is_by_owner=True)
+    return balance.fits(size_bytes) or _can_overdraw(balance, claim, size_bytes)
 
 
-def release(owner_id: str, size: int) -> None:
-    _adjust_usage(owner_id, used_bytes=-size)
+def release(owner_id: str, size_bytes: int) -> None:
+    _adjust_usage(owner_id, used_bytes=-size_bytes)
 
 
 def clear(owner_id: str) -> None:
@@ -214,16 +214,18 @@ def check_item_limits(additions: Sequence[ItemAddition]) -> list[CloudError | No
     errors = list[CloudError | None]()
     for addition in additions:
         quota_bytes, counts = drives[addition.owner_id]
-        excess = item_limits.find_exceeded_limit(
+        exceeded_limit = item_limits.find_exceeded_limit(
             counts, addition.items, quota_bytes, replaces_version=addition.replaces_version
         )
-        if excess and addition.is_by_owner:
-            own = replace(counts, uploads=counts.uploads - reservations.count_by_others(addition.owner_id))
-            excess = item_limits.find_exceeded_limit(
-                own, addition.items, quota_bytes, replaces_version=addition.replaces_version
+        if exceeded_limit and addition.is_by_owner:
+            owner_counts = replace(counts, uploads=counts.uploads - reservations.count_by_others(addition.owner_id))
+            exceeded_limit = item_limits.find_exceeded_limit(
+                owner_counts, addition.items, quota_bytes, replaces_version=addition.replaces_version
             )
-        if excess:
-            errors.append(_build_item_limit_error(*excess, get_owner_for_error(addition.owner_id, addition.actor_id)))
+        if exceeded_limit:
+            errors.append(
+                _build_item_limit_error(*exceeded_limit, get_owner_for_error(addition.owner_id, addition.actor_id))
+            )
         else:
             drives[addition.owner_id] = quota_bytes, counts + addition.items
             errors.append(None)
@@ -290,7 +292,7 @@ def _build_item_limit_error(field: str, limit: int, owner: str | None) -> CloudE
     return TooManyUploads(most=limit, owner=owner)
 
 
-def _reclaim_unsent(balance: QuotaBalance, claim: QuotaClaim) -> QuotaBalance:
+def _abort_blocking_uploads(balance: QuotaBalance, claim: QuotaClaim) -> QuotaBalance:
     """Abort other people's uploads if their unsent bytes are what keeps the owner's claim from fitting.
 
     Return the balance without these uploads. The caller must write its `reserved_bytes` to the account.
@@ -300,7 +302,7 @@ def _reclaim_unsent(balance: QuotaBalance, claim: QuotaClaim) -> QuotaBalance:
     unsent = reservations.unsent_by_others(claim.owner_id)
     if not unsent:
         return balance
-    best_case = balance.with_reservation(-sum(one.unsent_bytes for one in unsent), 0)
+    best_case = balance.with_reservation(-sum(reservation.unsent_bytes for reservation in unsent), 0)
     fits = best_case.can_reserve(claim.size_bytes, claim.credit_bytes)
     if not fits and not _can_overdraw(best_case, claim, claim.size_bytes):
         return balance
@@ -323,13 +325,13 @@ def _can_overdraw(balance: QuotaBalance, claim: QuotaClaim, size_bytes: int, cre
     """
     if not claim.is_by_owner:
         return False
-    newest_bytes, all_bytes = trash_and_versions.get_replaceable_bytes(claim.file_id)
+    newest_version_bytes, all_versions_bytes = trash_and_versions.get_replaceable_bytes(claim.file_id)
     # All open uploads together must fit in the quota. Otherwise uploads to a single file could pile up.
-    is_bounded = balance.reserved_bytes + size_bytes <= balance.quota_bytes
-    if is_bounded and balance.can_replace(size_bytes + credit_bytes, all_bytes):
+    open_uploads_fit = balance.reserved_bytes + size_bytes <= balance.quota_bytes
+    if open_uploads_fit and balance.can_replace(size_bytes + credit_bytes, all_versions_bytes):
         return True
     return balance.auto_free and trash_and_versions.can_free(
-        claim.owner_id, balance.shortfall_bytes(size_bytes) - newest_bytes
+        claim.owner_id, balance.shortfall_bytes(size_bytes) - newest_version_bytes
     )
 
 
@@ -344,11 +346,11 @@ def _calculate_shortage(owner_id: str, balance: QuotaBalance, waiting_bytes: int
     `waiting_bytes` is added to the total size of the devices' rejected uploads. A rejected file named `waiting_name` is
     excluded so that it isn't counted twice. `past_bytes` covers the trash and previous versions.
     """
-    live_bytes, missing_bytes = _read_live_and_missing_bytes(owner_id, waiting_name) or (0, 0)
+    live_bytes, rejected_bytes = _read_live_and_rejected_bytes(owner_id, waiting_name) or (0, 0)
     past_bytes = max(0, balance.used_bytes - live_bytes)
     freeable_bytes = past_bytes if balance.auto_free else 0
     kept_bytes = balance.used_bytes + balance.reserved_bytes - freeable_bytes
-    return QuotaShortage(balance.quota_bytes, kept_bytes, waiting_bytes + missing_bytes, past_bytes - freeable_bytes)
+    return QuotaShortage(balance.quota_bytes, kept_bytes, waiting_bytes + rejected_bytes, past_bytes - freeable_bytes)
 
 
 def _build_quota_error(
@@ -394,9 +396,9 @@ def _adjust_usage(owner_id: str, *, used_bytes: int = 0, reserved_bytes: int = 0
         _add_bytes(owner_id, used_bytes, reserved_bytes)
 
 
-def _select_credit_sum(which: Any, owner_id: str) -> Any:
+def _select_credit_sum(condition: Any, owner_id: str) -> Any:
     total = fn.COALESCE(fn.SUM(Upload.credit_bytes), 0).cast("BIGINT")
-    return Upload.select(total).where((Upload.account == owner_id) & (Upload.state == "open"), which)
+    return Upload.select(total).where((Upload.account == owner_id) & (Upload.state == "open"), condition)
 
 
 @prepared.rows(str)
@@ -424,10 +426,10 @@ def _read_balance(owner_id: str) -> Any:
 
 
 @prepared.row(tuple[int, int])
-def _read_live_and_missing_bytes(owner_id: str, except_name: str) -> Any:
-    missing = MissingFile.select(fn.COALESCE(fn.SUM(MissingFile.size_bytes), 0).cast("BIGINT"))
-    missing = missing.where(MissingFile.account == owner_id, MissingFile.name != except_name)
-    query = Account.select(Entry.total_bytes, missing).join(Entry, on=(Entry.entry_id == Account.root_id))
+def _read_live_and_rejected_bytes(owner_id: str, except_name: str) -> Any:
+    rejected_total = MissingFile.select(fn.COALESCE(fn.SUM(MissingFile.size_bytes), 0).cast("BIGINT"))
+    rejected_total = rejected_total.where(MissingFile.account == owner_id, MissingFile.name != except_name)
+    query = Account.select(Entry.total_bytes, rejected_total).join(Entry, on=(Entry.entry_id == Account.root_id))
     return query.where(Account.account_id == owner_id)
 
 

@@ -90,14 +90,14 @@ def revoke_others(caller: Caller, visitor: PeerInfo) -> int:
 
     Raises: OidcReviewNeeded.
     """
-    others = (Session.account == caller.account_id) & (Session.session_id != caller.session_id)
+    is_other_session = (Session.account == caller.account_id) & (Session.session_id != caller.session_id)
     tree.lock([caller.account_id])
-    oidc_reviews.check_can_sign_out(caller, others)
+    oidc_reviews.check_can_sign_out(caller, is_other_session)
     revoke_sign_in_link(caller.account_id)
     pairing.revoke_all(caller.account_id)
     passkeys.remove(caller.account_id, visitor=visitor)
-    revocations.record_sessions(others)
-    count = int(Session.delete().where(others).execute())
+    revocations.record_sessions(is_other_session)
+    count = int(Session.delete().where(is_other_session).execute())
     oidc_links.remove_unless_used_by(caller, visitor)
     if count:
         event = kinds.OtherSessionsSignedOut(email=caller.email, ended=count)
@@ -107,15 +107,15 @@ def revoke_others(caller: Caller, visitor: PeerInfo) -> int:
 
 def touch(digest: str, renewal_us: int) -> None:
     """Record that the session was just used and, if it is renewable, renew it for `renewal_us`."""
-    moment = now()
-    _touch(digest, moment, renewal_us, moment + renewal_us)
+    now_us = now()
+    _touch(digest, now_us, renewal_us, now_us + renewal_us)
 
 
 @prepared.change
-def _touch(digest: str, moment: int, renewal_us: int, renewed_until_at: int) -> Any:
+def _touch(digest: str, now_us: int, renewal_us: int, renewed_until_at: int) -> Any:
     is_renewable = Session.renewal_us > 0
     return Session.update(
-        last_used_at=moment,
+        last_used_at=now_us,
         renewal_us=Case(None, [(is_renewable, renewal_us)], Session.renewal_us),
         expires_at=Case(None, [(is_renewable, renewed_until_at)], Session.expires_at),
     ).where(Session.digest == digest)
