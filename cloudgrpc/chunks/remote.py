@@ -115,6 +115,7 @@ class RemoteStore:
         self._batcher = PutBatcher(self._put_batch)
 
     async def put(self, chunk: ChunkData) -> tuple[str, ...]:
+        """Store a chunk and return this node's name. The request is cached in `chunk.wire` for other replicas."""
         check_chunk(chunk)
         if chunk.wire is None:
             # Keep a single copy of the data, as a view into the message. With two copies, the gateway's memory use grew
@@ -146,6 +147,7 @@ class RemoteStore:
         request = pb.RetrieveChunksRequest(chunk_ids=map(check_id, chunk_ids))
 
         def select_rpc(calls: _NodeRpcs) -> Any:
+            # On a slow connection, use a separate channel so that small chunks don't wait behind large ones.
             return (self._small_chunk_channel.calls if self.line.inward.is_slow else calls).stub.RetrieveChunks
 
         try:
@@ -174,6 +176,7 @@ class RemoteStore:
             return error
 
     async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
+        """Delete chunks, and return the IDs of those that couldn't be deleted."""
         for chunk_id in chunk_ids:
             check_id(chunk_id)
         failed_ids: list[str] = []
@@ -224,6 +227,7 @@ class RemoteStore:
         request = pb.VerifyChunksRequest(
             chunks=[pb.ChunkClaim(chunk_id=check_id(claim.chunk_id), checksum=claim.checksum) for claim in claims]
         )
+        # The node sends nothing until it has read every chunk, so extend the timeout by the slowest allowed read.
         read_s = sum(claim.length for claim in claims) / MIN_READ_BYTES_S
         timeout_multiplier = 1 + math.ceil(read_s / self._timeout_s)
         response = await self._call(
@@ -256,6 +260,7 @@ class RemoteStore:
 
         Raises: NodeUnavailable if no results were received.
         """
+        # A successful request isn't reported as a whole, because each chunk's result is reported below.
         response = await self._send_chunks(
             lambda calls: calls.store_many,
             pack_store_requests(packed),
@@ -273,6 +278,7 @@ class RemoteStore:
         await self.line.close()
 
     async def _ping(self) -> bool:
+        """Return whether the node responds. Listing chunks after the last possible ID is a cheap way to check."""
         try:
             await self.page(LAST_ID, 1)
         except CloudError:
@@ -282,7 +288,7 @@ class RemoteStore:
     async def _send_chunks(
         self, select_rpc: Callable[[_NodeRpcs], Any], message: bytes, report_health: HealthCallback | None = None
     ) -> Any:
-        """Queue a message containing chunks on the outward lane, then send it with `_call`."""
+        """Send a message containing chunks when its turn comes in the node's upload queue."""
         return await self.line.outward.run(
             len(message), lambda: self._call(select_rpc, message, 1, report_health, route=PayloadRoute.OUTWARD)
         )
@@ -299,7 +305,8 @@ class RemoteStore:
         """Send a request to the node and return the response.
 
         `select_rpc` selects the RPC. It's loosely typed because the generated stubs have synchronous types.
-        `report_health` overrides the store's own callback.
+        `report_health` overrides the store's own callback, which receives the error or None. `route` is the direction
+        of the traffic that counts as progress for the inactivity timeout.
 
         Raises: the node's error; NodeUnavailable.
         """

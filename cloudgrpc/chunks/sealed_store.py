@@ -54,6 +54,8 @@ def decrypt_chunk(
 ) -> Sequence[memoryview]:
     """Decrypt and verify a chunk whose content is `length` bytes long.
 
+    A chunk that is shorter than its content was compressed, so it is also decompressed.
+
     Each returned piece is allocated separately, so a stalled client doesn't keep the whole chunk in memory.
 
     Raises: ChunkCorrupt.

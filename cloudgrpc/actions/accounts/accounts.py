@@ -172,6 +172,7 @@ class Accounts:
         issue_code = partial(accounts.issue_code, seed=seed, link_digest=self._digest("link", token))
         stored_code = await self._db.run(issue_code, address, digest, limits, visitor, charge_budget)
         grant = stored_code.grant
+        # The stored seed differs from the new one if an earlier code is being resent.
         (code, token) = self._derive_code_and_token(stored_code.seed)
         link = sign_in_link(self._web_app_url, token) if self._web_app_url and link_path else ""
         # The reserve is the part of the daily email budget that only addresses with an account can use.
@@ -207,6 +208,7 @@ class Accounts:
             raise
 
     def _unused_email_limits(self, address: str, visitor: PeerInfo) -> anonymous_limits.UnusedEmailLimits:
+        """Return the daily limits that stop this client from wasting the email budget on unused codes."""
         if self._email_budget is None:
             return anonymous_limits.NO_LIMITS
         return anonymous_limits.unused_email_limits(address, visitor, self._email_budget.open_part)
@@ -254,6 +256,7 @@ class Accounts:
             raise CodeWrong(left=attempts_left)
         if verdict is CodeVerdict.SPENT:
             raise CodeSpent(email=address)
+        # These limits only count wrong attempts and unused codes, so a correct code is refunded.
         await self._db.run(
             email_budget.refund_used_code,
             address,
@@ -263,6 +266,7 @@ class Accounts:
         return token, self.devices.create_token_with_email(visitor, address, secrets.token_hex(16))
 
     async def _verify_link_or_pairing_code(self, address: str, code: str) -> tuple[str, str]:
+        """Exchange a pairing code or an admin's sign-in link for a verification token and a device token."""
         visitor = VISITOR.get()
         token = secrets.token_urlsafe(TOKEN_BYTES)
         proof = self.proof_digest(token)
@@ -293,7 +297,7 @@ class Accounts:
         return format_code(code), expires_at
 
     async def verify_link(self, email: str, link_token: str) -> tuple[str, str]:
-        """Verify an emailed link's token, in the same way as `verify_code`.
+        """Exchange an emailed link's token for a verification token and a device token, like `verify_code`.
 
         Raises: InvalidField, SignInLinkWrong.
         """
@@ -356,8 +360,9 @@ class Accounts:
         await self._db.run(sessions.log_out, self._session_digest(session_token), VISITOR.get())
 
     async def authenticate_reader(self, token: str) -> Caller:
-        """Authenticate a session token or access key for reading files. Only this and `authenticate_writer` accept
-        both.
+        """Authenticate a session token or access key for reading files.
+
+        Only this and `authenticate_writer` accept both.
         """
         return await (self.authenticate_key(token) if is_access_key(token) else self.authenticate(token))
 
@@ -376,6 +381,7 @@ class Accounts:
         digest = self.key_digest(key)
         visitor = VISITOR.get()
         caller = await self._db.quick_read(access_key_auth.find, digest)
+        # Attribute the rest of this request to the account, so that queues are shared fairly between accounts.
         ACCOUNT.set(caller.account_id)
         self._rate_limiter.take(digest)
         self._record_use(f"{digest} {visitor.host}", access_key_auth.touch, digest, visitor)
@@ -398,13 +404,16 @@ class Accounts:
         """
         digest = self._session_digest(session_token)
         caller = await self._db.quick_read(accounts.find_caller, digest)
+        # Attribute the rest of this request to the account, so that queues are shared fairly between accounts.
         ACCOUNT.set(caller.account_id)
         self._rate_limiter.take(digest)
+        # A session opened by `admin import` keeps its short lifetime when it is renewed.
         valid_us = SESSION_US if caller.is_import else renewal_us(caller.email, gives_codes=self._gives_codes)
         self._record_use(digest, sessions.touch, digest, valid_us)
         return caller
 
     async def close(self) -> None:
+        """Cancel background emails, and wait for pending last-used times to be written."""
         for task in self._email_tasks:
             task.cancel()
         await asyncio.gather(*self._last_used_tasks, *self._email_tasks, return_exceptions=True)
@@ -414,8 +423,10 @@ class Accounts:
         now_s = clock.monotonic()
         if now_s < self._next_touch_s.get(cache_key, now_s):
             return
+        # Bound the memory use. Forgetting these times only causes some extra writes.
         if len(self._next_touch_s) >= MAX_TOUCHED:
             self._next_touch_s.clear()
+        # The full interval only applies once the write succeeds, so that a failed write is retried sooner.
         self._next_touch_s[cache_key] = now_s + TOUCH_RETRY_S
 
         async def write() -> None:
@@ -425,11 +436,13 @@ class Accounts:
         _start_background_task(write(), self._last_used_tasks, "couldn't record when a session was last used")
 
     def new_session(self, email: str, *, stays: bool) -> tuple[str, accounts.NewSession]:
+        """Return a new session's token and the values to store. If `stays` is true, each use renews the session."""
         token = secrets.token_urlsafe(TOKEN_BYTES)
         valid_us = renewal_us(email, gives_codes=self._gives_codes) if stays else SESSION_US
         return token, accounts.NewSession(self._session_digest(token), valid_us, VISITOR.get(), is_renewed=stays)
 
     def _session_digest(self, token: str) -> str:
+        """Return the digest that a session is stored under. Raises: SessionEnded, or SessionNeeded for a key."""
         if not token:
             raise SessionEnded
         if is_access_key(token):
@@ -443,6 +456,7 @@ class Accounts:
         return self._digest("operator link", code)
 
     def proof_digest(self, token: str) -> str:
+        """Return a verification token's digest, or "" if there is no token, to verify by connection instead."""
         return self._digest("proof", token) if token else ""
 
     def _digest(self, purpose: str, secret: str) -> str:

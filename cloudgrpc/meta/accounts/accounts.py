@@ -204,7 +204,10 @@ def resend_limit_name(subject: str) -> str:
 
 
 def resend_wait_us(subject: str, limit: RateLimit) -> int:
-    """Return the microseconds until `limit` allows another code, or 0 if the last code is no longer usable."""
+    """Return the microseconds until `limit` allows another code, or 0 if the last code is no longer usable.
+
+    `subject` is the key that the address's code is stored under.
+    """
     is_valid = (OtpChallenge.expires_at > now()) & (OtpChallenge.attempts < otp.MAX_ATTEMPTS)
     return (
         rate_limits.get_wait_us([limit])
@@ -358,7 +361,10 @@ def sign_up(email: str, full_name: str, session: NewSession, policy: OvercommitP
 def create(
     email: str, full_name: str, quota_bytes: int, account_id: str = "", *, follows_disks: bool = False
 ) -> Account:
-    """Create an account with its root folder, and consume its invitation."""
+    """Create an account with its root folder, and consume its invitation.
+
+    `follows_disks` means that the quota is adjusted when the cluster's capacity changes.
+    """
     invitations.discard(email)
     now_us = now()
     account_id = account_id or new_id()
@@ -396,6 +402,7 @@ def log_in(email: str, proof_digest: str, session: NewSession, site: SiteSetting
     """
     # Lock the row. Otherwise a session could start just after an email address change has signed out all sessions.
     account = locked(Account.select().where(Account.email == email)).first()
+    # A token that came from a pairing code replaces the proof of email verification.
     is_paired = account is not None and pairing.use_token(account.account_id, proof_digest)
     if not is_paired:
         use_proof(email, proof_digest, session.visitor)
@@ -481,7 +488,6 @@ def sweep() -> None:
     _sweep_codes(now_us)
     _sweep_proofs(now_us)
     _sweep_challenges(now_us)
-    # The query skips the tombstone sessions left by `account_admin.disable`, whose `expires_at` is 0.
     for digest, account_id, email in _expired_sessions(now_us):
         Session.delete().where(Session.digest == digest).execute()
         events.record(kinds.SessionExpired(email=email), account_id=account_id, by="")
@@ -564,5 +570,6 @@ def _sweep_proofs(now_us: int) -> Any:
 
 @prepared.rows(tuple[str, str, str])
 def _expired_sessions(now_us: int) -> Any:
+    """Lock expired sessions, except the tombstones left by `account_admin.disable`, whose `expires_at` is 0."""
     query = Session.select(Session.digest, Account.account_id, Account.email)
     return locked(query.join(Account).where(Session.expires_at < now_us, Session.expires_at > 0))

@@ -90,6 +90,7 @@ def calculate_credit(owner_id: str, file_id: str, size_bytes: int, freed_bytes: 
 
     The credit is the part of the new version's size that is covered by deleting those old versions.
     """
+    # Other open uploads to this file may already be counting on the same old versions.
     promised_bytes = _get_promised_credit(owner_id, file_id) if freed_bytes else 0
     return credit_for(size_bytes, freed_bytes, promised_bytes)
 
@@ -115,13 +116,16 @@ def check_credit(claim: QuotaClaim, freed_bytes: int) -> bool:
 
 @prepared.change
 def cancel_credits(owner_id: str, file_id: str) -> Any:
-    """Cancel the credits of open uploads to a file that is losing a version."""
+    """Cancel the credits of open uploads to a file that is losing a version.
+
+    A credit is the space that an upload expects to free by displacing old versions of the file in its `entry_id`.
+    """
     query = Upload.update(entry_id=None)
     return query.where((Upload.account == owner_id) & (Upload.state == "open"), Upload.entry_id == file_id)
 
 
 def cancel_purged_credits(owner_id: str) -> None:
-    """Cancel the credits of open uploads to files that have been permanently deleted."""
+    """Stop open uploads from counting on space freed by replacing files that have been permanently deleted."""
     for file_id in _list_credited_file_ids(owner_id):
         if not tree.is_retained(file_id):
             cancel_credits(owner_id, file_id)
@@ -166,7 +170,7 @@ def unreserve(owner_id: str, size_bytes: int) -> None:
 def charge(
     person: Principal, owner_id: str, name: str, size_bytes: int, freed_bytes: int = 0, *, file_id: str | None = None
 ) -> bool:
-    """Add `size_bytes` bytes to the used storage, and return whether this overdraws the quota.
+    """Add `size_bytes` to the used storage, and return whether this overdraws the quota.
 
     `freed_bytes` is how much the same transaction will release. The transaction must then call
     `auto_free.repay_overdraft`, and also `auto_free.free_file_versions` if a new version of `file_id` causes an
@@ -177,6 +181,7 @@ def charge(
     claim = QuotaClaim(owner_id, name, size_bytes, freed_bytes, person.account_id == owner_id, file_id=file_id)
     before = get_balance(owner_id)
     balance = before if before.fits(size_bytes - freed_bytes) else _abort_blocking_uploads(before, claim)
+    # Release the reservations of any uploads that were just aborted.
     unreserve(owner_id, before.reserved_bytes - balance.reserved_bytes)
     is_overdrawn = not balance.fits(size_bytes - freed_bytes)
     if is_overdrawn and not _can_overdraw(balance, claim, size_bytes):
@@ -186,13 +191,14 @@ def charge(
 
 
 def has_storage_for(owner_id: str, size_bytes: int) -> bool:
-    """Return whether the owner could add `size_bytes` bytes, counting the storage that `auto_free` would free."""
+    """Return whether the owner could add `size_bytes`, counting the storage that `auto_free` would free."""
     balance = get_balance(owner_id)
     claim = QuotaClaim(owner_id, name="", size_bytes=size_bytes, credit_bytes=0, is_by_owner=True)
     return balance.fits(size_bytes) or _can_overdraw(balance, claim, size_bytes)
 
 
 def release(owner_id: str, size_bytes: int) -> None:
+    """Subtract from the used storage. A negative size adds to it without checking the quota."""
     _adjust_usage(owner_id, used_bytes=-size_bytes)
 
 
@@ -217,6 +223,7 @@ def check_item_limits(additions: Sequence[ItemAddition]) -> list[CloudError | No
         exceeded_limit = item_limits.find_exceeded_limit(
             counts, addition.items, quota_bytes, replaces_version=addition.replaces_version
         )
+        # Check again without other people's unfinished uploads, which don't count against the owner.
         if exceeded_limit and addition.is_by_owner:
             owner_counts = replace(counts, uploads=counts.uploads - reservations.count_by_others(addition.owner_id))
             exceeded_limit = item_limits.find_exceeded_limit(
@@ -302,6 +309,7 @@ def _abort_blocking_uploads(balance: QuotaBalance, claim: QuotaClaim) -> QuotaBa
     unsent = reservations.unsent_by_others(claim.owner_id)
     if not unsent:
         return balance
+    # Don't abort anything if the claim would fail even with all the unsent bytes released.
     best_case = balance.with_reservation(-sum(reservation.unsent_bytes for reservation in unsent), 0)
     fits = best_case.can_reserve(claim.size_bytes, claim.credit_bytes)
     if not fits and not _can_overdraw(best_case, claim, claim.size_bytes):
@@ -330,6 +338,7 @@ def _can_overdraw(balance: QuotaBalance, claim: QuotaClaim, size_bytes: int, cre
     open_uploads_fit = balance.reserved_bytes + size_bytes <= balance.quota_bytes
     if open_uploads_fit and balance.can_replace(size_bytes + credit_bytes, all_versions_bytes):
         return True
+    # The version being replaced can be deleted too, but `can_free` doesn't count it because it's still current.
     return balance.auto_free and trash_and_versions.can_free(
         claim.owner_id, balance.shortfall_bytes(size_bytes) - newest_version_bytes
     )
@@ -409,6 +418,7 @@ def _list_credited_file_ids(owner_id: str) -> Any:
 
 @prepared.number
 def _get_promised_credit(owner_id: str, file_id: str) -> Any:
+    """Select the bytes of a file's old versions that its open uploads already expect to free."""
     return _select_credit_sum(Upload.entry_id == file_id, owner_id)
 
 
@@ -427,6 +437,7 @@ def _read_balance(owner_id: str) -> Any:
 
 @prepared.row(tuple[int, int])
 def _read_live_and_rejected_bytes(owner_id: str, except_name: str) -> Any:
+    """Select the total size of the drive's current files, and of its devices' rejected uploads."""
     rejected_total = MissingFile.select(fn.COALESCE(fn.SUM(MissingFile.size_bytes), 0).cast("BIGINT"))
     rejected_total = rejected_total.where(MissingFile.account == owner_id, MissingFile.name != except_name)
     query = Account.select(Entry.total_bytes, rejected_total).join(Entry, on=(Entry.entry_id == Account.root_id))
