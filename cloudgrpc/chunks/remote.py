@@ -290,7 +290,8 @@ class RemoteStore:
     ) -> Any:
         """Send a message containing chunks when its turn comes in the node's upload queue."""
         return await self.line.outward.run(
-            len(message), lambda: self._call(select_rpc, message, 1, report_health, route=PayloadRoute.OUTWARD)
+            len(message),
+            lambda: self._call(select_rpc, message, report_health=report_health, route=PayloadRoute.OUTWARD),
         )
 
     async def _call(

@@ -173,7 +173,7 @@ class Accounts:
         stored_code = await self._db.run(issue_code, address, digest, limits, visitor, charge_budget)
         grant = stored_code.grant
         # The stored seed differs from the new one if an earlier code is being resent.
-        (code, token) = self._derive_code_and_token(stored_code.seed)
+        code, token = self._derive_code_and_token(stored_code.seed)
         link = sign_in_link(self._web_app_url, token) if self._web_app_url and link_path else ""
         # The reserve is the part of the daily email budget that only addresses with an account can use.
         if grant is EmailGrant.RESERVE:
@@ -188,7 +188,8 @@ class Accounts:
             except (CloudError, asyncio.CancelledError):
                 await self._db.run(accounts.discard_code, address, digest, resend_limit.name, visitor)
                 raise
-        return address, grant is not EmailGrant.MAIL
+        only_accounts_get_email = grant is not EmailGrant.MAIL
+        return address, only_accounts_get_email
 
     def _derive_code_and_token(self, seed: str) -> tuple[str, str]:
         """Derive a code and its link token. Neither can be derived from the stored seed without the digest key."""
@@ -308,7 +309,8 @@ class Accounts:
         # `use_link` returns the key that the code was stored under. It differs from the address if the code was for a
         # device that had verified the address before. Such a code didn't count against any limit, so there is nothing
         # to refund.
-        if await self._db.run(accounts.use_link, address, *digests, visitor) == address:
+        code_key = await self._db.run(accounts.use_link, address, *digests, visitor)
+        if code_key == address:
             await self._db.run(
                 email_budget.refund_used_code, address, visitor, self._build_refundable_limits(address, visitor)
             )

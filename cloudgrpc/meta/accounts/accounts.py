@@ -248,7 +248,8 @@ def verify_code(
     verdict = otp.check_code(sent_code, digest, now_us)
     # Also try the code stored under the plain email address, because it may have been requested on a device that hasn't
     # verified the address before.
-    if subject != email and (sent_code is None or verdict is CodeVerdict.WRONG):
+    is_known_device = subject != email
+    if is_known_device and (sent_code is None or verdict is CodeVerdict.WRONG):
         address_code = _sent_code(email)
         if sent_code is None or otp.check_code(address_code, digest, now_us) is CodeVerdict.OK:
             subject = email

@@ -82,7 +82,7 @@ def get_balance(owner_id: str) -> QuotaBalance:
 
 def get_shortage(owner_id: str, waiting_bytes: int = 0) -> QuotaShortage:
     """Return the drive's storage shortfall for its devices' rejected uploads, plus `waiting_bytes` more."""
-    return _calculate_shortage(owner_id, get_balance(owner_id), waiting_bytes, "")
+    return _calculate_shortage(owner_id, get_balance(owner_id), waiting_bytes, waiting_name="")
 
 
 def calculate_credit(owner_id: str, file_id: str, size_bytes: int, freed_bytes: int) -> int:
@@ -107,9 +107,10 @@ def check_credit(claim: QuotaClaim, freed_bytes: int) -> bool:
     if freed_bytes >= claim.credit_bytes:
         return False
     balance = get_balance(claim.owner_id)
-    if balance.can_commit(0 if claim.has_credit_ended else claim.credit_bytes, freed_bytes):
+    active_credit_bytes = 0 if claim.has_credit_ended else claim.credit_bytes
+    if balance.can_commit(active_credit_bytes, freed_bytes):
         return False
-    if not _can_overdraw(balance, claim, 0, claim.credit_bytes):
+    if not _can_overdraw(balance, claim, size_bytes=0, credit_bytes=claim.credit_bytes):
         raise _build_claim_error(balance, claim, claim.credit_bytes - freed_bytes)
     return True
 
@@ -178,7 +179,9 @@ def charge(
 
     Raises: QuotaExceeded.
     """
-    claim = QuotaClaim(owner_id, name, size_bytes, freed_bytes, person.account_id == owner_id, file_id=file_id)
+    claim = QuotaClaim(
+        owner_id, name, size_bytes, credit_bytes=freed_bytes, is_by_owner=person.account_id == owner_id, file_id=file_id
+    )
     before = get_balance(owner_id)
     balance = before if before.fits(size_bytes - freed_bytes) else _abort_blocking_uploads(before, claim)
     # Release the reservations of any uploads that were just aborted.
@@ -205,12 +208,14 @@ def release(owner_id: str, size_bytes: int) -> None:
 def clear(owner_id: str) -> None:
     """Release all the storage used by an account that is being removed."""
     release(owner_id, get_balance(owner_id).used_bytes)
-    count(owner_id, -_get_quota_and_items(owner_id)[1])
+    _, counts = _get_quota_and_items(owner_id)
+    count(owner_id, -counts)
 
 
 def build_exceeded_error(person: Principal, owner_id: str, name: str, needed: str, left_bytes: int) -> QuotaExceeded:
     """Return the error for content of unknown size that has grown beyond `left_bytes`."""
-    claim = QuotaClaim(owner_id, name, left_bytes + 1, 0, person.account_id == owner_id)
+    min_size_bytes = left_bytes + 1
+    claim = QuotaClaim(owner_id, name, min_size_bytes, credit_bytes=0, is_by_owner=person.account_id == owner_id)
     return _build_quota_error(claim, needed, left_bytes, get_balance(owner_id))
 
 
@@ -269,7 +274,8 @@ def recount_items() -> None:
 
 def get_item_limit(owner_id: str, limit: ItemLimit) -> int:
     """Return the value of an item limit that has no counter, based on this account's quota."""
-    return limit.for_quota(_get_quota_and_items(owner_id)[0])
+    quota_bytes, _ = _get_quota_and_items(owner_id)
+    return limit.for_quota(quota_bytes)
 
 
 def get_owner_for_error(owner_id: str, actor_id: str) -> str | None:

@@ -68,15 +68,16 @@ def revoke(caller: Caller, session_id: str, visitor: PeerInfo) -> None:
 
     Raises: SessionUnknown, OidcReviewNeeded.
     """
+    is_current_session = session_id == caller.session_id
     is_target = (Session.account == caller.account_id) & (Session.session_id == session_id)
-    if session_id != caller.session_id:
+    if not is_current_session:
         tree.lock([caller.account_id])
         oidc_reviews.check_can_sign_out(caller, is_target)
         passkeys.remove_for_session(caller, session_id, visitor)
         revocations.record_sessions(is_target)
     if not Session.delete().where(is_target).execute():
         raise SessionUnknown(session_id=session_id)
-    if session_id != caller.session_id:
+    if not is_current_session:
         oidc_links.remove_unless_used_by(caller, visitor, made_in=session_id)
     event = kinds.SessionSignedOut(email=caller.email, session_id=session_id)
     events.record(event, account_id=caller.account_id, visitor=visitor)
