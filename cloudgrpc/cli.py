@@ -196,8 +196,8 @@ def _enter_deployment(args: argparse.Namespace) -> None:
         deployment.select_served_folder(args.data_dir, may_be_new=False)
     else:
         return
-    names_server = any(getattr(args, option, None) for option in ("data_dir", "gateway", "sources"))
-    if args.role in deployment.SERVER_ROLES and not (starts_serve or names_server):
+    is_server_specified = any(getattr(args, option, None) for option in ("data_dir", "gateway", "sources"))
+    if args.role in deployment.SERVER_ROLES and not (starts_serve or is_server_specified):
         from cloudgrpc.serve import last_folder
 
         last_folder.report_if_elsewhere()
@@ -279,8 +279,8 @@ def _insert_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequen
     commands = _shell_commands()
     if words[0] in commands:
         return ["shell", *argv]
-    if close := command_table.suggest_command(words[0], [*MODULES, *UTILITY_MODULES, *commands, *VIEWS]):
-        suggestion = f"admin {close}" if close in VIEWS else close
+    if closest_command := command_table.suggest_command(words[0], [*MODULES, *UTILITY_MODULES, *commands, *VIEWS]):
+        suggestion = f"admin {closest_command}" if closest_command in VIEWS else closest_command
         parser.error(f"unknown command {words[0]!r}; did you mean: cloudgrpc {suggestion}")
     return argv
 
@@ -294,10 +294,10 @@ def _is_view_command(words: Sequence[str]) -> bool:
 
 def _subcommand_parsers() -> dict[tuple[str, str], argparse.ArgumentParser]:
     """Return the subcommand parsers that aren't part of their role's parser, keyed by (role, subcommand)."""
-    on_database = {
+    database_parsers = {
         ("admin", subcommand): build_database_parser(subcommand, _common_flags()) for subcommand in DATABASE_SUBCOMMANDS
     }
-    return {("pay", "sandbox"): _sandbox_parser(), **on_database}
+    return {("pay", "sandbox"): _sandbox_parser(), **database_parsers}
 
 
 def _exit_with_help(parser: argparse.ArgumentParser, role: str) -> NoReturn:
@@ -608,10 +608,12 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
         Path(os.environ["CLOUDGRPC_CONFIG"]) if os.environ.get("CLOUDGRPC_CONFIG") else None
     )
     scope = {MODULES["shell"]: scopes.SHELL, MODULES["admin"]: scopes.ADMIN}.get(args.module)
-    keys: set[Key] = set()
+    given_keys: set[Key] = set()
     with args.invocation.as_service():
-        loaded = config.load(path, flags=flags, folder=served_folder, tolerated=tolerated, given=keys, scope=scope)
-    args.is_gateway_set = bool(keys & {("gateway", "host"), ("gateway", "port")})
+        loaded = config.load(
+            path, flags=flags, folder=served_folder, tolerated=tolerated, given=given_keys, scope=scope
+        )
+    args.is_gateway_set = bool(given_keys & {("gateway", "host"), ("gateway", "port")})
     return loaded
 
 

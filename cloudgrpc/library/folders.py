@@ -50,9 +50,11 @@ def sync_folder(
             paths.prepare_target(address)
     drive = DriveSide(paths.places, str(address), excludes, is_target=is_up)
     local = LocalSide(folder, excludes, with_links=supports_attributes(session))
-    direction = sync.Up(session, transfers, local, drive) if is_up else sync.Down(transfers, drive, local)
+    direction = (
+        sync.UploadSync(session, transfers, local, drive) if is_up else sync.DownloadSync(transfers, drive, local)
+    )
     # An empty source could be an unmounted disk, so don't let it wipe the target.
-    if delete and sync.would_empty(direction):
+    if delete and sync.would_empty_target(direction):
         raise InvalidField(
             field="delete",
             reason=f"{direction.source.path} is empty, so everything in {direction.target.path} would be deleted",
@@ -72,14 +74,21 @@ def raise_first(failures: Sequence[CloudError]) -> None:
         raise first
 
 
-def _run(way: sync.Up | sync.Down, operation: TransferOperation, delete: bool) -> Synced:
-    comparison = sync.compared(way, UNWATCHED, sync.doubts(way, is_trusting_times=True), is_deleting=delete)
+def _run(direction: sync.UploadSync | sync.DownloadSync, operation: TransferOperation, delete: bool) -> Synced:
+    plan = sync.plan_sync(
+        direction, UNWATCHED, sync.list_files_to_read(direction, is_trusting_times=True), is_deleting=delete
+    )
     operation.check()
-    result = sync.run_sync(way, comparison, lambda _title, size, _files: operation.begin(size))
+    result = sync.run_sync(direction, plan, lambda _title, size, _files: operation.begin(size))
     raise_first(result.failures)
-    if comparison.clashes:
-        raise SyncClash(count=f"{comparison.clashes:,}")
-    skipped = tuple(sync.left_out_words(way, step) for step in comparison.steps if step.action is SyncAction.LEAVE)
+    if plan.clashes:
+        raise SyncClash(count=f"{plan.clashes:,}")
+    skipped = tuple(sync.describe_skipped(direction, step) for step in plan.steps if step.action is SyncAction.LEAVE)
     return Synced(
-        result.outcome.files, result.outcome.size, result.reused.total(), comparison.same, result.deleted, skipped
+        result.outcome.files,
+        result.outcome.size,
+        result.reused_counts.total(),
+        plan.same,
+        result.deleted_count,
+        skipped,
     )

@@ -133,9 +133,9 @@ def test_sync_deletes_nothing_while_source_keeps_changing(
     numbers = count()
     side = DriveSide(places, "/", MutatingExcludes("marker", lambda: user.mkdir(str(next(numbers)))), is_target=False)
     with drive._new_operation() as operation:
-        direction = sync.Down(operation.transfers, side, LocalSide(tmp_path))
-        comparison = sync.compared(direction, UNWATCHED, [], is_deleting=True)
-        result = sync.run_sync(direction, comparison, lambda _title, size, _files: operation.begin(size))
+        direction = sync.DownloadSync(operation.transfers, side, LocalSide(tmp_path))
+        plan = sync.plan_sync(direction, UNWATCHED, [], is_deleting=True)
+        result = sync.run_sync(direction, plan, lambda _title, size, _files: operation.begin(size))
     assert [type(failure) for failure in result.failures] == [FolderBusy]
     assert {"kept", "marker"} <= {path.name for path in tmp_path.iterdir()}
 

@@ -47,12 +47,12 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.sync import SyncPlan
 
 
-class Up:
+class UploadSync:
     """A sync from this computer to the server."""
 
     verb = "upload"
-    doing = "Uploading"
-    done = "Uploaded"
+    progress_title = "Uploading"
+    past_verb = "Uploaded"
 
     def __init__(self, session: Session, transfers: Transfers, local: LocalSide, drive: DriveSide) -> None:
         self.source = local
@@ -63,7 +63,7 @@ class Up:
         self._transfers = transfers
 
     @property
-    def deleted(self) -> str:
+    def deletion_label(self) -> str:
         return "permanently deleted" if self.drive.has_purged else "moved to the trash:"
 
     def apply(self, steps: Sequence[SyncStep], meter: Meter) -> tuple[Outcome, Counter[SyncAction]]:
@@ -73,22 +73,22 @@ class Up:
         the remaining files are uploaded, including any whose content couldn't be reused (`reuse.to_send`). A fatal
         error, such as an unreachable gateway, ends the run early.
         """
-        made = self.transfer_items(_items_with_action(steps, SyncAction.MAKE), meter)
+        preparation = self.transfer_items(_items_with_action(steps, SyncAction.MAKE), meter)
         reuse = ContentReuse(self._session, self._transfers, self.local, self.drive)
-        reused = Counter[SyncAction]()
+        reused_counts = Counter[SyncAction]()
         for action in (SyncAction.COPY, SyncAction.MOVE, SyncAction.UPDATE):
-            if any(isinstance(failure, HOPELESS) for failure in made.failures):
-                return made, reused
-            done = reuse.run([step for step in steps if step.action is action])
-            reused[action] = done.files
-            made.failures += done.failures
+            if any(isinstance(failure, HOPELESS) for failure in preparation.failures):
+                return preparation, reused_counts
+            reuse_outcome = reuse.run([step for step in steps if step.action is action])
+            reused_counts[action] = reuse_outcome.files
+            preparation.failures += reuse_outcome.failures
         files = [*_items_with_action(steps, SyncAction.SEND), *reuse.to_send]
-        sent = self.transfer_items(
+        outcome = self.transfer_items(
             [item for item in files if self.local.files[item.key].folder.folder_id is not None], meter
         )
-        sent.folders = made.folders
-        sent.failures = made.failures + sent.failures
-        return sent, reused
+        outcome.folders = preparation.folders
+        outcome.failures = preparation.failures + outcome.failures
+        return outcome, reused_counts
 
     def update_folders(self) -> None:
         """Apply the local modification times and modes to remote folders that existed before the sync.
@@ -112,7 +112,7 @@ class Up:
             if existing is not None and existing.is_folder:
                 folder.folder_id = existing.entry_id
             if not key:
-                self._set_target(folder)
+                self._set_remote_location(folder)
         for item in items:
             if item.kind is SyncItemKind.FOLDER:
                 tree.folders.append(self.local.folders[item.key])
@@ -123,9 +123,9 @@ class Up:
             return upload.run(tree)
         finally:
             for file, checksum in upload.checksums.copy().items():
-                self.local.remember(file, checksum)
+                self.local.cache_checksum(file, checksum)
 
-    def _set_target(self, top: LocalFolder) -> None:
+    def _set_remote_location(self, top: LocalFolder) -> None:
         """Give the top-level folder its remote name and path, which may differ from the local ones."""
         top.name = self.drive.name
         top.drive_path = self.drive.path
@@ -133,13 +133,13 @@ class Up:
             top.parent = LocalFolder(top.path.parent, "", None, "", self.drive.parent.entry_id)
 
 
-class Down:
+class DownloadSync:
     """A sync from the server to this computer."""
 
     verb = "download"
-    doing = "Downloading"
-    done = "Downloaded"
-    deleted = "deleted"
+    progress_title = "Downloading"
+    past_verb = "Downloaded"
+    deletion_label = "deleted"
 
     def __init__(self, transfers: Transfers, drive: DriveSide, local: LocalSide) -> None:
         self.source = drive
@@ -187,70 +187,80 @@ class Down:
         try:
             return download.run(tree)
         finally:
-            for stamp, checksum in download.checksums.copy().items():
-                self.local.digests.put(stamp, checksum)
+            for change_token, checksum in download.checksums.copy().items():
+                self.local.digests.put(change_token, checksum)
 
 
-def compared(way: Up | Down, meter: Meter, doubts: Sequence[SyncItem], *, is_deleting: bool) -> SyncPlan:
+def plan_sync(
+    sync: UploadSync | DownloadSync, meter: Meter, files_to_read: Sequence[SyncItem], *, is_deleting: bool
+) -> SyncPlan:
     """Compare the two sides, and return the steps needed to make the target match the source.
 
-    `way` is the sync direction. `doubts` lists the local files that have to be read, because only a checksum can show
+    `files_to_read` lists the local files that have to be read, because only a checksum can show
     whether the server has their content. With `is_deleting`, items that only exist in the target are deleted. When
     uploading, `reuse_existing_files` replaces transfers with server-side moves and copies.
     """
-    checksums = {item.key: way.local.known_checksum(item.key) for item in _items_needing_checksum(way)}
-    for item in doubts:
-        checksums[item.key] = way.local.read_checksum(item.key, meter.moved)
+    checksums = {item.key: sync.local.get_cached_checksum(item.key) for item in _items_needing_checksum(sync)}
+    for item in files_to_read:
+        checksums[item.key] = sync.local.read_checksum(item.key, meter.moved)
         meter.file_done()
-    remote_checksums = {item.key: item.checksum for item in way.drive.items}
-    differing = {key for key, checksum in checksums.items() if not checksum or checksum != remote_checksums.get(key)}
+    remote_checksums = {item.key: item.checksum for item in sync.drive.items}
+    differing_keys = {
+        key for key, checksum in checksums.items() if not checksum or checksum != remote_checksums.get(key)
+    }
     # A remote item that the local disk can't store is missing locally, but no one deleted it. Marking it as
     # SyncItemKind.OTHER makes the sync leave it alone.
-    protected = sync_names.protect_unstorable(way.drive.items, way.local) if isinstance(way, Up) and is_deleting else {}
-    if isinstance(way, Up):
+    protected = (
+        sync_names.protect_unstorable(sync.drive.items, sync.local)
+        if isinstance(sync, UploadSync) and is_deleting
+        else {}
+    )
+    if isinstance(sync, UploadSync):
         target = [
             replace(item, kind=SyncItemKind.OTHER) if protected and is_within(item.key, protected) else item
-            for item in way.drive.items
+            for item in sync.drive.items
         ]
     else:
         # Keep a local symlink if its folder was uploaded by a program that skips symlinks.
-        target = protect_links(way.drive.items, way.local.items)
-    comparison = compare(way.source.items, target, differing, is_deleting=is_deleting)
-    if isinstance(way, Up):
-        comparison.steps = reuse_existing_files(
-            [step for step in comparison.steps if not _differs_by_umask(way, step)]
-            + [SyncStep(SyncAction.LEAVE, item) for item in way.local.twins]
+        target = protect_links(sync.drive.items, sync.local.items)
+    plan = compare(sync.source.items, target, differing_keys, is_deleting=is_deleting)
+    if isinstance(sync, UploadSync):
+        plan.steps = reuse_existing_files(
+            [step for step in plan.steps if not _differs_only_by_umask(sync, step)]
+            + [SyncStep(SyncAction.LEAVE, item) for item in sync.local.duplicate_names]
             + list(protected.values()),
-            way.drive.items,
+            sync.drive.items,
             {key: checksum for key, checksum in checksums.items() if key not in remote_checksums},
             # Uploading small files in a batch is faster than making a copy request for each one.
             min_copy_bytes=SMALL_FILE_BYTES,
             # A file in an unreadable folder only appears to be gone, so it must not be moved.
-            may_move=not way.local.failures,
+            may_move=not sync.local.failures,
         )
         # Don't delete a remote file if the disk can't tell its name apart from a local file's.
-        comparison.steps = sync_names.protect_case_clashes(comparison.steps, way.drive.items, way.local)
+        plan.steps = sync_names.protect_case_clashes(plan.steps, sync.drive.items, sync.local)
     else:
         # Skip names that the local disk can't store, and give the reason.
-        comparison.steps = sync_names.skip_unstorable(comparison.steps, way.local)
-    return comparison
+        plan.steps = sync_names.skip_unstorable(plan.steps, sync.local)
+    return plan
 
 
-def left_out_words(way: Up | Down, step: SyncStep) -> str:
+def describe_skipped(sync: UploadSync | DownloadSync, step: SyncStep) -> str:
     """Return a message explaining why the item in a SyncAction.LEAVE step is left alone."""
     if not step.reason:
-        return way.source.left_out_words(step.item)
-    path = way.drive.display_path(step.item)
-    return f"{path} {'was kept' if isinstance(way, Up) else 'was skipped'} because {step.reason}"
+        return sync.source.describe_skipped(step.item)
+    path = sync.drive.display_path(step.item)
+    return f"{path} {'was kept' if isinstance(sync, UploadSync) else 'was skipped'} because {step.reason}"
 
 
-def doubts(way: Up | Down, *, is_trusting_times: bool) -> list[SyncItem]:
+def list_files_to_read(sync: UploadSync | DownloadSync, *, is_trusting_times: bool) -> list[SyncItem]:
     """Return the local files that have to be read and hashed.
 
     With `is_trusting_times`, checksums cached by earlier syncs are used instead where available.
     """
     return [
-        item for item in _items_needing_checksum(way) if not (is_trusting_times and way.local.known_checksum(item.key))
+        item
+        for item in _items_needing_checksum(sync)
+        if not (is_trusting_times and sync.local.get_cached_checksum(item.key))
     ]
 
 
@@ -262,16 +272,16 @@ class Deletions:
     failures: list[CloudError] = field(default_factory=list)
 
 
-def delete(way: Up | Down, comparison: SyncPlan, action: SyncAction) -> Deletions:
+def run_deletions(sync: UploadSync | DownloadSync, plan: SyncPlan, action: SyncAction) -> Deletions:
     """Delete the item of every step with the given action, which is SyncAction.CLEAR or SyncAction.DELETE.
 
     CLEAR removes items that are in the way of a transfer. DELETE removes items that aren't in the source.
     """
     deletions = Deletions()
-    for step in comparison.steps:
+    for step in plan.steps:
         if step.action is action:
             try:
-                way.target.delete(step.item)
+                sync.target.delete(step.item)
                 deletions.done += 1
             except CloudError as error:
                 deletions.failures.append(error)
@@ -279,51 +289,53 @@ def delete(way: Up | Down, comparison: SyncPlan, action: SyncAction) -> Deletion
 
 
 @dataclass
-class Done:
+class SyncResult:
     """The result of a sync."""
 
     outcome: Outcome
     # The number of files that didn't need transferring, by action.
-    reused: Counter[SyncAction]
-    deleted: int
+    reused_counts: Counter[SyncAction]
+    deleted_count: int
     failures: list[CloudError]
 
 
 def run_sync(
-    way: Up | Down, comparison: SyncPlan, show_progress: Callable[[str, int, int], AbstractContextManager[Meter]]
-) -> Done:
+    sync: UploadSync | DownloadSync,
+    plan: SyncPlan,
+    show_progress: Callable[[str, int, int], AbstractContextManager[Meter]],
+) -> SyncResult:
     """Run a sync: remove items that are in the way, transfer, then delete items that aren't in the source.
 
     The final deletions are skipped if anything failed or if the source changed while it was being listed (`is_busy`),
     because an item might then only appear to be gone. `show_progress` opens a progress bar, given a title, a byte count
     and a file count.
     """
-    cleared = delete(way, comparison, SyncAction.CLEAR)
-    files = [step.item for step in comparison.steps if step.action is SyncAction.SEND]
-    with show_progress(way.doing, sum(file.size for file in files), len(files)) as meter:
-        outcome, reused = way.apply(comparison.steps, meter)
-    failures = [*way.source.failures, *way.target.failures, *cleared.failures, *outcome.failures]
-    if way.drive.is_busy and any(step.action is SyncAction.DELETE for step in comparison.steps):
-        failures.append(FolderBusy(name=way.drive.path))
+    cleared = run_deletions(sync, plan, SyncAction.CLEAR)
+    files = [step.item for step in plan.steps if step.action is SyncAction.SEND]
+    with show_progress(sync.progress_title, sum(file.size for file in files), len(files)) as meter:
+        outcome, reused_counts = sync.apply(plan.steps, meter)
+    failures = [*sync.source.failures, *sync.target.failures, *cleared.failures, *outcome.failures]
+    if sync.drive.is_busy and any(step.action is SyncAction.DELETE for step in plan.steps):
+        failures.append(FolderBusy(name=sync.drive.path))
     if failures:
-        return Done(outcome, reused, cleared.done, failures)
-    deleted = delete(way, comparison, SyncAction.DELETE)
+        return SyncResult(outcome, reused_counts, cleared.done, failures)
+    deleted = run_deletions(sync, plan, SyncAction.DELETE)
     try:
         # Update folders last, because deleting an item changes its folder's modification time.
-        way.update_folders()
+        sync.update_folders()
     except CloudError as error:
         deleted.failures.append(error)
-    return Done(outcome, reused, cleared.done + deleted.done, deleted.failures)
+    return SyncResult(outcome, reused_counts, cleared.done + deleted.done, deleted.failures)
 
 
-def would_empty(way: Up | Down) -> bool:
+def would_empty_target(sync: UploadSync | DownloadSync) -> bool:
     """Return whether syncing with deletion would empty the target, for example if a disk isn't mounted."""
-    return _is_empty(way.source) and not _is_empty(way.target)
+    return _is_empty(sync.source) and not _is_empty(sync.target)
 
 
-def _differs_by_umask(way: Up, step: SyncStep) -> bool:
+def _differs_only_by_umask(sync: UploadSync, step: SyncStep) -> bool:
     return step.action is SyncAction.UPDATE and has_attributes(
-        way.drive.places[step.item.key].file, step.item.attributes
+        sync.drive.places[step.item.key].file, step.item.attributes
     )
 
 
@@ -331,9 +343,9 @@ def _is_empty(side: LocalSide | DriveSide) -> bool:
     return not any(item.names and item.kind in {SyncItemKind.FILE, SyncItemKind.FOLDER} for item in side.items)
 
 
-def _items_needing_checksum(way: Up | Down) -> list[SyncItem]:
-    renamed = find_rename_candidates(way.local.items, way.drive.items) if isinstance(way, Up) else []
-    return [*find_files_to_hash(way.source.items, way.target.items), *renamed]
+def _items_needing_checksum(sync: UploadSync | DownloadSync) -> list[SyncItem]:
+    renamed = find_rename_candidates(sync.local.items, sync.drive.items) if isinstance(sync, UploadSync) else []
+    return [*find_files_to_hash(sync.source.items, sync.target.items), *renamed]
 
 
 def _items_with_action(steps: Sequence[SyncStep], *actions: SyncAction) -> list[SyncItem]:

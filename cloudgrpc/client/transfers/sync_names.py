@@ -42,7 +42,7 @@ def _find_conflicts(steps: Sequence[SyncStep], local: LocalSide) -> tuple[dict[K
     """Return the new items that can't be stored (with reasons), and the deleted items blocking a new name."""
     new_by_folder = _group_by_folder(step.item for step in steps if step.action in {SyncAction.MAKE, SyncAction.SEND})
     present_by_folder = _group_by_folder(local.items) if new_by_folder else {}
-    deleted = {step.item.key for step in steps if step.action is SyncAction.DELETE}
+    to_delete = {step.item.key for step in steps if step.action is SyncAction.DELETE}
     unstorable: dict[Key, str] = {}
     blocking: set[Key] = set()
     for folder_key, new_items in new_by_folder.items():
@@ -50,28 +50,28 @@ def _find_conflicts(steps: Sequence[SyncStep], local: LocalSide) -> tuple[dict[K
             continue
         folder = _parent_folder(new_items[0], local)
         present = present_by_folder.get(folder_key, [])
-        staying = [item for item in present if item.key not in deleted]
-        leaving = [item for item in present if item.key in deleted]
+        kept_items = [item for item in present if item.key not in to_delete]
+        deleted_items = [item for item in present if item.key in to_delete]
 
-        errors = folder.find_name_errors(_names(new_items), _names(staying))
+        errors = folder.find_name_errors(_names(new_items), _names(kept_items))
         for item in new_items:
             if reason := errors.get(item.names[-1]):
                 unstorable[item.key] = reason
 
-        if not leaving:
+        if not deleted_items:
             continue
-        arriving_names = {fold_name(item.names[-1]) for item in new_items if item.key not in unstorable}
-        for item in leaving:
-            if fold_name(item.names[-1]) in arriving_names and folder.ignores_case:
+        new_folded_names = {fold_name(item.names[-1]) for item in new_items if item.key not in unstorable}
+        for item in deleted_items:
+            if fold_name(item.names[-1]) in new_folded_names and folder.ignores_case:
                 blocking.add(item.key)
     return unstorable, blocking
 
 
-def protect_unstorable(drive: Sequence[SyncItem], local: LocalSide) -> dict[Key, SyncStep]:
+def protect_unstorable(remote_items: Sequence[SyncItem], local: LocalSide) -> dict[Key, SyncStep]:
     """Return a LEAVE step for each remote item that is only missing because the disk can't store it."""
     local_keys = {item.key for item in local.items}
     steps: dict[Key, SyncStep] = {}
-    for folder_key, items in _group_by_folder(drive).items():
+    for folder_key, items in _group_by_folder(remote_items).items():
         missing = [item for item in items if item.key not in local_keys and item.kind is not SyncItemKind.EXCLUDED]
         if not missing:
             continue
@@ -87,7 +87,9 @@ def protect_unstorable(drive: Sequence[SyncItem], local: LocalSide) -> dict[Key,
     return steps
 
 
-def protect_case_clashes(steps: Sequence[SyncStep], drive: Sequence[SyncItem], local: LocalSide) -> list[SyncStep]:
+def protect_case_clashes(
+    steps: Sequence[SyncStep], remote_items: Sequence[SyncItem], local: LocalSide
+) -> list[SyncStep]:
     """Adjust an upload's steps to avoid deleting items whose name exists locally in a different case.
 
     If the server has "A" and the disk has "a", a download may simply have skipped "A", so no one deleted it.
@@ -100,7 +102,7 @@ def protect_case_clashes(steps: Sequence[SyncStep], drive: Sequence[SyncItem], l
 
     moved = {step.origin.key for step in steps if step.action is SyncAction.MOVE and step.origin}
     holding_unmoved_content: set[Key] = set()
-    for item in drive:
+    for item in remote_items:
         if item.size and item.key not in moved:
             holding_unmoved_content.update(item.key[:length] for length in range(len(item.key) + 1))
 
@@ -116,14 +118,14 @@ def protect_case_clashes(steps: Sequence[SyncStep], drive: Sequence[SyncItem], l
 
 def _find_clashing_deletions(steps: Sequence[SyncStep], local: LocalSide) -> dict[Key, str]:
     """Return a reason for each pending deletion whose path the disk can't tell apart from a local item's."""
-    deleted = [step.item for step in steps if step.action is SyncAction.DELETE and step.item.key]
-    if not deleted:
+    to_delete = [step.item for step in steps if step.action is SyncAction.DELETE and step.item.key]
+    if not to_delete:
         return {}
     local_keys = {item.key for item in local.items}
     names_by_folded_path = {(key[:-1], fold_name(key[-1])): key[-1] for key in local_keys if key}
 
     reasons = {}
-    for item in deleted:
+    for item in to_delete:
         # The clash may be in a parent folder's name, so check the first path component that is missing locally.
         depth = next(depth for depth in range(len(item.key)) if item.key[: depth + 1] not in local_keys)
         clashing_name = names_by_folded_path.get((item.key[:depth], fold_name(item.key[depth])))

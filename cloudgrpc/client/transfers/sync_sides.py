@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 # The root for relative remote paths. It's a POSIX path because Windows paths would ignore case and split names at
 # backslashes.
-WITHIN = cast("Path", PurePosixPath())
+RELATIVE_ROOT = cast("Path", PurePosixPath())
 
 
 class LocalSide:
@@ -44,7 +44,7 @@ class LocalSide:
         self.files: dict[Key, LocalEntry] = {}
         self.digests = DigestCache(path)
         # Items omitted from `items` because another item has the same key.
-        self.twins: list[SyncItem] = []
+        self.duplicate_names: list[SyncItem] = []
         self._with_links = with_links
         self._tree = LocalTree()
         if path.is_dir():
@@ -53,7 +53,7 @@ class LocalSide:
             raise UsageWrong(reason=f"{path} isn't a folder; sync requires two folders")
         # Each folder comes before its contents. Empty if the folder doesn't exist.
         self.items = list(self._items())
-        self._sorted = sorted(self.items, key=lambda item: item.key)
+        self._items_by_key = sorted(self.items, key=lambda item: item.key)
 
     @property
     def failures(self) -> list[CloudError]:
@@ -63,14 +63,14 @@ class LocalSide:
     def display_path(self, item: SyncItem) -> str:
         return str(self.path.joinpath(*item.names))
 
-    def left_out_words(self, item: SyncItem) -> str:
+    def describe_skipped(self, item: SyncItem) -> str:
         """Return a message explaining why an item is skipped."""
         path = self.path.joinpath(*item.names)
         if reason := self._tree.misnamed.get(path):
             return f"{path} was skipped: its name {reason}"
         return left_out_words(path, with_links=self._with_links)
 
-    def known_checksum(self, key: Key) -> str:
+    def get_cached_checksum(self, key: Key) -> str:
         """Return a file's cached checksum if the file hasn't changed since an earlier sync, otherwise ""."""
         return self.digests.get(self.files[key].stamp)
 
@@ -80,10 +80,10 @@ class LocalSide:
             checksum = checksum_of(self.files[key].path, on_read)
         except LocalFile:
             return ""
-        self.remember(self.files[key], checksum)
+        self.cache_checksum(self.files[key], checksum)
         return checksum
 
-    def remember(self, file: LocalEntry, checksum: str) -> None:
+    def cache_checksum(self, file: LocalEntry, checksum: str) -> None:
         """Cache a file's checksum for the next sync, unless the file has changed since it was listed."""
         with suppress(OSError):
             if get_change_token(file.path, file.path.lstat()) == file.stamp:
@@ -94,16 +94,16 @@ class LocalSide:
         if not names:
             return self.path
         key = path_key(names)
-        known = self.files.get(key) or self.folders.get(key)
-        return known.path if known else self.path_of(names[:-1]) / names[-1]
+        listed_entry = self.files.get(key) or self.folders.get(key)
+        return listed_entry.path if listed_entry else self.path_of(names[:-1]) / names[-1]
 
     def delete(self, item: SyncItem) -> None:
         """Delete an item and everything in it.
 
         Raises: LocalFile, including when a file has changed since it was listed.
         """
-        first = bisect_left(self._sorted, item.key, key=lambda each: each.key)
-        subtree = takewhile(lambda each: each.key[: len(item.key)] == item.key, self._sorted[first:])
+        first = bisect_left(self._items_by_key, item.key, key=lambda each: each.key)
+        subtree = takewhile(lambda each: each.key[: len(item.key)] == item.key, self._items_by_key[first:])
         for entry in reversed(list(subtree)):
             self._delete_one(entry)
 
@@ -114,38 +114,38 @@ class LocalSide:
             if item.kind is SyncItemKind.FOLDER:
                 path.rmdir()
                 return
-            state = path.lstat()
-            known = self.files[item.key]
-            if (state.st_size, state.st_mtime_ns) != (known.size, known.modified_ns):
+            stat = path.lstat()
+            listed_entry = self.files[item.key]
+            if (stat.st_size, stat.st_mtime_ns) != (listed_entry.size, listed_entry.modified_ns):
                 raise LocalFile(path=path, reason="changed during the sync, so it wasn't deleted")
             path.unlink()
         except OSError as error:
             raise local_fault(error, path) from error
 
     def _items(self) -> Iterator[SyncItem]:
-        """Yield the local tree as comparable items, populating `folders`, `files` and `twins` along the way.
+        """Yield the local tree as comparable items, populating `folders`, `files` and `duplicate_names` along the way.
 
         Anything that can't be transferred gets the kind OTHER or EXCLUDED, so that the sync leaves its path alone.
-        `twins` collects names that differ from another only in Unicode normalisation, and therefore share its key.
+        `duplicate_names` collects names that differ from another only in Unicode normalisation, and therefore share its key.
         """
         for folder in self._tree.folders:
-            item = SyncItem(self._names(folder.path), SyncItemKind.FOLDER)
+            item = SyncItem(self._split_relative_path(folder.path), SyncItemKind.FOLDER)
             self.folders[item.key] = folder
             yield item
         for file in self._tree.files:
-            item = SyncItem(self._names(file.path), SyncItemKind.FILE, file.size, file.attributes)
+            item = SyncItem(self._split_relative_path(file.path), SyncItemKind.FILE, file.size, file.attributes)
             self.files[item.key] = file
             yield item
         for path in self._tree.left_out:
-            yield SyncItem(self._names(path), SyncItemKind.OTHER)
+            yield SyncItem(self._split_relative_path(path), SyncItemKind.OTHER)
         for paths, kind in ((self._tree.misnamed, SyncItemKind.OTHER), (self._tree.excluded, SyncItemKind.EXCLUDED)):
-            for item in (SyncItem(self._names(path), kind) for path in paths):
+            for item in (SyncItem(self._split_relative_path(path), kind) for path in paths):
                 if item.key not in self.files and item.key not in self.folders:
                     yield item
                 elif kind is SyncItemKind.OTHER:
-                    self.twins.append(item)
+                    self.duplicate_names.append(item)
 
-    def _names(self, path: Path) -> tuple[str, ...]:
+    def _split_relative_path(self, path: Path) -> tuple[str, ...]:
         return path.relative_to(self.path).parts
 
 
@@ -183,7 +183,7 @@ class DriveSide:
         else:
             self.path = top.path
             self.name = top.name
-            self._list(places, top, excludes)
+            self._list_until_stable(places, top, excludes)
         # All entries, keyed by their path relative to the folder.
         self.listed = self._tree.index().listed
         # Each folder comes before its contents. Empty if the folder doesn't exist.
@@ -197,9 +197,9 @@ class DriveSide:
     def display_path(self, item: SyncItem) -> str:
         return "/".join([self.path.rstrip("/"), *item.names])
 
-    def left_out_words(self, item: SyncItem) -> str:
+    def describe_skipped(self, item: SyncItem) -> str:
         """Return a message explaining why an item is skipped."""
-        return f"{self.display_path(item)} {self._tree.link_fault(self.listed[WITHIN.joinpath(*item.names)])}"
+        return f"{self.display_path(item)} {self._tree.link_fault(self.listed[RELATIVE_ROOT.joinpath(*item.names)])}"
 
     def delete(self, item: SyncItem) -> None:
         """Move an item and everything in it to the trash. A file must still be at the listed version.
@@ -218,7 +218,7 @@ class DriveSide:
             if self._session.call(method, request, TREE_TIMEOUT_S, is_repeatable=True).permanent:
                 self.has_purged = True
 
-    def _list(self, places: Places, top: RemotePlace, excludes: ExcludePatterns) -> None:
+    def _list_until_stable(self, places: Places, top: RemotePlace, excludes: ExcludePatterns) -> None:
         """List the remote folder. A source that changes meanwhile is listed up to MAX_PASSES times.
 
         Otherwise we'd miss an entry that moved into an already listed folder, and the sync would delete its local copy.
@@ -227,7 +227,7 @@ class DriveSide:
         lists = ListCache(places, top)
         for _ in range(MAX_PASSES):
             self._tree = RemoteTree()
-            walk_drive(places, top, WITHIN, self._tree, excludes, lists=lists, is_local=False)
+            walk_drive(places, top, RELATIVE_ROOT, self._tree, excludes, lists=lists, is_local=False)
             self.is_busy = not self._is_target and lists.is_outdated()
             if not self.is_busy:
                 break
@@ -240,17 +240,17 @@ class DriveSide:
         downloaded.
         """
         for folder in self._tree.folders:
-            yield self._register(
+            yield self._record_remote_place(
                 SyncItem(folder.path.parts, SyncItemKind.FOLDER, attributes=folder.attributes), folder.place
             )
         for entry in self._tree.files:
             file = entry.place.file or pb.FileEntry()
             kind = SyncItemKind.OTHER if not self._is_target and self._tree.link_fault(entry) else SyncItemKind.FILE
             item = SyncItem(entry.path.parts, kind, file.file_size, entry.attributes, file.checksum)
-            yield self._register(item, entry.place)
+            yield self._record_remote_place(item, entry.place)
         for entry in self._tree.excluded:
             yield SyncItem(entry.path.parts, SyncItemKind.EXCLUDED)
 
-    def _register(self, item: SyncItem, place: RemotePlace) -> SyncItem:
+    def _record_remote_place(self, item: SyncItem, place: RemotePlace) -> SyncItem:
         self.places[item.key] = place
         return item

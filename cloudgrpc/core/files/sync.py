@@ -103,8 +103,8 @@ def find_files_to_hash(source: Iterable[SyncItem], target: Iterable[SyncItem]) -
     """
     target_items = {item.key: item for item in target}
     for item in source:
-        other = target_items.get(item.key)
-        if other is not None and _may_be_equal(item, other) and not item.attributes.link_target:
+        target_item = target_items.get(item.key)
+        if target_item is not None and _may_be_equal(item, target_item) and not item.attributes.link_target:
             yield item
 
 
@@ -127,25 +127,25 @@ def compare(
         if is_deleting
         else set()
     )
-    comparison = SyncPlan()
+    plan = SyncPlan()
     # The contents of these folders need no steps of their own.
-    decided: set[Key] = set()
+    handled_keys: set[Key] = set()
     for key, item in source_items.items():
-        if not _is_below(key, decided) and not _compare_item(
-            item, target_items.get(key), key in differing, key in deletable, comparison
+        if not _mark_if_parent_handled(key, handled_keys) and not _plan_item(
+            item, target_items.get(key), key in differing, key in deletable, plan
         ):
-            decided.add(key)
-    decided |= {step.item.key for step in comparison.steps if step.action is SyncAction.CLEAR}
+            handled_keys.add(key)
+    handled_keys |= {step.item.key for step in plan.steps if step.action is SyncAction.CLEAR}
     for key, item in target_items.items():
-        if _is_below(key, decided) or key in source_items:
+        if _mark_if_parent_handled(key, handled_keys) or key in source_items:
             continue
         if key in deletable:
-            comparison.steps.append(SyncStep(SyncAction.DELETE, item))
-            decided.add(key)
+            plan.steps.append(SyncStep(SyncAction.DELETE, item))
+            handled_keys.add(key)
         elif item.kind is not SyncItemKind.EXCLUDED:
-            comparison.extra += 1
-    comparison.steps = sort_steps(comparison.steps)
-    return comparison
+            plan.extra += 1
+    plan.steps = sort_steps(plan.steps)
+    return plan
 
 
 def protect_links(drive: Iterable[SyncItem], local: Iterable[SyncItem]) -> list[SyncItem]:
@@ -154,21 +154,21 @@ def protect_links(drive: Iterable[SyncItem], local: Iterable[SyncItem]) -> list[
     If a folder on the server has no mode (Unix permissions), it was uploaded by a program that skips links. A local
     link that is missing from such a folder may never have been uploaded, so it must not be treated as deleted.
     """
-    in_drive = {item.key: item.attributes for item in drive}
+    remote_attributes = {item.key: item.attributes for item in drive}
 
     def nearest_folder_in_drive(key: Key) -> FileAttributes:
         for length in reversed(range(len(key))):
-            if key[:length] in in_drive:
-                return in_drive[key[:length]]
+            if key[:length] in remote_attributes:
+                return remote_attributes[key[:length]]
         return NO_ATTRIBUTES
 
-    def is_spared(link: SyncItem) -> bool:
-        is_link_in_drive = bool(in_drive.get(link.key, NO_ATTRIBUTES).link_target)
+    def may_have_been_skipped(link: SyncItem) -> bool:
+        is_link_in_drive = bool(remote_attributes.get(link.key, NO_ATTRIBUTES).link_target)
         return not is_link_in_drive and nearest_folder_in_drive(link.key).mode is None
 
     marked = []
     for item in local:
-        if item.attributes.link_target and is_spared(item):
+        if item.attributes.link_target and may_have_been_skipped(item):
             marked.append(replace(item, kind=SyncItemKind.OTHER))
         else:
             marked.append(item)
@@ -202,8 +202,8 @@ def reuse_existing_files(
 
     deleted = _keys_with_action(SyncAction.DELETE, steps) if may_move else set()
     movable = [item for item in reusable if is_within(item.key, deleted)]
-    new = [step.item for step in steps if step.action is SyncAction.SEND and step.item.key in checksums]
-    move_origins = _pair_renamed_files(new, movable, checksums)
+    new_files = [step.item for step in steps if step.action is SyncAction.SEND and step.item.key in checksums]
+    move_origins = _pair_renamed_files(new_files, movable, checksums)
     moved_away = {origin.key for origin in move_origins.values()}
 
     result = []
@@ -227,10 +227,12 @@ def _keys_with_action(action: SyncAction, steps: Iterable[SyncStep]) -> set[Key]
     return {step.item.key for step in steps if step.action is action}
 
 
-def _pair_renamed_files(new: list[SyncItem], old: list[SyncItem], checksums: Mapping[Key, str]) -> dict[Key, SyncItem]:
+def _pair_renamed_files(
+    new_files: list[SyncItem], old_files: list[SyncItem], checksums: Mapping[Key, str]
+) -> dict[Key, SyncItem]:
     """Map the key of each new file to an old file with the same content that can be moved into its place.
 
-    `new` lists files that are missing from the target, and `checksums` contains their digests. `old` lists target files
+    `new_files` lists files that are missing from the target, and `checksums` contains their digests. `old_files` lists target files
     that would be deleted; each is used only once. Files with the same name are paired first, so that each file keeps
     its own history.
     """
@@ -239,10 +241,10 @@ def _pair_renamed_files(new: list[SyncItem], old: list[SyncItem], checksums: Map
     for name_slice in (slice(-1, None), slice(0)):
         taken = {item.key for item in pairs.values()}
         available: dict[tuple[str, Key], list[SyncItem]] = defaultdict(list)
-        for item in reversed(old):
+        for item in reversed(old_files):
             if item.key not in taken:
                 available[item.checksum, item.key[name_slice]].append(item)
-        for item in new:
+        for item in new_files:
             if item.key in pairs:
                 continue
             if matches := available[checksums[item.key], item.key[name_slice]]:
@@ -263,45 +265,45 @@ def _has_content(item: SyncItem) -> bool:
     return item.kind is SyncItemKind.FILE and item.size > 0 and not item.attributes.link_target
 
 
-def _compare_item(
-    item: SyncItem, other: SyncItem | None, is_differing: bool, is_deletable: bool, comparison: SyncPlan
+def _plan_item(
+    item: SyncItem, target_item: SyncItem | None, content_differs: bool, is_deletable: bool, plan: SyncPlan
 ) -> bool:
     """Add the steps for one source item. Return False if the item and its contents can't be transferred.
 
-    `other` is the target item at the same path, if any. `is_differing` means that their digests differ, and
-    `is_deletable` means that the sync may delete `other`. The steps and the count of identical files are added to the
+    `target_item` is the target item at the same path, if any. `content_differs` means that their digests differ, and
+    `is_deletable` means that the sync may delete `target_item`. The steps and the count of identical files are added to the
     comparison. `attributes.over` is used to check whether the source's time or mode would change the target's.
     """
     if item.kind is SyncItemKind.EXCLUDED:
         return False
     if item.kind is SyncItemKind.OTHER:
-        comparison.steps.append(SyncStep(SyncAction.LEAVE, item))
+        plan.steps.append(SyncStep(SyncAction.LEAVE, item))
         return False
-    if other is None:
-        comparison.steps.append(_make_transfer_step(item))
-    elif other.kind is item.kind:
-        is_same = _may_be_equal(item, other) and not is_differing
+    if target_item is None:
+        plan.steps.append(_make_transfer_step(item))
+    elif target_item.kind is item.kind:
+        is_same = _may_be_equal(item, target_item) and not content_differs
         if is_same:
-            comparison.same += 1
+            plan.same += 1
         if item.kind is SyncItemKind.FILE and not is_same:
-            comparison.steps.append(_make_transfer_step(item))
-        elif is_same and item.attributes.apply_to(other.attributes) != other.attributes:
-            comparison.steps.append(SyncStep(SyncAction.UPDATE, item))
+            plan.steps.append(_make_transfer_step(item))
+        elif is_same and item.attributes.apply_to(target_item.attributes) != target_item.attributes:
+            plan.steps.append(SyncStep(SyncAction.UPDATE, item))
     elif is_deletable:
-        comparison.steps += [SyncStep(SyncAction.CLEAR, other), _make_transfer_step(item)]
+        plan.steps += [SyncStep(SyncAction.CLEAR, target_item), _make_transfer_step(item)]
     else:
-        comparison.steps.append(SyncStep(SyncAction.CLASH, other))
+        plan.steps.append(SyncStep(SyncAction.CLASH, target_item))
         return False
     return True
 
 
-def _is_below(key: Key, decided: set[Key]) -> bool:
-    """Return whether `key` is inside one of the folders in `decided`.
+def _mark_if_parent_handled(key: Key, handled_keys: set[Key]) -> bool:
+    """Return whether `key` is inside one of the folders in `handled_keys`.
 
-    If it is, also add `key` to `decided`, so that its own contents, which come later, only need their parent checked.
+    If it is, also add `key` to `handled_keys`, so that its own contents, which come later, only need their parent checked.
     """
-    if key and key[:-1] in decided:
-        decided.add(key)
+    if key and key[:-1] in handled_keys:
+        handled_keys.add(key)
         return True
     return False
 
@@ -310,7 +312,7 @@ def _make_transfer_step(item: SyncItem) -> SyncStep:
     return SyncStep(SyncAction.MAKE if item.kind is SyncItemKind.FOLDER else SyncAction.SEND, item)
 
 
-def _may_be_equal(item: SyncItem, other: SyncItem) -> bool:
+def _may_be_equal(item: SyncItem, target_item: SyncItem) -> bool:
     """Return whether both are files of the same size, or links with the same target."""
-    is_same_link = item.attributes.link_target == other.attributes.link_target
-    return item.kind is other.kind is SyncItemKind.FILE and item.size == other.size and is_same_link
+    is_same_link = item.attributes.link_target == target_item.attributes.link_target
+    return item.kind is target_item.kind is SyncItemKind.FILE and item.size == target_item.size and is_same_link

@@ -14,7 +14,16 @@ from cloudgrpc.client.address import SHARED
 from cloudgrpc.client.transfers.attributes import (
     supports_attributes,
 )
-from cloudgrpc.client.transfers.sync import Done, Down, Up, compared, doubts, left_out_words, run_sync, would_empty
+from cloudgrpc.client.transfers.sync import (
+    DownloadSync,
+    SyncResult,
+    UploadSync,
+    describe_skipped,
+    list_files_to_read,
+    plan_sync,
+    run_sync,
+    would_empty_target,
+)
 from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
 from cloudgrpc.core.files.sync import SyncAction, SyncItemKind
 from cloudgrpc.core.units import format_size
@@ -48,22 +57,24 @@ DRIVE_PREFIX = "drive:"
 class SyncOptions:
     is_deleting: bool = False
     # Whether to only show what the sync would do.
-    is_dry: bool = False
+    is_dry_run: bool = False
     # Whether to read local files even if their digests are cached.
-    is_checking: bool = False
+    ignores_cached_checksums: bool = False
     # Whether to delete files in the target even if the source is empty.
     is_confirmed: bool = False
     is_json: bool = False
 
 
 class SyncCommand:
-    def __init__(self, session: Session, places: Places, options: SyncOptions, common: TransferOptions) -> None:
+    def __init__(
+        self, session: Session, places: Places, options: SyncOptions, transfer_options: TransferOptions
+    ) -> None:
         self._session = session
         self._places = places
         self._options = options
-        self._common = common
-        self._excludes = common.excludes()
-        self._transfers = common.transfers(session)
+        self._transfer_options = transfer_options
+        self._excludes = transfer_options.excludes()
+        self._transfers = transfer_options.transfers(session)
 
     def sync(self, source: str, target: str) -> None:
         """Copy new and changed files from the `source` folder to the `target` folder.
@@ -72,46 +83,46 @@ class SyncCommand:
 
         Raises: a single error covering all failures, of the same type as the first; SyncClash.
         """
-        direction = self._get_direction(source, target)
+        sync = self._prepare_sync(source, target)
         try:
-            self._sync(direction, source, target)
+            self._run_and_report(sync, source, target)
         finally:
-            direction.local.digests.save()
+            sync.local.digests.save()
 
-    def _sync(self, way: Up | Down, source: str, target: str) -> None:
+    def _run_and_report(self, sync: UploadSync | DownloadSync, source: str, target: str) -> None:
         """Compare both sides, then either print the plan (in a dry run) or apply it and print the result.
 
         A conflict is an item of the wrong kind in the target, such as a file where a folder is needed. It is left
         unchanged and makes the sync fail at the end. `source` and `target` are the arguments as the user typed them.
         """
-        comparison = self._compare(way)
-        if self._options.is_dry:
+        plan = self._plan_sync(sync)
+        if self._options.is_dry_run:
             if self._options.is_json:
-                render.print_json(self._to_json((source, target), way, comparison, None))
+                render.print_json(self._to_json((source, target), sync, plan, None))
             else:
-                self._print_plan(way, comparison)
+                self._print_plan(sync, plan)
             return
-        for step in comparison.steps:
+        for step in plan.steps:
             if step.action in {SyncAction.CLASH, SyncAction.LEAVE}:
-                print(_format_step(way, step), file=sys.stderr)
+                print(_format_step(sync, step), file=sys.stderr)
         with explain_how_to_resume(self._transfers, self._build_resume_command(source, target), is_resumable=True):
             started = time.monotonic()
-            done = run_sync(way, comparison, show_progress)
+            result = run_sync(sync, plan, show_progress)
         if self._options.is_json:
-            render.print_json(self._to_json((source, target), way, comparison, done))
+            render.print_json(self._to_json((source, target), sync, plan, result))
         else:
-            self._print_done(way, comparison, done, time.monotonic() - started)
-        skipped_deletes = any(step.action is SyncAction.DELETE for step in comparison.steps) and not done.deleted
+            self._print_result(sync, plan, result, time.monotonic() - started)
+        skipped_deletes = any(step.action is SyncAction.DELETE for step in plan.steps) and not result.deleted_count
         message = f"The sync is incomplete{', and nothing was deleted' if skipped_deletes else ''}"
-        raise_failures(done.failures, message, format_resume_hint(self._transfers))
-        if comparison.clashes:
-            raise SyncClash(count=f"{comparison.clashes:,}")
+        raise_failures(result.failures, message, format_resume_hint(self._transfers))
+        if plan.clashes:
+            raise SyncClash(count=f"{plan.clashes:,}")
 
     @cached_property
-    def _keeps_attributes(self) -> bool:
+    def _gateway_stores_attributes(self) -> bool:
         return supports_attributes(self._session)
 
-    def _get_direction(self, source: str, target: str) -> Up | Down:
+    def _prepare_sync(self, source: str, target: str) -> UploadSync | DownloadSync:
         """Return the sync direction. Raises: UsageWrong unless exactly one of the paths is in the drive."""
         if _is_drive_path(source) == _is_drive_path(target):
             example = f"sync photos {DRIVE_PREFIX}/photos"
@@ -126,51 +137,65 @@ class SyncCommand:
         drive = DriveSide(
             self._places, _strip_drive_prefix(target if is_upload else source), excludes, is_target=is_upload
         )
-        local = LocalSide(path, excludes, with_links=self._keeps_attributes)
-        return Up(self._session, self._transfers, local, drive) if is_upload else Down(self._transfers, drive, local)
+        local = LocalSide(path, excludes, with_links=self._gateway_stores_attributes)
+        return (
+            UploadSync(self._session, self._transfers, local, drive)
+            if is_upload
+            else DownloadSync(self._transfers, drive, local)
+        )
 
-    def _compare(self, way: Up | Down) -> SyncPlan:
+    def _plan_sync(self, sync: UploadSync | DownloadSync) -> SyncPlan:
         """Read the local files whose digests are needed, and return the sync steps.
 
-        --checksum (`is_checking`) ignores cached digests. Older gateways don't store times or modes, so steps that only
+        --checksum (`ignores_cached_checksums`) ignores cached digests. Older gateways don't store times or modes, so steps that only
         update these are dropped. Deleting everything requires --yes, because an empty source may be an unmounted disk.
         """
-        to_hash = doubts(way, is_trusting_times=not self._options.is_checking)
-        with show_progress("Comparing", sum(item.size for item in to_hash), len(to_hash)) as meter:
-            comparison = compared(way, meter, to_hash, is_deleting=self._options.is_deleting)
-        if not self._keeps_attributes:
-            comparison.steps = [step for step in comparison.steps if step.action is not SyncAction.UPDATE]
-        may_empty_target = self._options.is_confirmed or self._options.is_dry
-        if self._options.is_deleting and would_empty(way) and not may_empty_target:
+        files_to_read = list_files_to_read(sync, is_trusting_times=not self._options.ignores_cached_checksums)
+        with show_progress("Comparing", sum(item.size for item in files_to_read), len(files_to_read)) as meter:
+            plan = plan_sync(sync, meter, files_to_read, is_deleting=self._options.is_deleting)
+        if not self._gateway_stores_attributes:
+            plan.steps = [step for step in plan.steps if step.action is not SyncAction.UPDATE]
+        may_empty_target = self._options.is_confirmed or self._options.is_dry_run
+        if self._options.is_deleting and would_empty_target(sync) and not may_empty_target:
             reason = (
-                f"{way.source.path} is empty, so --delete would delete everything in {way.target.path}; add --yes to "
+                f"{sync.source.path} is empty, so --delete would delete everything in {sync.target.path}; add --yes to "
                 "confirm"
             )
             raise UsageWrong(reason=reason)
-        return comparison
+        return plan
 
-    def _print_plan(self, way: Up | Down, comparison: SyncPlan) -> None:
-        for step in comparison.steps:
-            print(_format_step(way, step))
-        count = Counter(step.action for step in comparison.steps)
-        size = sum(step.item.size for step in comparison.steps if step.action is SyncAction.SEND)
-        parts = [f"{way.verb} {render.count(count[SyncAction.SEND], 'file')} ({format_size(size)})"]
-        parts += [f"create {render.count(count[SyncAction.MAKE], 'folder')}"] if count[SyncAction.MAKE] else []
-        parts += [f"{action} {render.count(count[action], 'file')}" for action in REUSE_LABELS if count[action]]
-        deleted = count[SyncAction.DELETE] + count[SyncAction.CLEAR]
-        parts += [f"delete {deleted:,}"] if deleted else []
-        print(f"Would {', '.join(parts)}; {_summarise_unchanged(comparison)}")
-
-    def _print_done(self, way: Up | Down, comparison: SyncPlan, done: Done, seconds: float) -> None:
-        parts = [f"{way.done} {describe_totals(done.outcome, seconds)}"]
-        parts += [f"created {render.count(done.outcome.folders, 'folder')}"] if done.outcome.folders else []
-        parts += [
-            f"{REUSE_LABELS[action]} {render.count(count, 'file')}" for action, count in done.reused.items() if count
+    def _print_plan(self, sync: UploadSync | DownloadSync, plan: SyncPlan) -> None:
+        for step in plan.steps:
+            print(_format_step(sync, step))
+        step_counts = Counter(step.action for step in plan.steps)
+        size = sum(step.item.size for step in plan.steps if step.action is SyncAction.SEND)
+        phrases = [f"{sync.verb} {render.count(step_counts[SyncAction.SEND], 'file')} ({format_size(size)})"]
+        phrases += (
+            [f"create {render.count(step_counts[SyncAction.MAKE], 'folder')}"] if step_counts[SyncAction.MAKE] else []
+        )
+        phrases += [
+            f"{action} {render.count(step_counts[action], 'file')}" for action in REUSE_LABELS if step_counts[action]
         ]
-        parts += [f"{way.deleted} {done.deleted:,}"] if done.deleted else []
-        print(f"{', '.join(parts)}; {_summarise_unchanged(comparison)}")
+        deleted = step_counts[SyncAction.DELETE] + step_counts[SyncAction.CLEAR]
+        phrases += [f"delete {deleted:,}"] if deleted else []
+        print(f"Would {', '.join(phrases)}; {_summarise_unchanged(plan)}")
 
-    def _to_json(self, words: Sequence[str], way: Up | Down, comparison: SyncPlan, done: Done | None) -> object:
+    def _print_result(
+        self, sync: UploadSync | DownloadSync, plan: SyncPlan, result: SyncResult, seconds: float
+    ) -> None:
+        phrases = [f"{sync.past_verb} {describe_totals(result.outcome, seconds)}"]
+        phrases += [f"created {render.count(result.outcome.folders, 'folder')}"] if result.outcome.folders else []
+        phrases += [
+            f"{REUSE_LABELS[action]} {render.count(count, 'file')}"
+            for action, count in result.reused_counts.items()
+            if count
+        ]
+        phrases += [f"{sync.deletion_label} {result.deleted_count:,}"] if result.deleted_count else []
+        print(f"{', '.join(phrases)}; {_summarise_unchanged(plan)}")
+
+    def _to_json(
+        self, paths: Sequence[str], sync: UploadSync | DownloadSync, plan: SyncPlan, result: SyncResult | None
+    ) -> object:
         """Return the comparison and the result as JSON data.
 
         source target   the paths as the user typed them
@@ -188,20 +213,20 @@ class SyncCommand:
                         of items deleted, moved, copied and updated, and the failure messages
         """
         return {
-            "source": words[0],
-            "target": words[1],
-            "steps": [_step_to_json(way, step) for step in comparison.steps],
-            "same": comparison.same,
-            "extra": comparison.extra,
+            "source": paths[0],
+            "target": paths[1],
+            "steps": [_step_to_json(sync, step) for step in plan.steps],
+            "same": plan.same,
+            "extra": plan.extra,
             "done": {
-                "files": done.outcome.files,
-                "bytes": done.outcome.size,
-                "folders": done.outcome.folders,
-                "deleted": done.deleted,
-                **{label: done.reused[action] for action, label in REUSE_LABELS.items()},
-                "failures": [str(failure) for failure in done.failures],
+                "files": result.outcome.files,
+                "bytes": result.outcome.size,
+                "folders": result.outcome.folders,
+                "deleted": result.deleted_count,
+                **{label: result.reused_counts[action] for action, label in REUSE_LABELS.items()},
+                "failures": [str(failure) for failure in result.failures],
             }
-            if done
+            if result
             else None,
         }
 
@@ -209,7 +234,7 @@ class SyncCommand:
         """Return the command line that resumes this sync."""
         options = ["--delete"] if self._options.is_deleting else []
         options += ["--yes"] if self._options.is_confirmed else []
-        return format_command("sync", options + self._common.words(), [source, target])
+        return format_command("sync", options + self._transfer_options.words(), [source, target])
 
 
 def _is_drive_path(arg: str) -> bool:
@@ -228,36 +253,36 @@ def _require_local_path(arg: str) -> Path:
     return path
 
 
-def _format_step(way: Up | Down, step: SyncStep) -> str:
+def _format_step(sync: UploadSync | DownloadSync, step: SyncStep) -> str:
     """Return a one-line description of a sync step for the user."""
     item = step.item
-    path = render.printable(way.target.display_path(item))
+    path = render.printable(sync.target.display_path(item))
     if item.kind is SyncItemKind.FOLDER:
         path += "/"
     match step.action:
         case SyncAction.SEND:
-            return f"{way.verb:<10}{path} ({format_size(item.size)})"
+            return f"{sync.verb:<10}{path} ({format_size(item.size)})"
         case SyncAction.MAKE:
             return f"create    {path}"
         case SyncAction.CLASH:
             return f"conflict  {path} is {KIND_LABELS[item.kind]} in the target but not in the source; left unchanged"
         case SyncAction.LEAVE:
-            return f"skip      {render.printable(left_out_words(way, step))}"
+            return f"skip      {render.printable(describe_skipped(sync, step))}"
         case SyncAction.CLEAR:
             return f"delete    {path} (to be replaced)"
-    origin = f"{render.printable(way.target.display_path(step.origin))} to " if step.origin else ""
+    origin = f"{render.printable(sync.target.display_path(step.origin))} to " if step.origin else ""
     return f"{step.action:<10}{origin}{path}"
 
 
-def _step_to_json(way: Up | Down, step: SyncStep) -> dict[str, object]:
+def _step_to_json(sync: UploadSync | DownloadSync, step: SyncStep) -> dict[str, object]:
     """Return a step as JSON data, with its path in the target, or its current path for a skipped item.
 
     A step only has a `reason` if its item is in the drive and can't be stored on the local disk.
     """
-    action_side = way.source if step.action is SyncAction.LEAVE else way.target
-    side = way.drive if step.reason else action_side
+    action_side = sync.source if step.action is SyncAction.LEAVE else sync.target
+    side = sync.drive if step.reason else action_side
     return {
-        "action": way.verb if step.action is SyncAction.SEND else step.action,
+        "action": sync.verb if step.action is SyncAction.SEND else step.action,
         "kind": step.item.kind,
         "path": side.display_path(step.item).encode(errors="surrogateescape").decode(errors="replace"),
         "size": step.item.size if step.item.kind is SyncItemKind.FILE else None,
@@ -265,9 +290,9 @@ def _step_to_json(way: Up | Down, step: SyncStep) -> dict[str, object]:
     }
 
 
-def _summarise_unchanged(comparison: SyncPlan) -> str:
-    same = "1 file unchanged" if comparison.same == 1 else f"{comparison.same:,} files unchanged"
-    parts = [same]
-    parts += [f"{comparison.clashes:,} skipped due to conflicts"] if comparison.clashes else []
-    parts += [f"{comparison.extra:,} only in the target"] if comparison.extra else []
-    return ", ".join(parts)
+def _summarise_unchanged(plan: SyncPlan) -> str:
+    same = "1 file unchanged" if plan.same == 1 else f"{plan.same:,} files unchanged"
+    phrases = [same]
+    phrases += [f"{plan.clashes:,} skipped due to conflicts"] if plan.clashes else []
+    phrases += [f"{plan.extra:,} only in the target"] if plan.extra else []
+    return ", ".join(phrases)
