@@ -146,7 +146,7 @@ def _run_with_streams(argv: Sequence[str]) -> int:
 
 
 def run(argv: Sequence[str]) -> int:
-    """Run the role given in the arguments and return the exit code."""
+    """Run the role (the subcommand, such as `gateway` or `shell`) given in the arguments and return the exit code."""
     language.select(language.detect_command_language(argv))
     args = parse_arguments(argv)
     try:
@@ -200,6 +200,7 @@ def _enter_deployment(args: argparse.Namespace) -> None:
     if args.role in deployment.SERVER_ROLES and not (starts_serve or is_server_specified):
         from cloudgrpc.serve import last_folder
 
+        # The default data folder depends on the working directory, so the user may be in the wrong one.
         last_folder.report_if_elsewhere()
 
 
@@ -256,7 +257,10 @@ def parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
 
 
 def _detect_role(argv: Sequence[str]) -> str:
-    """Return the one role whose parser is needed, or "" if any might be. Building them all takes 10 ms."""
+    """Return the only subcommand whose parser is needed, such as "node", or "" if any might be.
+
+    This speeds up startup, because building all the parsers takes 10 ms.
+    """
     first = argv[0] if argv else "help"
     if first in MODULES:
         return first
@@ -270,7 +274,10 @@ def _shell_commands() -> list[str]:
 
 
 def _insert_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequence[str]:
-    """Insert `shell` before a shell command. For a likely typo, suggest a correction and exit."""
+    """Expand shortcuts: `ls` becomes `shell ls`, and `help node` becomes `node --help`.
+
+    For a likely typo, suggest a correction and exit.
+    """
     _, words = flags_among(argv)
     if not words or words[0] in MODULES or words[0] in UTILITY_MODULES or words[0].startswith("-"):
         return argv
@@ -286,7 +293,7 @@ def _insert_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequen
 
 
 def _is_view_command(words: Sequence[str]) -> bool:
-    """Return whether the arguments after `admin` name a view: one of `VIEWS`, or `user EMAIL`."""
+    """Return whether the arguments after `admin` name a report: one of `VIEWS`, or `user EMAIL`."""
     if len(words) > 1 and words[0] == "user":
         return not words[1].startswith("-") and all(word == "--json" for word in words[2:]) and "@" in words[1]
     return bool(words) and words[0] in VIEWS
@@ -306,6 +313,7 @@ def _exit_with_help(parser: argparse.ArgumentParser, role: str) -> NoReturn:
 
 
 def _print_error(error: CloudError) -> int:
+    """Print an error and its advice in the user's language, and return its exit code."""
     print(f"{translate(error)}\n{translate_advice(error)}", file=sys.stderr)
     return error.exit_code
 
@@ -341,6 +349,7 @@ def build_parser(*, only: str = "") -> argparse.ArgumentParser:
 def _format_overview(
     parser: argparse.ArgumentParser, roles: argparse._SubParsersAction[argparse.ArgumentParser]
 ) -> str:
+    """Return the text of `cloudgrpc --help`, with the commands grouped under headings."""
     summaries = {role.dest: role.help or "" for role in roles._choices_actions}  # noqa: SLF001 - argparse has no public list of them
     groups = {heading: {name: summaries[name] for name in names} for heading, names in ROLE_GROUPS.items()}
     return f"""{parser.format_usage()}
@@ -454,6 +463,7 @@ def _parse_host(text: str) -> str:
 
 
 def _choose_node_host(parser: argparse.ArgumentParser, args: argparse.Namespace) -> str:
+    """Return the node's listening address, which can be given as either HOST or --host."""
     hosts: set[str] = {host for host in (args.positional_host, args.host) if host is not None}
     if len(hosts) > 1:
         parser.error("HOST and --host are different; use only one of them")

@@ -64,6 +64,7 @@ class UploadSync:
 
     @property
     def deletion_label(self) -> str:
+        """The text that comes before the number of deleted items in the summary."""
         return "permanently deleted" if self.drive.has_purged else "moved to the trash:"
 
     def apply(self, steps: Sequence[SyncStep], meter: Meter) -> tuple[Outcome, Counter[SyncAction]]:
@@ -97,6 +98,7 @@ class UploadSync:
         """
         for key, folder in self.local.folders.items():
             remote = self.drive.places.get(key)
+            # Skip the root folder, which has no ID, and read-only shares.
             if remote and remote.folder and remote.entry_id and remote.permission != "read":
                 update_in_drive(self._session, remote.folder, folder.attributes)
 
@@ -334,16 +336,19 @@ def would_empty_target(sync: UploadSync | DownloadSync) -> bool:
 
 
 def _differs_only_by_umask(sync: UploadSync, step: SyncStep) -> bool:
+    """Return whether an UPDATE step would only send back a mode that downloading the file had changed."""
     return step.action is SyncAction.UPDATE and has_attributes(
         sync.drive.places[step.item.key].file, step.item.attributes
     )
 
 
 def _is_empty(side: LocalSide | DriveSide) -> bool:
+    """Return whether a side has no files or folders apart from the synced folder, whose `names` is empty."""
     return not any(item.names and item.kind in {SyncItemKind.FILE, SyncItemKind.FOLDER} for item in side.items)
 
 
 def _items_needing_checksum(sync: UploadSync | DownloadSync) -> list[SyncItem]:
+    """Return the files that may be unchanged or, in an upload, renamed. Only a checksum can tell."""
     renamed = find_rename_candidates(sync.local.items, sync.drive.items) if isinstance(sync, UploadSync) else []
     return [*find_files_to_hash(sync.source.items, sync.target.items), *renamed]
 

@@ -102,6 +102,7 @@ class LocalSide:
 
         Raises: LocalFile, including when a file has changed since it was listed.
         """
+        # In key order, a folder is directly followed by its contents. Deleting in reverse empties each folder first.
         first = bisect_left(self._items_by_key, item.key, key=lambda each: each.key)
         subtree = takewhile(lambda each: each.key[: len(item.key)] == item.key, self._items_by_key[first:])
         for entry in reversed(list(subtree)):

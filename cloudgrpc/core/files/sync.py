@@ -92,6 +92,7 @@ class SyncPlan:
 
 
 def path_key(names: Iterable[str]) -> Key:
+    """Return the normalised path that matches an item with its counterpart on the other side."""
     return tuple(map(name_key, names))
 
 
@@ -253,11 +254,13 @@ def _pair_renamed_files(
 
 
 def sort_steps(steps: Iterable[SyncStep]) -> list[SyncStep]:
+    """Sort steps into the order they must run in, which is the order that SyncAction declares them in."""
     order = list(SyncAction)
     return sorted(steps, key=lambda step: order.index(step.action))
 
 
 def is_within(key: Key, top_keys: Container[Key]) -> bool:
+    """Return whether the path `key` is one of `top_keys` or is inside one of them."""
     return any(key[:end] in top_keys for end in range(len(key) + 1))
 
 
@@ -270,9 +273,9 @@ def _plan_item(
 ) -> bool:
     """Add the steps for one source item. Return False if the item and its contents can't be transferred.
 
-    `target_item` is the target item at the same path, if any. `content_differs` means that their digests differ, and
-    `is_deletable` means that the sync may delete `target_item`. The steps and the count of identical files are added to the
-    comparison. `attributes.over` is used to check whether the source's time or mode would change the target's.
+    `target_item` is the item at the same path in the target, if any, and `is_deletable` says whether the sync may
+    delete it. A file with identical content is counted in `plan.same`, and only gets a step if its time or mode needs
+    updating.
     """
     if item.kind is SyncItemKind.EXCLUDED:
         return False
@@ -298,9 +301,10 @@ def _plan_item(
 
 
 def _mark_if_parent_handled(key: Key, handled_keys: set[Key]) -> bool:
-    """Return whether `key` is inside one of the folders in `handled_keys`.
+    """Add `key` to `handled_keys` if its parent folder is there, and return whether it was.
 
-    If it is, also add `key` to `handled_keys`, so that its own contents, which come later, only need their parent checked.
+    Skipping or deleting a folder covers everything in it. Folders come before their contents, so passing the mark down
+    means that each item only needs its parent checked.
     """
     if key and key[:-1] in handled_keys:
         handled_keys.add(key)

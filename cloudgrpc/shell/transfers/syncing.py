@@ -123,7 +123,10 @@ class SyncCommand:
         return supports_attributes(self._session)
 
     def _prepare_sync(self, source: str, target: str) -> UploadSync | DownloadSync:
-        """Return the sync direction. Raises: UsageWrong unless exactly one of the paths is in the drive."""
+        """List both folders, and return an upload or a download depending on which one is in the drive.
+
+        Raises: UsageWrong unless exactly one of the paths is in the drive.
+        """
         if _is_drive_path(source) == _is_drive_path(target):
             example = f"sync photos {DRIVE_PREFIX}/photos"
             raise UsageWrong(
@@ -147,8 +150,8 @@ class SyncCommand:
     def _plan_sync(self, sync: UploadSync | DownloadSync) -> SyncPlan:
         """Read the local files whose digests are needed, and return the sync steps.
 
-        --checksum (`ignores_cached_checksums`) ignores cached digests. Older gateways don't store times or modes, so steps that only
-        update these are dropped. Deleting everything requires --yes, because an empty source may be an unmounted disk.
+        Older gateways don't store times or modes, so steps that only update these are dropped. Deleting everything
+        requires --yes, because an empty source may be an unmounted disk.
         """
         files_to_read = list_files_to_read(sync, is_trusting_times=not self._options.ignores_cached_checksums)
         with show_progress("Comparing", sum(item.size for item in files_to_read), len(files_to_read)) as meter:
@@ -196,7 +199,7 @@ class SyncCommand:
     def _to_json(
         self, paths: Sequence[str], sync: UploadSync | DownloadSync, plan: SyncPlan, result: SyncResult | None
     ) -> object:
-        """Return the comparison and the result as JSON data.
+        """Return the plan and the result as JSON data.
 
         source target   the paths as the user typed them
         steps           the differences, in the order they are handled, each with:
@@ -284,6 +287,7 @@ def _step_to_json(sync: UploadSync | DownloadSync, step: SyncStep) -> dict[str, 
     return {
         "action": sync.verb if step.action is SyncAction.SEND else step.action,
         "kind": step.item.kind,
+        # A local name may contain bytes that aren't valid UTF-8, which JSON can't represent.
         "path": side.display_path(step.item).encode(errors="surrogateescape").decode(errors="replace"),
         "size": step.item.size if step.item.kind is SyncItemKind.FILE else None,
         "from": side.display_path(step.origin) if step.origin else None,
