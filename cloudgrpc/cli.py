@@ -598,9 +598,25 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
     from cloudgrpc import config
     from cloudgrpc.config import scopes
 
+    served_folder = deployment.served_folder()
+    flags = _collect_setting_overrides(args, served_folder)
+    path = vars(args).get("config") or (
+        Path(os.environ["CLOUDGRPC_CONFIG"]) if os.environ.get("CLOUDGRPC_CONFIG") else None
+    )
+    scope = {MODULES["shell"]: scopes.SHELL, MODULES["admin"]: scopes.ADMIN}.get(args.module)
+    given_keys: set[Key] = set()
+    with args.invocation.as_service():
+        loaded = config.load(
+            path, flags=flags, folder=served_folder, tolerated=tolerated, given=given_keys, scope=scope
+        )
+    args.is_gateway_set = bool(given_keys & {("gateway", "host"), ("gateway", "port")})
+    return loaded
+
+
+def _collect_setting_overrides(args: argparse.Namespace, served_folder: Path | None) -> dict[Key, object]:
+    """Return the settings that the command line overrides, keyed by (section, name)."""
     flags: dict[Key, object] = {}
     options = vars(args)
-    served_folder = deployment.served_folder()
     if served_folder or args.data_dir:
         flags["data", "folder"] = str(served_folder) if served_folder else setting_path(args.data_dir)
     if options.get("log_level"):
@@ -614,17 +630,7 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
     elif args.role == "node" and args.gateway:
         host, _, port = args.gateway.rpartition(":")
         flags |= {("gateway", "host"): host or port, ("gateway", "port"): port, ("node", "gateways"): ""}
-    path = options.get("config") or (
-        Path(os.environ["CLOUDGRPC_CONFIG"]) if os.environ.get("CLOUDGRPC_CONFIG") else None
-    )
-    scope = {MODULES["shell"]: scopes.SHELL, MODULES["admin"]: scopes.ADMIN}.get(args.module)
-    given_keys: set[Key] = set()
-    with args.invocation.as_service():
-        loaded = config.load(
-            path, flags=flags, folder=served_folder, tolerated=tolerated, given=given_keys, scope=scope
-        )
-    args.is_gateway_set = bool(given_keys & {("gateway", "host"), ("gateway", "port")})
-    return loaded
+    return flags
 
 
 def _set_up_grpc(args: argparse.Namespace, config: Config) -> None:

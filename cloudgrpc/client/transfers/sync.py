@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.parallel import Outcome
     from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
     from cloudgrpc.client.transfers.transfer import Transfers
-    from cloudgrpc.core.files.sync import SyncPlan
+    from cloudgrpc.core.files.sync import Key, SyncPlan
 
 
 class UploadSync:
@@ -84,9 +84,9 @@ class UploadSync:
             reused_counts[action] = reuse_outcome.files
             preparation.failures += reuse_outcome.failures
         files = [*_items_with_action(steps, SyncAction.SEND), *reuse.to_send]
-        outcome = self.transfer_items(
-            [item for item in files if self.local.files[item.key].folder.folder_id is not None], meter
-        )
+        # A folder that couldn't be created has no ID, so its files have nowhere to go.
+        uploadable = [item for item in files if self.local.files[item.key].folder.folder_id is not None]
+        outcome = self.transfer_items(uploadable, meter)
         outcome.folders = preparation.folders
         outcome.failures = preparation.failures + outcome.failures
         return outcome, reused_counts
@@ -132,7 +132,9 @@ class UploadSync:
         top.name = self.drive.name
         top.drive_path = self.drive.path
         if self.drive.parent is not None:
-            top.parent = LocalFolder(top.path.parent, "", None, "", self.drive.parent.entry_id)
+            top.parent = LocalFolder(
+                top.path.parent, name="", parent=None, drive_path="", folder_id=self.drive.parent.entry_id
+            )
 
 
 class DownloadSync:
@@ -155,9 +157,8 @@ class DownloadSync:
         updated = _items_with_action(steps, SyncAction.UPDATE)
         for item in updated:
             restore(self.local.files[item.key].path, item.attributes)
-        return self.transfer_items(_items_with_action(steps, SyncAction.MAKE, SyncAction.SEND), meter), Counter(
-            {SyncAction.UPDATE: len(updated)}
-        )
+        outcome = self.transfer_items(_items_with_action(steps, SyncAction.MAKE, SyncAction.SEND), meter)
+        return outcome, Counter({SyncAction.UPDATE: len(updated)})
 
     def update_folders(self) -> None:
         """Apply the remote modification times and modes to local folders that existed before the sync.
@@ -178,7 +179,7 @@ class DownloadSync:
         """Create the folders and download the files in `items`, caching checksums for the next sync."""
         tree = RemoteTree(top=self.local.path)
         for item in items:
-            entry = RemoteEntry(self.drive.places[item.key], self.local.path_of(item.names), len(item.names) - 1)
+            entry = RemoteEntry(self.drive.places[item.key], self.local.path_of(item.names), depth=len(item.names) - 1)
             (tree.folders if item.kind is SyncItemKind.FOLDER else tree.files).append(entry)
         # Someone else's symlink may only point to something in the synced folder, and checking that needs all of the
         # folder's entries.
@@ -198,51 +199,59 @@ def plan_sync(
 ) -> SyncPlan:
     """Compare the two sides, and return the steps needed to make the target match the source.
 
-    `files_to_read` lists the local files that have to be read, because only a checksum can show
-    whether the server has their content. With `is_deleting`, items that only exist in the target are deleted. When
-    uploading, `reuse_existing_files` replaces transfers with server-side moves and copies.
+    `files_to_read` lists the local files to hash, because only a checksum can show whether the server has their
+    content. With `is_deleting`, items that only exist in the target are deleted.
     """
     checksums = {item.key: sync.local.get_cached_checksum(item.key) for item in _items_needing_checksum(sync)}
     for item in files_to_read:
         checksums[item.key] = sync.local.read_checksum(item.key, meter.moved)
         meter.file_done()
     remote_checksums = {item.key: item.checksum for item in sync.drive.items}
+    # An unreadable file has no checksum. It counts as different, so that its transfer reports the error.
     differing_keys = {
         key for key, checksum in checksums.items() if not checksum or checksum != remote_checksums.get(key)
     }
+    if isinstance(sync, UploadSync):
+        new_file_checksums = {key: checksum for key, checksum in checksums.items() if key not in remote_checksums}
+        return _plan_upload(sync, differing_keys, new_file_checksums, is_deleting=is_deleting)
+    return _plan_download(sync, differing_keys, is_deleting=is_deleting)
+
+
+def _plan_upload(
+    sync: UploadSync, differing_keys: set[Key], new_file_checksums: dict[Key, str], *, is_deleting: bool
+) -> SyncPlan:
+    """Plan an upload, using server-side moves and copies for content that the server already has."""
     # A remote item that the local disk can't store is missing locally, but no one deleted it. Marking it as
     # SyncItemKind.OTHER makes the sync leave it alone.
-    protected = (
-        sync_names.protect_unstorable(sync.drive.items, sync.local)
-        if isinstance(sync, UploadSync) and is_deleting
-        else {}
-    )
-    if isinstance(sync, UploadSync):
-        target = [
-            replace(item, kind=SyncItemKind.OTHER) if protected and is_within(item.key, protected) else item
-            for item in sync.drive.items
-        ]
-    else:
-        # Keep a local symlink if its folder was uploaded by a program that skips symlinks.
-        target = protect_links(sync.drive.items, sync.local.items)
+    protected = sync_names.protect_unstorable(sync.drive.items, sync.local) if is_deleting else {}
+    target = [
+        replace(item, kind=SyncItemKind.OTHER) if protected and is_within(item.key, protected) else item
+        for item in sync.drive.items
+    ]
     plan = compare(sync.source.items, target, differing_keys, is_deleting=is_deleting)
-    if isinstance(sync, UploadSync):
-        plan.steps = reuse_existing_files(
-            [step for step in plan.steps if not _differs_only_by_umask(sync, step)]
-            + [SyncStep(SyncAction.LEAVE, item) for item in sync.local.duplicate_names]
-            + list(protected.values()),
-            sync.drive.items,
-            {key: checksum for key, checksum in checksums.items() if key not in remote_checksums},
-            # Uploading small files in a batch is faster than making a copy request for each one.
-            min_copy_bytes=SMALL_FILE_BYTES,
-            # A file in an unreadable folder only appears to be gone, so it must not be moved.
-            may_move=not sync.local.failures,
-        )
-        # Don't delete a remote file if the disk can't tell its name apart from a local file's.
-        plan.steps = sync_names.protect_case_clashes(plan.steps, sync.drive.items, sync.local)
-    else:
-        # Skip names that the local disk can't store, and give the reason.
-        plan.steps = sync_names.skip_unstorable(plan.steps, sync.local)
+    steps = [step for step in plan.steps if not _differs_only_by_umask(sync, step)]
+    steps += [SyncStep(SyncAction.LEAVE, item) for item in sync.local.duplicate_names]
+    steps += protected.values()
+    steps = reuse_existing_files(
+        steps,
+        sync.drive.items,
+        new_file_checksums,
+        # Uploading small files in a batch is faster than making a copy request for each one.
+        min_copy_bytes=SMALL_FILE_BYTES,
+        # A file in an unreadable folder only appears to be gone, so it must not be moved.
+        may_move=not sync.local.failures,
+    )
+    # Don't delete a remote file if the disk can't tell its name apart from a local file's.
+    plan.steps = sync_names.protect_case_clashes(steps, sync.drive.items, sync.local)
+    return plan
+
+
+def _plan_download(sync: DownloadSync, differing_keys: set[Key], *, is_deleting: bool) -> SyncPlan:
+    """Plan a download, skipping names that the local disk can't store and giving the reason for each."""
+    # Keep a local symlink if its folder was uploaded by a program that skips symlinks.
+    target = protect_links(sync.drive.items, sync.local.items)
+    plan = compare(sync.source.items, target, differing_keys, is_deleting=is_deleting)
+    plan.steps = sync_names.skip_unstorable(plan.steps, sync.local)
     return plan
 
 

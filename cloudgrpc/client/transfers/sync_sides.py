@@ -48,7 +48,7 @@ class LocalSide:
         self._with_links = with_links
         self._tree = LocalTree()
         if path.is_dir():
-            walk(LocalFolder(path, "", None, ""), self._tree, excludes, with_links=with_links)
+            walk(LocalFolder(path, name="", parent=None, drive_path=""), self._tree, excludes, with_links=with_links)
         elif path.exists() or path.is_symlink():
             raise UsageWrong(reason=f"{path} isn't a folder; sync requires two folders")
         # Each folder comes before its contents. Empty if the folder doesn't exist.
@@ -211,7 +211,7 @@ class DriveSide:
         request = pb.DeleteFileRequest(
             session_token=self._session.token,
             file_id=place.entry_id,
-            expected_version=place.file.version or None if place.file else None,
+            expected_version=(place.file.version or None) if place.file else None,
         )
         # The item may already be gone, for example if the response to an earlier attempt was lost.
         with suppress(Missing):
@@ -246,7 +246,8 @@ class DriveSide:
             )
         for entry in self._tree.files:
             file = entry.place.file or pb.FileEntry()
-            kind = SyncItemKind.OTHER if not self._is_target and self._tree.link_fault(entry) else SyncItemKind.FILE
+            is_unsafe_link = not self._is_target and self._tree.link_fault(entry)
+            kind = SyncItemKind.OTHER if is_unsafe_link else SyncItemKind.FILE
             item = SyncItem(entry.path.parts, kind, file.file_size, entry.attributes, file.checksum)
             yield self._record_remote_place(item, entry.place)
         for entry in self._tree.excluded:

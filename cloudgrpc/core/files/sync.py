@@ -120,21 +120,15 @@ def compare(
     """
     source_items = {item.key: item for item in source}
     target_items = {item.key: item for item in target}
-    protected_keys = [
-        key for key, item in target_items.items() if item.kind in {SyncItemKind.OTHER, SyncItemKind.EXCLUDED}
-    ]
-    deletable = (
-        target_items.keys() - {key[:end] for key in protected_keys for end in range(len(key) + 1)}
-        if is_deleting
-        else set()
-    )
+    deletable = _find_deletable_keys(target_items) if is_deleting else set()
     plan = SyncPlan()
     # The contents of these folders need no steps of their own.
     handled_keys: set[Key] = set()
     for key, item in source_items.items():
-        if not _mark_if_parent_handled(key, handled_keys) and not _plan_item(
-            item, target_items.get(key), key in differing, key in deletable, plan
-        ):
+        if _mark_if_parent_handled(key, handled_keys):
+            continue
+        is_transferable = _plan_item(item, target_items.get(key), key in differing, key in deletable, plan)
+        if not is_transferable:
             handled_keys.add(key)
     handled_keys |= {step.item.key for step in plan.steps if step.action is SyncAction.CLEAR}
     for key, item in target_items.items():
@@ -147,6 +141,12 @@ def compare(
             plan.extra += 1
     plan.steps = sort_steps(plan.steps)
     return plan
+
+
+def _find_deletable_keys(items: Mapping[Key, SyncItem]) -> set[Key]:
+    """Return the keys of all items except those a sync must leave alone and the folders that contain them."""
+    protected_keys = [key for key, item in items.items() if item.kind in {SyncItemKind.OTHER, SyncItemKind.EXCLUDED}]
+    return items.keys() - {key[:end] for key in protected_keys for end in range(len(key) + 1)}
 
 
 def protect_links(drive: Iterable[SyncItem], local: Iterable[SyncItem]) -> list[SyncItem]:
