@@ -127,7 +127,7 @@ class LocalSide:
         """Yield the local tree as comparable items, populating `folders`, `files` and `duplicate_names` along the way.
 
         Anything that can't be transferred gets the kind OTHER or EXCLUDED, so that the sync leaves its path alone.
-        `duplicate_names` collects names that differ from another only in Unicode normalisation, and therefore share its key.
+        `duplicate_names` collects names that differ from another only in Unicode normalisation, so share its key.
         """
         for folder in self._tree.folders:
             item = SyncItem(self._split_relative_path(folder.path), SyncItemKind.FOLDER)

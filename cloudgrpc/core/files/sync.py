@@ -233,9 +233,9 @@ def _pair_renamed_files(
 ) -> dict[Key, SyncItem]:
     """Map the key of each new file to an old file with the same content that can be moved into its place.
 
-    `new_files` lists files that are missing from the target, and `checksums` contains their digests. `old_files` lists target files
-    that would be deleted; each is used only once. Files with the same name are paired first, so that each file keeps
-    its own history.
+    `new_files` lists files that are missing from the target, and `checksums` contains their digests. `old_files`
+    lists target files that would be deleted; each is used only once. Files with the same name are paired first, so that
+    each file keeps its own history.
     """
     pairs: dict[Key, SyncItem] = {}
     # The first pass requires the same file name. The second pass ignores names.
