@@ -219,7 +219,7 @@ class GatewayComponents:
     def __init__(self, dependencies: GatewayDependencies) -> None:
         config = dependencies.config
         database = dependencies.database
-        sells = dependencies.external.campay is not None
+        has_campay = dependencies.external.campay is not None
         round_s = config.upkeep.round_s
         self.dependencies = dependencies
         self.registry = registry = ComponentRegistry()
@@ -234,14 +234,16 @@ class GatewayComponents:
         registry.add({"jobs that were given up": MaintenanceTask(self.jobs.clean_up)}, warnings=self.jobs.get_warnings)
         self.rate_limiter = PeerLimiter(config.limits.peer_calls_per_second)
         self.admission = AdmissionControl(database)
-        renew_overload = periodic(partial(self.admission.renew_warning, lease_us(round_s)), _renewal_interval_s(config))
+        renew_overload = periodic(
+            partial(self.admission.renew_warning, lease_us(round_s)), get_renewal_interval_s(config)
+        )
         registry.add(process_tasks={"overload": renew_overload}, warnings=self.admission.get_warnings)
-        self.restore_mode = RestoreMode(database, sells=sells, grace_us=int(config.upkeep.grace_s * SECOND_US))
+        self.restore_mode = RestoreMode(database, sells=has_campay, grace_us=int(config.upkeep.grace_s * SECOND_US))
         self.overcommit = OvercommitPolicy(
             config.drive.new_account_mb * MIB,
             config.cluster.replication_factor,
             config.drive.overcommit,
-            sells=sells,
+            sells=has_campay,
             accepted_copies=config.cluster.accepted_copies,
             has_shared_quotas=has_shared_quotas(config),
             is_unnamed=is_legacy_shared_space(config),
@@ -330,7 +332,7 @@ class ClusterComponents:
         self.node_admin = NodeAdmin(database, self.nodes)
         self.upgrades = NodeUpgrades(database, self.nodes, stats, partial(offered_release.build_offer, config, trust))
         self.gateways = GatewayList(database, address_for_nodes(config, trust) if config.database.host else "")
-        renew_address = periodic(partial(self.gateways.renew, lease_us(round_s)), _renewal_interval_s(config))
+        renew_address = periodic(partial(self.gateways.renew, lease_us(round_s)), get_renewal_interval_s(config))
         registry.add(process_tasks={"gateway list": renew_address})
         self.hostname_changes = HostnameChanges(config.web, self.nodes)
         registry.add(warnings=self.hostname_changes.get_warnings)
@@ -376,8 +378,8 @@ class AccountComponents:
             gives_codes=config.mail.can_send_codes,
         )
         registry.add(warnings=self.accounts.get_warnings, close=self.accounts.close)
-        pages = [gateway.web_url, *config.web.other_urls] if gateway.web_url else []
-        self.sign_in_links = SignInLinks(database, self.accounts.sign_in_link_digest, gateway.overcommit, pages)
+        web_urls = [gateway.web_url, *config.web.other_urls] if gateway.web_url else []
+        self.sign_in_links = SignInLinks(database, self.accounts.sign_in_link_digest, gateway.overcommit, web_urls)
         self.imports = ImportSessions(database, self.accounts, gateway.digest_key)
         self.self_service = AccountSelfService(database, config.upkeep.closed_account_s)
         registry.add({"closed accounts": MaintenanceTask(self.self_service.clean_up)})
@@ -426,8 +428,8 @@ class FileComponents:
         config = dependencies.config
         database = dependencies.database
         self.large_operations = LargeOperations(database, limits_from_settings(config.drive), gateway.jobs)
-        run_steps = MaintenanceTask(self.large_operations.round, jobs=(jobs.COPY, jobs.CONTINUATION))
-        registry.add({"large operations": run_steps})
+        run_large_operations = MaintenanceTask(self.large_operations.round, jobs=(jobs.COPY, jobs.CONTINUATION))
+        registry.add({"large operations": run_large_operations})
         self.files = Files(database, config.drive, gateway.access_check, self.large_operations)
         self.trash = Trash(database, config.drive)
         registry.add(
@@ -472,17 +474,17 @@ class ReplicationComponents:
         settings = config.upkeep
         copier = ChunkCopier(database, nodes)
         # Background work slows down as the load from user transfers rises.
-        fast = Throttle(settings.repair_mib_s, gateway.get_transfer_load)
-        slow = Throttle(settings.rebalance_mib_s, gateway.get_transfer_load)
+        repair_throttle = Throttle(settings.repair_mib_s, gateway.get_transfer_load)
+        rebalance_throttle = Throttle(settings.rebalance_mib_s, gateway.get_transfer_load)
         surplus = SurplusCopies(database, nodes, settings.repair_mib_s, gateway.get_transfer_load, metrics)
         self.manager = ReplicationManager(
             database,
             nodes,
             settings,
             audit=ChunkAudit(database, config.cluster.replication_factor, gateway.activity.idle_since),
-            repair=ChunkRepair(database, nodes, copier, metrics, fast=fast, slow=slow),
+            repair=ChunkRepair(database, nodes, copier, metrics, fast=repair_throttle, slow=rebalance_throttle),
             extras=surplus,
-            rebalance=Rebalancer(database, copier, surplus, metrics, throttle=slow, settings=settings),
+            rebalance=Rebalancer(database, copier, surplus, metrics, throttle=rebalance_throttle, settings=settings),
         )
         audit = self.manager.audit
         registry.add(
@@ -834,10 +836,10 @@ class MonitoringComponents:
         self.readiness = ReadinessCheck(cluster.nodes)
         registry.add(close=self.readiness.close)
         # Only a plaintext cluster serves nodes on the client port.
-        served = [
+        service_names = [
             name for name in full_service_names() if dependencies.trust is None or not name.endswith(".NodeService")
         ]
-        self.health = HealthReporter(self.readiness.check, served)
+        self.health = HealthReporter(self.readiness.check, service_names)
         registry.add(process_tasks={"health": periodic(self.health.update_statuses, health.INTERVAL_S)})
         self.placeholder_secrets = PlaceholderSecretMonitor(config, dependencies.secret)
         registry.add(warnings=self.placeholder_secrets.get_warnings)
@@ -868,6 +870,6 @@ class MonitoringComponents:
         )
 
 
-def _renewal_interval_s(config: Config) -> float:
+def get_renewal_interval_s(config: Config) -> float:
     """Return how often a gateway renews what it announces to the other gateways."""
     return min(config.upkeep.round_s, config.cluster.heartbeat_s)

@@ -60,7 +60,7 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
     users = components.users
     drive = components.drive
     transfers = components.transfers
-    return _build_guard(components).wrap_servicers(
+    return _build_credential_guard(components).wrap_servicers(
         files,
         AuthService(
             users.accounts,
@@ -88,7 +88,7 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
     )
 
 
-def _build_guard(components: GatewayComponents) -> CredentialGuard:
+def _build_credential_guard(components: GatewayComponents) -> CredentialGuard:
     return CredentialGuard(components.users.accounts, components.users.admin_keys)
 
 
@@ -131,10 +131,10 @@ def build_server(
         ClusterSecretInterceptor(secret),
     ]
     server = grpc.aio.server(interceptors=interceptors, options=rpc.SERVER_OPTIONS)
-    only_grpc = _build_guard(components).wrap_servicers(
+    grpc_only_rpcs = _build_credential_guard(components).wrap_servicers(
         _build_direct_service(components), JoinService(components.cluster.joining)
     )
-    add_rpcs(server, [*user_rpcs, *only_grpc, *build_admin_service(components)], config.drive.silence_s)
+    add_rpcs(server, [*user_rpcs, *grpc_only_rpcs, *build_admin_service(components)], config.drive.silence_s)
     if serves_nodes:
         _add_node_service(components, server)
     components.monitoring.health.add_to(server)
@@ -184,7 +184,7 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
             components.dependencies.config, components.dependencies.config_file, components.recovery_kits
         ),
     )
-    return _build_guard(components).wrap_servicers(service)
+    return _build_credential_guard(components).wrap_servicers(service)
 
 
 def build_cluster_server(components: GatewayComponents, secret: AnySecret) -> grpc.aio.Server:

@@ -34,16 +34,16 @@ if TYPE_CHECKING:
 class HttpServers:
     """The gateway's HTTP servers.
 
-    `inner_port` is the port for Campay and monitoring, or None if that server is disabled. `page` is the web app's URL,
-    the reason it's unavailable, or "" if it's disabled.
+    `internal_port` is the port for Campay and monitoring, or None if that server is disabled. `web_url_or_error` is the
+    web app's URL, the reason it's unavailable, or "" if it's disabled.
     """
 
-    def __init__(self, rotation: ProxyReadiness) -> None:
-        self._rotation = rotation
-        self.inner_port: int | None = None
-        self.page = ""
+    def __init__(self, proxy_readiness: ProxyReadiness) -> None:
+        self._proxy_readiness = proxy_readiness
+        self.internal_port: int | None = None
+        self.web_url_or_error = ""
         # The admin console's URL, or "" if it isn't being served.
-        self.console = ""
+        self.console_url = ""
         self._listeners: list[HttpListener] = []
         self._metrics: GatewayMetrics | None = None
 
@@ -73,23 +73,25 @@ class HttpServers:
                 components.monitoring.readiness,
                 components.semaphores,
             )
-            self.inner_port = await self._start_listener(
-                _build_internal_listener(config, components, self._metrics, self._rotation)
+            self.internal_port = await self._start_listener(
+                _build_internal_listener(config, components, self._metrics, self._proxy_readiness)
             )
         if config.web.port:
             try:
                 await self._start_listener(_build_web_listener(config, components, user_rpcs, trust))
-                self.page = web_app_url(config, trust)
-                self.console = f"{self.page.rstrip('/')}/admin" if config.web.admin else ""
+                self.web_url_or_error = web_app_url(config, trust)
+                self.console_url = f"{self.web_url_or_error.rstrip('/')}/admin" if config.web.admin else ""
             except PortInUse:
                 if config.web.port != Web().port or config.gateway.processes > 1:
                     raise
                 # Disable links, because their tokens would be sent to whichever program is using the port.
                 components.public_links.links.is_enabled = False
-                self.page = f"unavailable because port {config.web.port} is in use; set a different one with [web] port"
+                self.web_url_or_error = (
+                    f"unavailable because port {config.web.port} is in use; set a different one with [web] port"
+                )
         # On a server installed with `setup`, Caddy serves this port.
         if deployment.served_folder() and config.cluster.gateway_host:
-            await self._start_listener(_build_program_listener(config, components))
+            await self._start_listener(_build_release_download_listener(config, components))
 
     async def _start_listener(self, listener: HttpListener) -> int:
         port = await listener.start()
@@ -107,7 +109,7 @@ class HttpServers:
 
 
 def _build_internal_listener(
-    config: Config, components: GatewayComponents, metrics: GatewayMetrics, rotation: ProxyReadiness
+    config: Config, components: GatewayComponents, metrics: GatewayMetrics, proxy_readiness: ProxyReadiness
 ) -> HttpListener:
     """Return the HTTP server for Campay's webhook and for monitoring. Raises: HttpInPlaintext."""
     rpc.check_http(config.http.host, config.cluster.allow_plaintext)
@@ -119,13 +121,13 @@ def _build_internal_listener(
         components.sales.reconciler,
         config.campay.webhook_key,
         config.limits.webhooks_per_minute,
-        proxies=_get_proxies(config),
-        watched=[*routes(metrics), probe_route(IN_SERVICE_PATH, rotation.is_in_service)],
+        proxies=_get_trusted_proxies(config),
+        watched=[*routes(metrics), probe_route(IN_SERVICE_PATH, proxy_readiness.is_in_service)],
     )
     return HttpListener(app, config.gateway.own_host(config.http.host), config.http.port, "[http] port")
 
 
-def _build_program_listener(config: Config, components: GatewayComponents) -> HttpListener:
+def _build_release_download_listener(config: Config, components: GatewayComponents) -> HttpListener:
     """Return the HTTP server from which remote nodes download the program.
 
     A router may forward this plain HTTP port from the internet, so it must serve nothing else.
@@ -147,7 +149,7 @@ def _build_web_listener(
     Raises: PlaintextRefused.
     """
     tls = trust.people if trust and has_tls(config, trust) else None
-    proxies = _get_proxies(config)
+    proxies = _get_trusted_proxies(config)
     if tls is None and not config.web.has_home_http_url and not proxies.networks:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
     from cloudgrpc.api.http import (
@@ -241,7 +243,7 @@ def _build_web_listener(
             *forwarded_sms.routes(calls, components.sales.incoming_transactions),
             *security_txt.routes(config.web.security_contact),
             *reverse_proxy.routes(proxies),
-            *_console_routes(config, components, calls),
+            *_build_console_routes(config, components, calls),
         ],
     )
     app = with_webdav(app, config, components, calls, files)
@@ -261,11 +263,11 @@ def _build_web_listener(
     )
 
 
-def _get_proxies(config: Config) -> TrustedProxies:
+def _get_trusted_proxies(config: Config) -> TrustedProxies:
     return TrustedProxies.from_settings(config.gateway.trusted_proxies, behind_proxy=config.gateway.behind_proxy)
 
 
-def _console_routes(config: Config, components: GatewayComponents, calls: HttpRequestRunner) -> list[Route]:
+def _build_console_routes(config: Config, components: GatewayComponents, calls: HttpRequestRunner) -> list[Route]:
     from cloudgrpc.api.http.console.app import ConsoleApp, disabled_routes
     from cloudgrpc.api.http.console.cookie import AdminCookie
 

@@ -96,11 +96,11 @@ def run(config: Config, args: argparse.Namespace) -> None:
 async def _serve_at_current_address(configured: Config, args: argparse.Namespace) -> None:
     home_address.remember(configured)
     running = home_address.with_current_address(configured)
-    watch = asyncio.create_task(_restart_on_address_change(configured, running))
+    address_watcher = asyncio.create_task(_restart_on_address_change(configured, running))
     try:
         await serve(running, exit_with_parent=args.exit_with_parent, config_file=args.config)
     finally:
-        watch.cancel()
+        address_watcher.cancel()
 
 
 async def _restart_on_address_change(configured: Config, running: Config) -> None:
@@ -160,23 +160,23 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         if trust and cluster_server:
             cluster_credentials = rpc.server_credentials(trust.tls, demand=True)
             rpc.listen(cluster_server, *config.own_cluster_endpoint, "[cluster] listen", cluster_credentials)
-        rotation = ProxyReadiness(config, components.cluster.nodes, stop)
-        http = HttpServers(rotation)
+        proxy_readiness = ProxyReadiness(config, components.cluster.nodes, stop)
+        http = HttpServers(proxy_readiness)
         await http.start(config, components, database, user_rpcs, trust)
         await components.monitoring.health.update_statuses()
         await server.start()
         if cluster_server:
             await cluster_server.start()
-        pool = await database.read(nodes.pool_capacity)
-        await _print_startup_message(config, components, port, http, pool, trust=trust)
+        capacity_bytes = await database.read(nodes.pool_capacity)
+        await _print_startup_message(config, components, port, http, capacity_bytes, trust=trust)
         try:
-            # This event is never set. Instead, `rotation.wait_until_drained` waits for the signal, so that background
+            # This event is never set. Instead, `wait_until_drained` waits for the signal, so that background
             # work continues while in-flight requests finish.
             await run_until_stopped(
                 asyncio.Event(),
-                rotation.wait_until_drained(http.is_busy),
+                proxy_readiness.wait_until_drained(http.is_busy),
                 full_disk.run(),
-                *_background_work(config, components, trust),
+                *_build_background_coroutines(config, components, trust),
             )
         finally:
             if mailer is not None:
@@ -222,7 +222,7 @@ def _log_warnings(warnings: Iterable[AdminWarning]) -> None:
         log.warning("%s", warning.message)
 
 
-def _background_work(
+def _build_background_coroutines(
     config: Config, components: GatewayComponents, trust: GatewayCertificates | None
 ) -> list[Coroutine[Any, Any, None]]:
     """Return the background coroutines. Only the first process on a machine renews the certificate."""
@@ -244,7 +244,7 @@ async def _prepare_database(
     full_disk.begin()
     settings = config.database
     failures = 0
-    logged = ""
+    last_logged_error = ""
     while not stop.is_set():
         try:
             if settings.host and not await database.run(schema.has_tables):
@@ -263,9 +263,9 @@ async def _prepare_database(
         except DatabaseUnavailable as error:
             if not settings.host or not settings.wait_at_start or connection.is_misconfigured(str(error), settings):
                 raise
-            if str(error) != logged:
+            if str(error) != last_logged_error:
                 log.warning("waiting for %s. %s", db.describe(settings, config.data_folder), error)
-            logged = str(error)
+            last_logged_error = str(error)
         else:
             unmoved_sqlite.record_start(config)
             return cluster_id
@@ -355,37 +355,41 @@ async def _print_startup_message(
     components: GatewayComponents,
     port: int,
     http: HttpServers,
-    pool: int,
+    capacity_bytes: int,
     *,
     trust: GatewayCertificates | None,
 ) -> None:
     """Print the gateway's addresses and settings at startup. `demo-cluster` parses some of these lines.
 
-    `pool` is the total capacity of all nodes, in bytes.
+    `capacity_bytes` is the total capacity of all nodes.
     """
     site = await components.users.site.get_cached()
     payments = PAYMENT_MODE_LABELS[config.campay.mode].format(most=config.campay.demo_max_xaf)
-    pool_hint = "" if pool else ", will grow as nodes join"
+    pool_hint = "" if capacity_bytes else ", will grow as nodes join"
     own_host = config.gateway.own_host
     lines = [
         f"CloudGrpc {__version__} gateway",
         f"  listens on  {rpc.address(own_host(config.gateway.host), port)}{', with TLS' if trust else ''}",
-        *([f"  web         {http.page}"] if http.page else []),
-        *([f"  console     {http.console}"] if http.console else []),
+        *([f"  web         {http.web_url_or_error}"] if http.web_url_or_error else []),
+        *([f"  console     {http.console_url}"] if http.console_url else []),
         *([f"  nodes       {rpc.address(*config.own_cluster_endpoint)}, with cluster certificates"] if trust else []),
-        *([f"  http        {rpc.address(own_host(config.http.host), http.inner_port)}"] if http.inner_port else []),
+        *(
+            [f"  http        {rpc.address(own_host(config.http.host), http.internal_port)}"]
+            if http.internal_port
+            else []
+        ),
         f"  database    {db.describe(config.database, config.data_folder)}",
         *([f"{'':14}{connection.describe_security(config.database)}"] if config.database.host else []),
-        f"  pool        {format_size(pool) if pool else '0 GB'}{pool_hint}",
+        f"  pool        {format_size(capacity_bytes) if capacity_bytes else '0 GB'}{pool_hint}",
         f"  email       {_describe_email_setup(config)}",
         *([f"  payments    {payments}"] if site.sells else []),
         f"  admin key   {describe_secret_source(config, ADMIN)}",
-        *_master_key_lines(config, is_unsaved=components.monitoring.status_collector.is_key_unsaved()),
+        *_format_master_key_lines(config, is_unsaved=components.monitoring.status_collector.is_key_unsaved()),
     ]
     print("\n".join(lines), flush=True)
 
 
-def _master_key_lines(config: Config, *, is_unsaved: bool) -> list[str]:
+def _format_master_key_lines(config: Config, *, is_unsaved: bool) -> list[str]:
     """Return the startup message's encryption lines, with a warning if the master key has no backup."""
     at_rest = config.encryption.at_rest
     lines = [] if at_rest else ["  at rest     new data is stored unencrypted"]

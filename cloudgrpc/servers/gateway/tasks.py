@@ -31,11 +31,11 @@ def build_maintenance(components: GatewayComponents) -> MaintenanceScheduler:
     database = components.dependencies.database
     registry = components.registry
     round_s = config.upkeep.round_s
-    recorder = TaskErrorRecorder(database, _name_process(config))
+    error_recorder = TaskErrorRecorder(database, _get_process_name(config))
 
     def on_lease_gained() -> None:
         components.activity.wake()
-        recorder.reload()
+        error_recorder.reload()
 
     # Every gateway takes the leases in the same order, so that two of them can't deadlock.
     lease_names = dict.fromkeys([MAINTENANCE_LEASE, *(task.lease for task in registry.tasks.values() if task.lease)])
@@ -51,11 +51,11 @@ def build_maintenance(components: GatewayComponents) -> MaintenanceScheduler:
         tasks["alerts"] = periodic(partial(_run_alerts, components.monitoring.alerts, leases))
         tasks |= registry.tasks
     return MaintenanceScheduler(
-        tasks, components.activity, leases, recorder, round_s=round_s, paused=components.database.is_paused
+        tasks, components.activity, leases, error_recorder, round_s=round_s, paused=components.database.is_paused
     )
 
 
-def _name_process(config: Config) -> str:
+def _get_process_name(config: Config) -> str:
     """Return a name that tells the admin which gateway's log to read, and that stays the same after a restart."""
     address = f"{socket.gethostname()}:{config.gateway.port}"
     return address if config.gateway.number == 1 else f"{address} (process {config.gateway.number})"
