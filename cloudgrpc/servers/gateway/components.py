@@ -286,6 +286,7 @@ class GatewayComponents:
         return self.memory_budget.busy
 
     async def _save_liveness(self) -> None:
+        """Save the heartbeat and clock check timestamps that are kept in memory to reduce disk writes."""
         if liveness.is_deferring():
             # The database logs its own failure, and the alerts report it.
             with suppress(DatabaseUnavailable):
@@ -293,6 +294,8 @@ class GatewayComponents:
 
 
 class ClusterComponents:
+    """Node connections, joining, upgrades, certificates and clock checks."""
+
     def __init__(self, dependencies: GatewayDependencies, registry: ComponentRegistry) -> None:
         config = dependencies.config
         database = dependencies.database
@@ -355,6 +358,8 @@ class ClusterComponents:
 
 
 class AccountComponents:
+    """Accounts, sign-in methods, notifications and site settings."""
+
     def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
         registry = gateway.registry
         config = dependencies.config
@@ -423,6 +428,8 @@ class AccountComponents:
 
 
 class FileComponents:
+    """The file tree, with its trash, previous versions and shares."""
+
     def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
         registry = gateway.registry
         config = dependencies.config
@@ -465,6 +472,8 @@ class FileComponents:
 
 
 class ReplicationComponents:
+    """Chunk repair, rebalancing, scrubbing and garbage collection."""
+
     def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
         registry = gateway.registry
         config = dependencies.config
@@ -524,6 +533,8 @@ class ReplicationComponents:
 
 
 class TransferComponents:
+    """Uploads, downloads and exports, for every protocol."""
+
     def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
         registry = gateway.registry
         config = dependencies.config
@@ -604,6 +615,8 @@ class TransferComponents:
 
 
 class LinkComponents:
+    """Public links and albums."""
+
     def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
         registry = gateway.registry
         database = dependencies.database
@@ -621,6 +634,8 @@ class LinkComponents:
 
 
 class PhotoComponents:
+    """Previews, file conversions and video copies."""
+
     def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
         registry = gateway.registry
         config = dependencies.config
@@ -664,6 +679,8 @@ class PhotoComponents:
 
 
 class SearchComponents:
+    """Indexing of documents and scans for content search."""
+
     def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
         self.indexer = SearchIndexer(
             dependencies.database,
@@ -699,6 +716,8 @@ class SearchComponents:
 
 
 class PaymentComponents:
+    """Storage sales and payment reconciliation."""
+
     def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
         registry = gateway.registry
         config = dependencies.config
@@ -736,6 +755,8 @@ class PaymentComponents:
 
 
 class DatabaseComponents:
+    """Database backups, recovery and encryption keys."""
+
     def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
         registry = gateway.registry
         config = dependencies.config
@@ -822,6 +843,8 @@ class DatabaseComponents:
 
 
 class MonitoringComponents:
+    """Events, health checks, server status and alerts."""
+
     def __init__(self, dependencies: GatewayDependencies, gateway: GatewayComponents) -> None:
         registry = gateway.registry
         config = dependencies.config

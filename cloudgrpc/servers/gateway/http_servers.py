@@ -89,7 +89,7 @@ class HttpServers:
                 self.web_url_or_error = (
                     f"unavailable because port {config.web.port} is in use; set a different one with [web] port"
                 )
-        # On a server installed with `setup`, Caddy serves this port.
+        # Only `serve` installations need this listener. On a server installed with `setup`, Caddy serves its port.
         if deployment.served_folder() and config.cluster.gateway_host:
             await self._start_listener(_build_release_download_listener(config, components))
 
@@ -99,6 +99,7 @@ class HttpServers:
         return port
 
     def is_busy(self) -> bool:
+        """Return whether any HTTP request is still in progress."""
         return any(listener.is_busy for listener in self._listeners)
 
     async def stop(self) -> None:
@@ -268,6 +269,7 @@ def _get_trusted_proxies(config: Config) -> TrustedProxies:
 
 
 def _build_console_routes(config: Config, components: GatewayComponents, calls: HttpRequestRunner) -> list[Route]:
+    """Return the admin console's routes, or placeholders if the console is disabled."""
     from cloudgrpc.api.http.console.app import ConsoleApp, disabled_routes
     from cloudgrpc.api.http.console.cookie import AdminCookie
 
@@ -275,6 +277,7 @@ def _build_console_routes(config: Config, components: GatewayComponents, calls: 
         return disabled_routes()
     cookie = AdminCookie(shared_secret(config, DIGEST), secure=calls.cookie.is_secure, port=config.web.port)
     gateway = rpc.address(config.gateway.host, config.gateway.port)
+    # The command-line options that the console shows for starting a node on this machine.
     node_options = shlex.join(["--gateway", gateway, "--data-dir", str(config.data_folder.absolute())])
     is_local_only = rpc.is_loopback(config.cluster_endpoint[0]) or rpc.is_loopback(config.cluster.gateway_host)
     return ConsoleApp(

@@ -89,11 +89,13 @@ PAYMENT_MODE_LABELS = {
 
 def run(config: Config, args: argparse.Namespace) -> None:
     rpc.tune_allocator()
+    # This check may fork, so cache its result before any threads start.
     can_call_adjtimex()
     run_async(_serve_at_current_address(config, args))
 
 
 async def _serve_at_current_address(configured: Config, args: argparse.Namespace) -> None:
+    """Serve at the machine's current home network address, which may differ from the configured one."""
     home_address.remember(configured)
     running = home_address.with_current_address(configured)
     address_watcher = asyncio.create_task(_restart_on_address_change(configured, running))
@@ -135,6 +137,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
             cluster_id = await _prepare_database(config, database, full_disk, stop)
         if cluster_id is None:
             return
+        # Check again now that the database can show whether this server has real customers.
         payment_sandbox.check(config, has_real_payments=await database.read(payment_lists.has_real_payments))
         secret = cluster_secret(config)
         mailer = _build_mailer(config)
@@ -149,6 +152,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
             # If a decoder has changed, this requeues the previews and video copies that previously failed.
             await components.photos.scheduler.retry_if_decoders_changed()
         if not config.database.host:
+            # With SQLite, no other gateway needs the heartbeat times, so keep them in memory to reduce disk wear.
             liveness.begin_deferring()
         # From here on, failed TLS handshakes go to the audit log.
         cleanup.enter_context(watch_handshakes(lambda failed: _audit_failed_handshake(components, config, failed)))
@@ -321,6 +325,7 @@ async def _record_digest_key(config: Config, database: db.Database) -> None:
 def _build_external_services(
     config: Config, mailer: EmailSender | None, campay: CampayClient | None
 ) -> ExternalServices:
+    """Connect email and payments. Without a mailer, emails are printed or dropped instead."""
     if mailer is None:
         return ExternalServices(
             _print_code, campay, _print_notification if config.mail.print_codes else _drop_notification
@@ -346,6 +351,7 @@ def _build_campay(config: Config) -> CampayClient | None:
     # Importing Campay's HTTP client takes 0.1 s, so only gateways that sell storage import it.
     from cloudgrpc.integrations.campay.client import CampayClient
 
+    # Send payment IDs without hyphens while a rollback to a release that requires them is still possible.
     needs_plain_ids = partial(upgrade_backups.can_return_to, config, LAST_PLAIN_ID_MIGRATION)
     return CampayClient(config.campay, needs_plain_ids=needs_plain_ids)
 

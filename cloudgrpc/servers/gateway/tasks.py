@@ -34,6 +34,7 @@ def build_maintenance(components: GatewayComponents) -> MaintenanceScheduler:
     error_recorder = TaskErrorRecorder(database, _get_process_name(config))
 
     def on_lease_gained() -> None:
+        """Take over the tasks that another gateway may have been running."""
         components.activity.wake()
         error_recorder.reload()
 
@@ -62,9 +63,10 @@ def _get_process_name(config: Config) -> str:
 
 
 async def _run_alerts(alerts: AlertSender, leases: Leases) -> None:
+    """Send due alerts from the gateway that holds the lease, so that admins don't get duplicates."""
     try:
         if await leases.holds(MAINTENANCE_LEASE):
-            await alerts.run_once(None)
+            await alerts.run_once(failure=None)
     except DatabaseUnavailable as error:
         # No gateway can hold the lease now, so they all report the failure.
         await alerts.run_once(error)
