@@ -82,7 +82,8 @@ class HttpServers:
                 self.web_url_or_error = web_app_url(config, trust)
                 self.console_url = f"{self.web_url_or_error.rstrip('/')}/admin" if config.web.admin else ""
             except PortInUse:
-                if config.web.port != Web().port or config.gateway.processes > 1:
+                is_custom_port = config.web.port != Web().port
+                if is_custom_port or config.gateway.processes > 1:
                     raise
                 # Disable links, because their tokens would be sent to whichever program is using the port.
                 components.public_links.links.is_enabled = False

@@ -111,7 +111,8 @@ async def _restart_on_address_change(configured: Config, running: Config) -> Non
     Components that generate links get the address when they're constructed. Connections to the old address are dead
     anyway.
     """
-    if configured.cluster.gateway_host and ("INVOCATION_ID" in os.environ or deployment.served_folder()):
+    is_systemd_service = "INVOCATION_ID" in os.environ
+    if configured.cluster.gateway_host and (is_systemd_service or deployment.served_folder()):
         await home_address.wait_for_change(configured, running)
         signal.raise_signal(signal.SIGTERM)
 
@@ -265,7 +266,8 @@ async def _prepare_database(
                 await database.run(index_state.apply_setting, is_on=config.search.contents)
             await _load_keys(config, database)
         except DatabaseUnavailable as error:
-            if not settings.host or not settings.wait_at_start or connection.is_misconfigured(str(error), settings):
+            waits_for_postgres = bool(settings.host) and settings.wait_at_start
+            if not waits_for_postgres or connection.is_misconfigured(str(error), settings):
                 raise
             if str(error) != last_logged_error:
                 log.warning("waiting for %s. %s", db.describe(settings, config.data_folder), error)

@@ -44,9 +44,10 @@ def build_maintenance(components: GatewayComponents) -> MaintenanceScheduler:
     failure_detector = periodic(FailureDetector(database, components.cluster.nodes, leases, round_s).run_once)
 
     tasks = dict(registry.process_tasks)
-    if config.gateway.number == 1 and (config.data_folder / UPGRADE_TEST_MARKER).exists():
+    is_first_process = config.gateway.number == 1
+    if is_first_process and (config.data_folder / UPGRADE_TEST_MARKER).exists():
         tasks["node watch"] = failure_detector
-    elif config.gateway.number == 1:
+    elif is_first_process:
         # These two tasks never go idle, so they also keep the leases renewed.
         tasks["node watch"] = replace(failure_detector, lease=MAINTENANCE_LEASE)
         tasks["alerts"] = periodic(partial(_run_alerts, components.monitoring.alerts, leases))
