@@ -17,7 +17,8 @@ from cloudgrpc.errors import DiskFailed, NodeRemoved, NodesTooFew, PoolFull
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.nodes.models import Node, RemovedNode
 from cloudgrpc.network import rpc
-from cloudgrpc.servers.gateway.components import GatewayComponents, GatewayDependencies
+from cloudgrpc.servers.gateway.components import GatewayComponents
+from cloudgrpc.servers.gateway.components.shared import GatewayDependencies
 from cloudgrpc.servers.gateway.external_services import ExternalServices
 from cloudgrpc.servers.gateway.grpc_servers import build_server, build_services
 from cloudgrpc.servers.node.membership import ClusterMembership, NodeProfile

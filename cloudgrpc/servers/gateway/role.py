@@ -28,7 +28,8 @@ from cloudgrpc.network import home_address, rpc
 from cloudgrpc.servers import postgres_diagnosis, restore_folders, unmoved_sqlite
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER, lock_data_folder
 from cloudgrpc.servers.gateway import payment_sandbox, placeholder_secrets, upgrade_backups
-from cloudgrpc.servers.gateway.components import GatewayComponents, GatewayDependencies
+from cloudgrpc.servers.gateway.components import GatewayComponents
+from cloudgrpc.servers.gateway.components.shared import GatewayDependencies
 from cloudgrpc.servers.gateway.credentials import GatewayCertificates
 from cloudgrpc.servers.gateway.external_services import ExternalServices
 from cloudgrpc.servers.gateway.full_disk import FullDiskStart

@@ -1,4 +1,4 @@
-"""Choose which background tasks this gateway process runs. Each task is registered in `components.py`."""
+"""Choose which background tasks this gateway process runs. Each task is registered in `components/`."""
 
 from __future__ import annotations
 

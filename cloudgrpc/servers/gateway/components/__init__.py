@@ -1,0 +1,50 @@
+"""Create the gateway's components, grouped by feature area.
+
+A component that has background tasks, admin warnings or a shutdown step is added to the registry where it's created.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.servers.gateway.components.accounts import AccountComponents, PaymentComponents
+from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
+from cloudgrpc.servers.gateway.components.files import FileComponents
+from cloudgrpc.servers.gateway.components.media import PhotoComponents, SearchComponents
+from cloudgrpc.servers.gateway.components.monitoring import MonitoringComponents
+from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
+from cloudgrpc.servers.gateway.components.storage import DatabaseComponents, ReplicationComponents
+from cloudgrpc.servers.gateway.components.transfers import LinkComponents, TransferComponents
+
+if TYPE_CHECKING:
+    from cloudgrpc.system.fair_semaphore import FairSemaphore
+
+
+class GatewayComponents(SharedComponents):
+    """The shared components, followed by one group per feature area. A group only uses earlier groups."""
+
+    def __init__(self, dependencies: GatewayDependencies) -> None:
+        super().__init__(dependencies)
+        self.cluster = ClusterComponents(dependencies, self.registry)
+        self.users = AccountComponents(dependencies, self, self.cluster)
+        self.drive = FileComponents(dependencies, self)
+        self.database = DatabaseComponents(dependencies, self, self.cluster)
+        self.replication = ReplicationComponents(dependencies, self, self.cluster, self.drive, self.database)
+        self.transfers = TransferComponents(dependencies, self, self.cluster, self.database, self.replication)
+        self.public_links = LinkComponents(dependencies, self, self.transfers)
+        self.photos = PhotoComponents(dependencies, self, self.transfers)
+        self.search = SearchComponents(
+            dependencies, self, self.cluster, self.database, transfers=self.transfers, photos=self.photos
+        )
+        self.sales = PaymentComponents(dependencies, self, self.database)
+        self.monitoring = MonitoringComponents(dependencies, self, self.cluster, self.users)
+
+    @property
+    def semaphores(self) -> dict[str, FairSemaphore]:
+        """Return every fair semaphore that accounts share, keyed by its name in the metrics."""
+        return {
+            **self.memory_budget.pools,
+            "calls": self.admission.turns,
+            "database_readers": self.dependencies.database.reads,
+            "decoders": self.photos.scheduler.turns,
+        }

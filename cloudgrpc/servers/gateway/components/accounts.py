@@ -1,0 +1,155 @@
+"""Create the components that manage accounts and their payments."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.accounts.access_keys import AccessKeys
+from cloudgrpc.actions.accounts.accounts import Accounts
+from cloudgrpc.actions.accounts.admin_keys import AdminKeys
+from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
+from cloudgrpc.actions.accounts.household import Household
+from cloudgrpc.actions.accounts.imports import ImportSessions
+from cloudgrpc.actions.accounts.notification_lists import NotificationLists
+from cloudgrpc.actions.accounts.notifications import NotificationSender
+from cloudgrpc.actions.accounts.oidc import OidcSignIn
+from cloudgrpc.actions.accounts.passkeys import Passkeys
+from cloudgrpc.actions.accounts.self_service import AccountSelfService
+from cloudgrpc.actions.accounts.sign_in_links import SignInLinks
+from cloudgrpc.actions.accounts.site import SiteAdmin
+from cloudgrpc.actions.accounts.user_admin import UserAdmin
+from cloudgrpc.actions.files.files import limits_from_settings
+from cloudgrpc.actions.maintenance import MaintenanceTask
+from cloudgrpc.actions.payments.claims import PaymentClaims
+from cloudgrpc.actions.payments.gifts import Gifts
+from cloudgrpc.actions.payments.incoming_transactions import IncomingTransactions
+from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
+from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
+from cloudgrpc.actions.payments.payments import CustomerPayments
+from cloudgrpc.actions.payments.restored_payments import RestoredPayments
+from cloudgrpc.actions.payments.shop import Shop
+from cloudgrpc.actions.webdav.stream_links import StreamLinks
+from cloudgrpc.core import jobs
+from cloudgrpc.core.accounts.device_links import DeviceLinks
+from cloudgrpc.core.accounts.email_priority import EmailBudget
+from cloudgrpc.core.accounts.site import from_config
+from cloudgrpc.integrations.sms import SmsSender
+from cloudgrpc.trust.secrets import ADMIN, shared_secret
+
+if TYPE_CHECKING:
+    from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
+    from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
+    from cloudgrpc.servers.gateway.components.storage import DatabaseComponents
+
+
+class AccountComponents:
+    """Accounts, sign-in methods, notifications and site settings."""
+
+    def __init__(self, dependencies: GatewayDependencies, shared: SharedComponents, cluster: ClusterComponents) -> None:
+        registry = shared.registry
+        config = dependencies.config
+        database = dependencies.database
+        limits = dependencies.config.limits
+        email_budget = (
+            EmailBudget(limits.codes_per_day, limits.code_reserve_percent) if config.mail.is_enabled else None
+        )
+        site = from_config(config)
+        key = shared.digest_key
+        tree_limits = limits_from_settings(config.drive)
+        self.accounts = Accounts(
+            database,
+            key,
+            dependencies.external.deliver,
+            shared.overcommit,
+            limits,
+            site=site,
+            budget=email_budget,
+            page=shared.web_url,
+            gives_codes=config.mail.can_send_codes,
+        )
+        registry.add(warnings=self.accounts.get_warnings, close=self.accounts.close)
+        web_urls = [shared.web_url, *config.web.other_urls] if shared.web_url else []
+        self.sign_in_links = SignInLinks(database, self.accounts.sign_in_link_digest, shared.overcommit, web_urls)
+        self.imports = ImportSessions(database, self.accounts, shared.digest_key)
+        self.self_service = AccountSelfService(database, config.upkeep.closed_account_s)
+        registry.add({"closed accounts": MaintenanceTask(self.self_service.clean_up)})
+        self.access_keys = AccessKeys(
+            database, self.accounts.key_digest, tree_limits, is_at_home=config.web.has_home_http_url
+        )
+        registry.add({"device backups": MaintenanceTask(self.access_keys.watch_backups)})
+        self.device_sign_in = DeviceSignIn(database, DeviceLinks(key), self.accounts.key_digest, tree_limits)
+        self.passkeys = Passkeys(database, DeviceLinks(key), self.accounts, config.web.public_url)
+        self.oidc = OidcSignIn(
+            database,
+            DeviceLinks(key),
+            self.accounts,
+            config.oidc,
+            public_url=config.web.public_url,
+            policy=shared.overcommit,
+            site=site,
+            gives_codes=config.mail.can_send_codes,
+        )
+        self.stream_links = StreamLinks(database, DeviceLinks(key))
+        self.notification_lists = NotificationLists(database, config, key, shared.web_url)
+        self.notifications = NotificationSender(
+            database,
+            config,
+            self.notification_lists,
+            shared.jobs,
+            notify=dependencies.external.notify,
+            text=SmsSender(config.sms).send,
+            budget=email_budget,
+        )
+        senders = {"notices": MaintenanceTask(self.notifications.send_emails, jobs=(jobs.EMAIL,))}
+        if config.sms.url:
+            senders["sms"] = MaintenanceTask(self.notifications.send_sms, jobs=(jobs.SMS,))
+        registry.add(senders, warnings=self.notifications.get_warnings)
+        self.admin_keys = AdminKeys(database, shared_secret(config, ADMIN), limits.admin_tries_per_hour)
+        self.user_admin = UserAdmin(database, shared.overcommit)
+        registry.add({"shared quotas": MaintenanceTask(self.user_admin.update_shared_quotas)})
+        self.site = SiteAdmin(database, config)
+        registry.add(close=self.site.close)
+        self.household = Household(database, self.site, cluster.clock, config.web.public_url)
+
+
+class PaymentComponents:
+    """Storage sales and payment reconciliation."""
+
+    def __init__(
+        self, dependencies: GatewayDependencies, shared: SharedComponents, database_components: DatabaseComponents
+    ) -> None:
+        registry = shared.registry
+        config = dependencies.config
+        database = dependencies.database
+        campay = dependencies.external.campay
+        self.reconciler = PaymentReconciler(database, campay, config.payments.look_s, from_config(config))
+        # This task and the next have their own leases, because the leader may not have a Campay account.
+        poll = MaintenanceTask(
+            self.reconciler.poll_due, lease=self.reconciler.lease, is_pausable=False, may_sleep=campay is None
+        )
+        registry.add({self.reconciler.lease: poll}, close=self.reconciler.close)
+        self.restored_payments = RestoredPayments(
+            database, campay, self.reconciler, database_components.recovery.replay
+        )
+        catch_up = MaintenanceTask(
+            self.restored_payments.catch_up, lease=self.restored_payments.lease, is_pausable=False
+        )
+        registry.add({self.restored_payments.lease: catch_up})
+        self.payments = CustomerPayments(
+            database, campay, self.reconciler, config, shared.overcommit, digest_key=shared.digest_key
+        )
+        registry.add(close=self.payments.close)
+        self.shop = Shop(database, self.payments, config, shared.overcommit, database_components.log_shipper.flush)
+        registry.add({"shop": MaintenanceTask(self.shop.run_maintenance)})
+        console_url = f"{shared.web_url}/admin" if shared.web_url and config.web.admin else ""
+        self.claims = PaymentClaims(
+            database, database_components.log_shipper.flush, from_config(config), shared.digest_key, console_url
+        )
+        registry.add(
+            {"unclaimed orders": MaintenanceTask(self.claims.expire_orders)}, warnings=self.claims.get_warnings
+        )
+        self.incoming_transactions = IncomingTransactions(
+            database, database_components.log_shipper.flush, from_config(config), shared.web_url
+        )
+        self.gifts = Gifts(database, shared.digest_key, shared.web_url, database_components.log_shipper.flush)
+        self.payment_admin = PaymentAdmin(database, campay, self.reconciler)

@@ -1,0 +1,68 @@
+"""Create the components that manage users' files and folders."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.events.history import AccountHistory
+from cloudgrpc.actions.files.cleanup import StorageCleanup
+from cloudgrpc.actions.files.file_search import FileSearch
+from cloudgrpc.actions.files.files import Files, limits_from_settings
+from cloudgrpc.actions.files.rewinds import Rewinds
+from cloudgrpc.actions.files.trash import Trash
+from cloudgrpc.actions.files.versions import FileVersions
+from cloudgrpc.actions.large_operations import LargeOperations
+from cloudgrpc.actions.maintenance import MaintenanceTask
+from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
+from cloudgrpc.actions.photos.on_this_day import OnThisDayPhotos
+from cloudgrpc.actions.sharing.folder_transfers import FolderTransfers
+from cloudgrpc.actions.sharing.sharing import ShareManager
+from cloudgrpc.actions.webdav.resources import DavResources
+from cloudgrpc.core import jobs
+
+if TYPE_CHECKING:
+    from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
+
+
+class FileComponents:
+    """The file tree, with its trash, previous versions and shares."""
+
+    def __init__(self, dependencies: GatewayDependencies, shared: SharedComponents) -> None:
+        registry = shared.registry
+        config = dependencies.config
+        database = dependencies.database
+        self.large_operations = LargeOperations(database, limits_from_settings(config.drive), shared.jobs)
+        run_large_operations = MaintenanceTask(self.large_operations.round, jobs=(jobs.COPY, jobs.CONTINUATION))
+        registry.add({"large operations": run_large_operations})
+        self.files = Files(database, config.drive, shared.access_check, self.large_operations)
+        self.trash = Trash(database, config.drive)
+        registry.add(
+            {
+                "old trash": MaintenanceTask(self.trash.delete_expired),
+                "purged trash": MaintenanceTask(self.trash.sweep, jobs=(jobs.DELETION,)),
+            }
+        )
+        self.rewinds = Rewinds(database, config.drive, shared.jobs)
+        registry.add({"rewinds": MaintenanceTask(self.rewinds.run_maintenance, jobs=(jobs.REWIND, jobs.MASS_CHANGE))})
+        self.versions = FileVersions(database, config.drive)
+        registry.add(
+            {
+                "old versions": MaintenanceTask(self.versions.prune_excess),
+                "extra versions": MaintenanceTask(self.versions.drop_extra),
+            }
+        )
+        self.history = AccountHistory(database)
+        # Sharing by username reveals whether an account exists, so only allow it if the server can't email sign-in
+        # codes. Outsiders then can't get an account and use it to guess children's usernames.
+        self.sharing = ShareManager(database, takes_user_names=not config.mail.can_send_codes)
+        registry.add({"expired shares": MaintenanceTask(self.sharing.delete_expired)})
+        self.folder_transfers = FolderTransfers(
+            database, limits_from_settings(config.drive), self.large_operations, self.sharing
+        )
+        end_old_offers = MaintenanceTask(self.folder_transfers.end_old_offers)
+        registry.add({"folder offers": end_old_offers}, close=self.folder_transfers.close)
+        self.search = FileSearch(database)
+        self.cleanup = StorageCleanup(database)
+        self.on_this_day = OnThisDayPhotos(database)
+        self.hidden_photos = HiddenPhotos(database)
+        self.dav_resources = DavResources(database, config.drive, shared.access_check, self.large_operations)

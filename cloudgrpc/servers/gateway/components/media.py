@@ -1,0 +1,120 @@
+"""Create the components that process file contents: previews, video copies and the search index."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.maintenance import MaintenanceTask, periodic, workers
+from cloudgrpc.actions.photos import scheduling, video_copies
+from cloudgrpc.actions.photos.conversions import FileConverter
+from cloudgrpc.actions.photos.preview_generation import PreviewGenerator
+from cloudgrpc.actions.photos.previews import PreviewProvider
+from cloudgrpc.actions.photos.scheduling import PreviewScheduler
+from cloudgrpc.actions.photos.sidecar_files import SidecarFiles
+from cloudgrpc.actions.photos.video_copies import VideoCopies
+from cloudgrpc.actions.replication.chunk_copier import Throttle
+from cloudgrpc.actions.search import document_reading, indexing, scan_reading
+from cloudgrpc.actions.search.document_reading import DocumentReader
+from cloudgrpc.actions.search.fetching import IndexFetcher
+from cloudgrpc.actions.search.indexing import SearchIndexer
+from cloudgrpc.actions.search.scan_reading import ScanReader
+from cloudgrpc.core import jobs
+
+if TYPE_CHECKING:
+    from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
+    from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
+    from cloudgrpc.servers.gateway.components.storage import DatabaseComponents
+    from cloudgrpc.servers.gateway.components.transfers import TransferComponents
+
+
+class PhotoComponents:
+    """Previews, file conversions and video copies."""
+
+    def __init__(
+        self, dependencies: GatewayDependencies, shared: SharedComponents, transfers: TransferComponents
+    ) -> None:
+        registry = shared.registry
+        config = dependencies.config
+        downloads = transfers.downloads
+        generator = PreviewGenerator(transfers.context, downloads, shared.jobs, config.upkeep.grace_s)
+        self.throttle = throttle = Throttle(config.previews.background_mib_s, shared.get_transfer_load)
+        sidecar_files = SidecarFiles(transfers.context, downloads, shared.jobs, shared.restore_mode)
+        self.scheduler = PreviewScheduler(
+            dependencies.database,
+            generator,
+            sidecar_files,
+            restore_mode=shared.restore_mode,
+            throttle=throttle,
+            settings=config.previews,
+        )
+        registry.add(
+            process_tasks={
+                "decoders": periodic(self.scheduler.resume_supported, scheduling.DECODER_CHECK_INTERVAL_S),
+                **workers("previews", self.scheduler.workers(), scheduling.POLL_INTERVAL_S, jobs.PREVIEW, jobs.SIDECAR),
+            },
+            close=self.scheduler.close,
+        )
+        self.previews = PreviewProvider(dependencies.database, downloads, self.scheduler)
+        registry.add({"lost previews": MaintenanceTask(self.previews.regenerate_lost)})
+        self.converter = FileConverter(downloads, self.scheduler, transfers.context.spool_folder)
+        self.videos = VideoCopies(
+            transfers.context,
+            generator,
+            shared.jobs,
+            restore_mode=shared.restore_mode,
+            throttle=throttle,
+            settings=config.previews,
+        )
+        registry.add(
+            {
+                **workers("video copies", self.videos.workers(), video_copies.POLL_INTERVAL_S, jobs.VIDEO_COPY),
+                "impossible video copies": MaintenanceTask(self.videos.drop_impossible_jobs),
+            },
+            close=self.videos.close,
+        )
+
+
+class SearchComponents:
+    """Indexing of documents and scans for content search."""
+
+    def __init__(
+        self,
+        dependencies: GatewayDependencies,
+        shared: SharedComponents,
+        cluster: ClusterComponents,
+        database_components: DatabaseComponents,
+        *,
+        transfers: TransferComponents,
+        photos: PhotoComponents,
+    ) -> None:
+        self.indexer = SearchIndexer(
+            dependencies.database,
+            cluster.nodes,
+            is_on=dependencies.config.search.contents,
+            is_local=cluster.is_local,
+            is_paused=database_components.is_paused,
+        )
+        sweep = MaintenanceTask(
+            self.indexer.run_once,
+            is_pausable=False,
+            interval_s=indexing.SWEEP_INTERVAL_S,
+            has_work=self.indexer.has_backlog,
+        )
+        shared.registry.add({"content indexing": sweep})
+        if not dependencies.config.search.contents:
+            return
+        database = dependencies.database
+        fetcher = IndexFetcher(transfers.context, transfers.downloads, photos.throttle)
+        reader = DocumentReader(database, fetcher, shared.jobs, should_wait=photos.scheduler.is_busy)
+        # This runs on the same gateway as the sweep, because other gateways may have to download from its disks.
+        read = MaintenanceTask(
+            reader.take_turn,
+            interval_s=document_reading.POLL_INTERVAL_S,
+            jobs=(jobs.INDEXING,),
+            wanted=self.indexer.has_queued,
+        )
+        shared.registry.add({"document reading": read}, close=reader.close)
+        scans = ScanReader(database, fetcher, shared.jobs, should_wait=reader.is_busy)
+        # It lists no `jobs`, because scans that are waiting for tesseract stay due, and would keep it awake.
+        ocr = MaintenanceTask(scans.read_page, interval_s=scan_reading.POLL_INTERVAL_S, wanted=reader.has_found_scan)
+        shared.registry.add({"scan reading": ocr}, close=scans.close)

@@ -1,0 +1,84 @@
+"""Create the components that report the server's health to admins."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.events.event_feed import EventFeed
+from cloudgrpc.actions.events.trimming import RecordTrimmer
+from cloudgrpc.actions.export import schedule
+from cloudgrpc.actions.maintenance import MaintenanceTask, periodic
+from cloudgrpc.actions.monitoring import speeds
+from cloudgrpc.actions.monitoring.cluster_totals import ClusterTotalsReader
+from cloudgrpc.actions.monitoring.overview import StatusCollector
+from cloudgrpc.actions.monitoring.readiness import ReadinessCheck
+from cloudgrpc.actions.monitoring.speeds import SpeedMonitor
+from cloudgrpc.actions.monitoring.traffic import TrafficLog
+from cloudgrpc.actions.nodes.local_disks import LocalDisks
+from cloudgrpc.api.grpc import health
+from cloudgrpc.api.grpc.health import HealthReporter, full_service_names
+from cloudgrpc.core.accounts.site import from_config
+from cloudgrpc.servers.gateway.alerting import AlertProbes, build_alerts
+from cloudgrpc.servers.gateway.placeholder_secrets import PlaceholderSecretMonitor
+
+if TYPE_CHECKING:
+    from cloudgrpc.servers.gateway.components.accounts import AccountComponents
+    from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
+    from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
+
+
+class MonitoringComponents:
+    """Events, health checks, server status and alerts."""
+
+    def __init__(
+        self,
+        dependencies: GatewayDependencies,
+        shared: SharedComponents,
+        cluster: ClusterComponents,
+        users: AccountComponents,
+    ) -> None:
+        registry = shared.registry
+        config = dependencies.config
+        database = dependencies.database
+        self.feed = EventFeed(database, config.upkeep.event_days)
+        registry.add({"old events": MaintenanceTask(self.feed.clean_up, is_pausable=False)})
+        registry.add({"event trimming": MaintenanceTask(RecordTrimmer(database).round)})
+        self.speeds = SpeedMonitor(shared.metrics, TrafficLog(config.data_folder, config.gateway.number))
+        sample_speeds = periodic(self.speeds.run_once, speeds.SAMPLE_INTERVAL_S, begins_with_pause=True)
+        registry.add(process_tasks={"speeds": sample_speeds}, close=self.speeds.close)
+        self.readiness = ReadinessCheck(cluster.nodes)
+        registry.add(close=self.readiness.close)
+        # Only a plaintext cluster serves nodes on the client port.
+        service_names = [
+            name for name in full_service_names() if dependencies.trust is None or not name.endswith(".NodeService")
+        ]
+        self.health = HealthReporter(self.readiness.check, service_names)
+        registry.add(process_tasks={"health": periodic(self.health.update_statuses, health.INTERVAL_S)})
+        self.placeholder_secrets = PlaceholderSecretMonitor(config, dependencies.secret)
+        registry.add(warnings=self.placeholder_secrets.get_warnings)
+        probes = AlertProbes(config, dependencies.external)
+        registry.add(warnings=probes.get_warnings)
+        registry.add(warnings=partial(schedule.get_warnings, config.data_folder))
+        self.status_collector = StatusCollector(
+            database,
+            cluster.nodes,
+            ClusterTotalsReader(database, config.cluster.replication_factor),
+            shared.overcommit,
+            certificate_expiry=cluster.certificate_expiry,
+            is_key_unsaved=shared.is_key_unsaved,
+            settings=config.database,
+            configured_site=from_config(config),
+            local_disks=LocalDisks(config.data_folder),
+            has_other_gateways=lambda: bool(cluster.gateways.others),
+            get_warnings=registry.get_warnings,
+            campay_mode=config.campay.mode,
+        )
+        self.alerts = build_alerts(
+            config,
+            database,
+            self.status_collector,
+            probes,
+            dependencies.external,
+            figures=users.notifications.get_report_lines,
+        )

@@ -1,0 +1,123 @@
+"""Create the components that all feature areas share."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
+from cloudgrpc.actions.activity import ActivityMonitor
+from cloudgrpc.actions.backups.restore_mode import RestoreMode
+from cloudgrpc.actions.events.audit import RequestAudit
+from cloudgrpc.actions.jobs import Jobs
+from cloudgrpc.actions.leases import lease_us
+from cloudgrpc.actions.maintenance import MaintenanceTask, periodic
+from cloudgrpc.actions.monitoring.overload import AdmissionControl
+from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
+from cloudgrpc.actions.transfers.budget import MemoryBudget
+from cloudgrpc.actions.visitors import meter
+from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
+from cloudgrpc.actions.visitors.meter import PublicDownloadMeter
+from cloudgrpc.config import MIB
+from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_legacy_shared_space
+from cloudgrpc.core.clock import SECOND_US
+from cloudgrpc.errors import DatabaseUnavailable
+from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.meta.clock import liveness
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.servers.gateway.registry import ComponentRegistry
+from cloudgrpc.servers.gateway.web_url import web_app_url
+from cloudgrpc.system.memory import usable_bytes
+from cloudgrpc.system.meters import ProcessMetrics
+from cloudgrpc.trust.secrets import DIGEST, shared_secret
+from cloudgrpc.trust.secrets_backup import watch_unsaved
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from cloudgrpc.config import Config
+    from cloudgrpc.core.encryption.rotation import AnySecret
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.servers.gateway.credentials import GatewayCertificates
+    from cloudgrpc.servers.gateway.external_services import ExternalServices
+
+
+@dataclass(frozen=True)
+class GatewayDependencies:
+    """The dependencies that components are built from.
+
+    `trust` contains the gateway's certificates, or is None for plaintext.
+    """
+
+    config: Config
+    database: Database
+    secret: AnySecret
+    cluster_id: str
+    external: ExternalServices
+    trust: GatewayCertificates | None = None
+    config_file: Path | None = None
+
+
+class SharedComponents:
+    """The components that belong to no single feature area."""
+
+    def __init__(self, dependencies: GatewayDependencies) -> None:
+        config = dependencies.config
+        database = dependencies.database
+        has_campay = dependencies.external.campay is not None
+        round_s = config.upkeep.round_s
+        self.dependencies = dependencies
+        self.registry = registry = ComponentRegistry()
+        save_liveness = periodic(self._save_liveness, liveness.SAVE_INTERVAL_S, begins_with_pause=True)
+        registry.add(process_tasks={"liveness": save_liveness}, close=self._save_liveness)
+        self.metrics = ProcessMetrics()
+        self.memory_budget = MemoryBudget(usable_bytes() // config.gateway.processes)
+        self.audit = RequestAudit(database)
+        registry.add(close=self.audit.close)
+        self.activity = ActivityMonitor(database, config.upkeep.round_s)
+        self.jobs = Jobs(database)
+        registry.add({"jobs that were given up": MaintenanceTask(self.jobs.clean_up)}, warnings=self.jobs.get_warnings)
+        self.rate_limiter = PeerLimiter(config.limits.peer_calls_per_second)
+        self.admission = AdmissionControl(database)
+        renew_overload = periodic(
+            partial(self.admission.renew_warning, lease_us(round_s)), get_renewal_interval_s(config)
+        )
+        registry.add(process_tasks={"overload": renew_overload}, warnings=self.admission.get_warnings)
+        self.restore_mode = RestoreMode(database, sells=has_campay, grace_us=int(config.upkeep.grace_s * SECOND_US))
+        self.overcommit = OvercommitPolicy(
+            config.drive.new_account_mb * MIB,
+            config.cluster.replication_factor,
+            config.drive.overcommit,
+            sells=has_campay,
+            accepted_copies=config.cluster.accepted_copies,
+            has_shared_quotas=has_shared_quotas(config),
+            is_unnamed=is_legacy_shared_space(config),
+        )
+        self.link_meter = PublicDownloadMeter(database, config.links)
+        store_traffic = periodic(self.link_meter.store, meter.FLUSH_INTERVAL_S)
+        registry.add(process_tasks={"link traffic": store_traffic}, close=self.link_meter.store)
+        self.access_check = DownloadAccessCheck(database, self.link_meter)
+        self.digest_key = shared_secret(config, DIGEST)
+        self.is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
+        self.recovery_kits = RecoveryKitDelivery(config, dependencies.config_file, self.restore_mode.is_paused)
+        self.web_url = (
+            web_app_url(config, dependencies.trust).rstrip("/") if config.web.port or config.web.public_url else ""
+        )
+
+    def get_transfer_load(self) -> float:
+        """Return the gateway's load from user transfers, which take priority over background work."""
+        return self.memory_budget.busy
+
+    async def _save_liveness(self) -> None:
+        """Save the heartbeat and clock check timestamps that are kept in memory to reduce disk writes."""
+        if liveness.is_deferring():
+            # The database logs its own failure, and the alerts report it.
+            with suppress(DatabaseUnavailable):
+                await self.dependencies.database.run(liveness.save)
+
+
+def get_renewal_interval_s(config: Config) -> float:
+    """Return how often a gateway renews what it announces to the other gateways."""
+    return min(config.upkeep.round_s, config.cluster.heartbeat_s)

@@ -1,0 +1,198 @@
+"""Create the components that protect stored data: database backups and chunk replication."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.backups.backup_scrub import BackupScrubber
+from cloudgrpc.actions.backups.backup_store import BackupStore
+from cloudgrpc.actions.backups.backups import Backups
+from cloudgrpc.actions.backups.cluster_choice import ClusterChoice
+from cloudgrpc.actions.backups.corruption_monitor import CorruptionMonitor
+from cloudgrpc.actions.backups.key_repair import LiveKeyRepair
+from cloudgrpc.actions.backups.listing_guard import ListingGuard
+from cloudgrpc.actions.backups.log_maintenance import LogMaintenance
+from cloudgrpc.actions.backups.log_shipping import LogShipper
+from cloudgrpc.actions.backups.node_backups import NodeBackups
+from cloudgrpc.actions.backups.other_timelines import OtherTimelines
+from cloudgrpc.actions.backups.recovery import ClusterRecovery
+from cloudgrpc.actions.backups.server_move import ServerMove
+from cloudgrpc.actions.backups.timelines import Timelines
+from cloudgrpc.actions.encryption.master_keys import MasterKeys
+from cloudgrpc.actions.encryption.plain_data import BackgroundEncryptor
+from cloudgrpc.actions.encryption.rewrapping import KeyRewrapper
+from cloudgrpc.actions.maintenance import MaintenanceTask, periodic
+from cloudgrpc.actions.replication.audit import ChunkAudit
+from cloudgrpc.actions.replication.chunk_copier import ChunkCopier, Throttle
+from cloudgrpc.actions.replication.consistency import ConsistencyCheck
+from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
+from cloudgrpc.actions.replication.manager import ReplicationManager
+from cloudgrpc.actions.replication.rebalance import Rebalancer
+from cloudgrpc.actions.replication.reclaiming import SpaceReclaimer
+from cloudgrpc.actions.replication.repair import ChunkRepair
+from cloudgrpc.actions.replication.scrub import ChunkScrubber
+from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
+from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
+from cloudgrpc.servers.gateway import self_backup, upgrade_backups
+
+if TYPE_CHECKING:
+    from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
+    from cloudgrpc.servers.gateway.components.files import FileComponents
+    from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
+
+
+class DatabaseComponents:
+    """Database backups, recovery and encryption keys."""
+
+    def __init__(self, dependencies: GatewayDependencies, shared: SharedComponents, cluster: ClusterComponents) -> None:
+        registry = shared.registry
+        config = dependencies.config
+        database = dependencies.database
+        nodes = cluster.nodes
+        self.master_keys = MasterKeys(database)
+        rewrapper = KeyRewrapper(database)
+        registry.add({"key rewrapping": MaintenanceTask(rewrapper.round, get_error=rewrapper.get_error)})
+        encryptor = BackgroundEncryptor(database, nodes, config, shared.get_transfer_load)
+        registry.add({"sealing": MaintenanceTask(encryptor.round, get_error=encryptor.get_error)})
+        registry.add({"upgrade backups": MaintenanceTask(partial(upgrade_backups.delete_expired, database, config))})
+        self.backups = Backups(database, config.data_folder, nodes, shared.restore_mode)
+        keys = self_backup.sealing_keys(config)
+        self.cluster_choice = ClusterChoice(database, nodes, keys)
+        store = BackupStore(nodes, keys, cluster.is_local, config.data_folder)
+        get_earliest_rollback_time = partial(upgrade_backups.earliest_rollback_time, config)
+        is_testing_upgrade = (config.data_folder / UPGRADE_TEST_MARKER).exists()
+        self.timelines = Timelines(database, store, nodes, shared.restore_mode, config.upkeep, keys=keys)
+        check_timelines = MaintenanceTask(
+            self.timelines.run_once, lease=None, is_pausable=False, wanted=self.timelines.replay_wanted
+        )
+        registry.add({"timelines": check_timelines}, warnings=self.timelines.get_warnings, close=self.timelines.close)
+        self.listing_guard = ListingGuard(
+            database, self.timelines, nodes, cluster.is_local, has_change_log=bool(config.upkeep.backup_s)
+        )
+        registry.add(close=self.listing_guard.close)
+        self.log_shipper = LogShipper(
+            database,
+            store,
+            nodes,
+            config.upkeep,
+            get_earliest_rollback_time,
+            timelines=self.timelines,
+            is_testing_upgrade=is_testing_upgrade,
+        )
+        # Runs on every gateway, so that changes never have to wait for a dead gateway's lease.
+        registry.add({"change log": periodic(self.log_shipper.run_once)}, close=self.log_shipper.close)
+        self.log_maintenance = LogMaintenance(
+            database,
+            store,
+            self.log_shipper,
+            nodes,
+            config.upkeep,
+            timelines=self.timelines,
+            get_earliest_rollback_time=get_earliest_rollback_time,
+        )
+        registry.add({"backup copies": MaintenanceTask(self.log_maintenance.run_once)})
+        self.backup_scrubber = BackupScrubber(store, nodes, keys, on_loss=self.log_maintenance.compare_soon)
+        self.corruption_monitor = CorruptionMonitor(database, config.data_folder)
+        registry.add(
+            {"database damage": periodic(self.corruption_monitor.run_once)},
+            warnings=self.corruption_monitor.get_warnings,
+        )
+        self.key_repair = LiveKeyRepair(database, store)
+        registry.add(warnings=self.key_repair.get_warnings)
+        self.node_backups = NodeBackups(
+            database,
+            self.backups,
+            store,
+            nodes,
+            config.upkeep,
+            shipper=self.log_shipper,
+            keeper=self.log_maintenance,
+            key_repair=self.key_repair,
+            timelines=self.timelines,
+            trial=partial(self_backup.run_test_restore, config, dependencies.config_file),
+        )
+        registry.add({"backups": MaintenanceTask(self.node_backups.run_once)}, warnings=self.node_backups.get_warnings)
+        self.server_move = ServerMove(database, nodes, self.node_backups, shared.restore_mode, keys)
+        check_marks = MaintenanceTask(self.server_move.check_marks, is_pausable=False, has_work=nodes.has_absent_nodes)
+        registry.add({"generation marks": check_marks})
+        self.other_timelines = OtherTimelines(database, store, self.timelines)
+        self.recovery = ClusterRecovery(
+            database, self.backups, store, nodes, self.timelines, others=self.other_timelines
+        )
+
+    async def is_paused(self) -> bool:
+        """Wait until the database is known to be current, then return whether maintenance is paused.
+
+        While paused, maintenance must not create or delete anything.
+        """
+        await self.timelines.wait_for_first_check()
+        return await self.server_move.is_paused()
+
+
+class ReplicationComponents:
+    """Chunk repair, rebalancing, scrubbing and garbage collection."""
+
+    def __init__(
+        self,
+        dependencies: GatewayDependencies,
+        shared: SharedComponents,
+        cluster: ClusterComponents,
+        drive: FileComponents,
+        database_components: DatabaseComponents,
+    ) -> None:
+        registry = shared.registry
+        config = dependencies.config
+        database = dependencies.database
+        nodes = cluster.nodes
+        metrics = shared.metrics
+        settings = config.upkeep
+        copier = ChunkCopier(database, nodes)
+        # Background work slows down as the load from user transfers rises.
+        repair_throttle = Throttle(settings.repair_mib_s, shared.get_transfer_load)
+        rebalance_throttle = Throttle(settings.rebalance_mib_s, shared.get_transfer_load)
+        surplus = SurplusCopies(database, nodes, settings.repair_mib_s, shared.get_transfer_load, metrics)
+        self.manager = ReplicationManager(
+            database,
+            nodes,
+            settings,
+            audit=ChunkAudit(database, config.cluster.replication_factor, shared.activity.idle_since),
+            repair=ChunkRepair(database, nodes, copier, metrics, fast=repair_throttle, slow=rebalance_throttle),
+            extras=surplus,
+            rebalance=Rebalancer(database, copier, surplus, metrics, throttle=rebalance_throttle, settings=settings),
+        )
+        audit = self.manager.audit
+        registry.add(
+            {
+                "audit": MaintenanceTask(audit.run_once, is_pausable=False, has_work=lambda: audit.is_behind),
+                # An offline node's replicas are repaired after a delay. Nothing changes in the database when that delay
+                # ends, so `has_work` keeps this task running while a node is absent.
+                "replication": MaintenanceTask(
+                    self.manager.run_once, has_work=nodes.has_absent_nodes, wanted=nodes.repair_wanted
+                ),
+                "drained nodes": MaintenanceTask(self.manager.record_drained),
+            }
+        )
+        self.scrub = ChunkScrubber(
+            database, nodes, settings, shared.get_transfer_load, metrics, pieces=database_components.backup_scrubber
+        )
+        registry.add(
+            {
+                "scrub": MaintenanceTask(self.scrub.run_once, has_work=self.scrub.is_behind),
+                "proofs": MaintenanceTask(self.scrub.run_proofs),
+            }
+        )
+        self.garbage_collector = collector = GarbageCollector(database, nodes, settings)
+        registry.add(
+            {
+                "inventories": MaintenanceTask(
+                    collector.take_inventories, is_pausable=False, has_work=lambda: collector.is_behind
+                ),
+                "garbage collection": MaintenanceTask(collector.collect),
+            }
+        )
+        # The garbage collector keeps unused chunks for a grace period. `SpaceReclaimer` deletes them sooner if space is
+        # low.
+        self.space_reclaimer = SpaceReclaimer(database, nodes, self.garbage_collector, drive.trash, config)
+        registry.add({"reclaiming": MaintenanceTask(self.space_reclaimer.trim_full_nodes)})
+        self.consistency_check = ConsistencyCheck(database, nodes)

@@ -1,0 +1,158 @@
+"""Create the components that transfer files, for users and through public links."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.export.exports import Exports
+from cloudgrpc.actions.export.file_recovery import FileRecovery
+from cloudgrpc.actions.links.albums import Albums
+from cloudgrpc.actions.links.links import PublicLinks
+from cloudgrpc.actions.links.location_stripping import LocationStrippedDownloads
+from cloudgrpc.actions.links.passwords import LinkPasswords
+from cloudgrpc.actions.links.sharing_previews import SharingPreviews
+from cloudgrpc.actions.links.visits import LinkVisits
+from cloudgrpc.actions.maintenance import MaintenanceTask, periodic
+from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
+from cloudgrpc.actions.replication.chunk_copier import Throttle
+from cloudgrpc.actions.transfers import cache_maintenance
+from cloudgrpc.actions.transfers.archiving import ArchiveSource
+from cloudgrpc.actions.transfers.cache_maintenance import CacheMaintenance
+from cloudgrpc.actions.transfers.checksums import ContentChecksums
+from cloudgrpc.actions.transfers.chunk_writer import ChunkWriter
+from cloudgrpc.actions.transfers.deduplication import Deduplication
+from cloudgrpc.actions.transfers.direct_downloads import DirectDownloads
+from cloudgrpc.actions.transfers.direct_uploads import DirectUploads
+from cloudgrpc.actions.transfers.downloads import Downloads
+from cloudgrpc.actions.transfers.multipart import MultipartUploads
+from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
+from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
+from cloudgrpc.actions.transfers.small_uploads import SmallUploads
+from cloudgrpc.actions.transfers.upload_expiry import UploadExpiry
+from cloudgrpc.actions.transfers.upload_groups import UploadGroups
+from cloudgrpc.actions.transfers.upload_receiver import TransferContext
+from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
+from cloudgrpc.actions.transfers.uploads import Uploads
+from cloudgrpc.actions.webdav.part_uploads import PartUploads
+from cloudgrpc.actions.webdav.path_uploads import PathUploads
+from cloudgrpc.core import jobs
+from cloudgrpc.core.files.link_secrets import LinkKey
+
+if TYPE_CHECKING:
+    from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
+    from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
+    from cloudgrpc.servers.gateway.components.storage import DatabaseComponents, ReplicationComponents
+
+
+# This RPC can succeed even if it rejects individual files. Those rejections are recorded in the audit log under this
+# name.
+UPLOAD_FILES = "/cloudstorage.FileService/UploadFiles"
+
+
+class TransferComponents:
+    """Uploads, downloads and exports, for every protocol."""
+
+    def __init__(
+        self,
+        dependencies: GatewayDependencies,
+        shared: SharedComponents,
+        cluster: ClusterComponents,
+        database_components: DatabaseComponents,
+        replication: ReplicationComponents,
+    ) -> None:
+        registry = shared.registry
+        config = dependencies.config
+        database = dependencies.database
+        drive = dependencies.config.drive
+        nodes = cluster.nodes
+        self.cache_maintenance = CacheMaintenance(database, config)
+        sweep_s = min(config.upkeep.round_s, cache_maintenance.SWEEP_INTERVAL_S)
+        sweep = MaintenanceTask(self.cache_maintenance.sweep, lease=None, is_pausable=False, interval_s=sweep_s)
+        registry.add(process_tasks={"cache": periodic(self.cache_maintenance.trim, sweep_s), "cache sweep": sweep})
+        context = TransferContext(
+            database,
+            nodes,
+            ChunkWriter(database, nodes, replication.space_reclaimer),
+            shared.memory_budget,
+            self.cache_maintenance.cache,
+            drive.silence_s,
+            shared.metrics,
+            config.data_folder,
+            may_compress=lambda: config.encryption.compress and cluster.gateways.all_read_zstd,
+            access_check=shared.access_check,
+        )
+        self.context = context
+        self.downloads = Downloads(context)
+        self.small_downloads = SmallDownloads(context)
+        self.exports = Exports(
+            database,
+            self.downloads.fetches,
+            self.small_downloads,
+            shared.digest_key,
+            nodes=nodes,
+            others=database_components.other_timelines,
+        )
+        self.archives = ArchiveSource(database)
+        self.checksums = ContentChecksums(
+            context, self.downloads, shared.jobs, Throttle(config.upkeep.scrub_mib_s, shared.get_transfer_load)
+        )
+        registry.add(
+            {"checksums": MaintenanceTask(self.checksums.verify_claims, jobs=(jobs.DIGEST,))},
+            close=self.checksums.close,
+        )
+        self.uploads = Uploads(context, drive)
+        self.file_recovery = FileRecovery(
+            database,
+            nodes,
+            self.uploads,
+            shared.restore_mode,
+            timelines=database_components.timelines,
+            others=database_components.other_timelines,
+        )
+        expiry = UploadExpiry(database, config.upkeep.upload_record_s)
+        registry.add(
+            {
+                "expired uploads": MaintenanceTask(expiry.abort_expired),
+                "lapsed uploads": MaintenanceTask(expiry.clean_up_lapsed),
+            }
+        )
+        self.small_uploads = SmallUploads(context, drive, partial(shared.audit.record_rejection, UPLOAD_FILES))
+        self.sessions = UploadSessions(context, self.downloads, drive)
+        self.deduplication = Deduplication(
+            database,
+            drive,
+            nodes,
+            is_local=cluster.is_local,
+            is_key_unsaved=shared.is_key_unsaved,
+            makes_backups=bool(config.upkeep.backup_s),
+        )
+        self.ordered_uploads = OrderedUploads(context, self.sessions)
+        # Each request reports its own rejection.
+        groups = UploadGroups(SmallUploads(context, drive, refused=lambda _: None))
+        self.path_uploads = PathUploads(database, self.uploads, groups, drive, config.data_folder)
+        self.part_uploads = PartUploads(
+            MultipartUploads(context, self.sessions, self.downloads, drive), self.path_uploads
+        )
+        self.direct_nodes = DirectNodes(nodes)
+        self.direct_downloads = DirectDownloads(context, self.direct_nodes)
+        self.direct_uploads = DirectUploads(context, self.direct_nodes, drive)
+
+
+class LinkComponents:
+    """Public links and albums."""
+
+    def __init__(
+        self, dependencies: GatewayDependencies, shared: SharedComponents, transfers: TransferComponents
+    ) -> None:
+        registry = shared.registry
+        database = dependencies.database
+        settings = dependencies.config.links
+        key = LinkKey(shared.digest_key)
+        passwords = LinkPasswords(database, settings.password_tries_per_hour)
+        self.links = PublicLinks(database, settings, key, passwords, shared.web_url)
+        registry.add(warnings=self.links.get_warnings)
+        self.visits = LinkVisits(database, key, passwords, transfers.uploads, is_enabled=settings.enabled)
+        self.albums = Albums(database)
+        self.stripped_downloads = LocationStrippedDownloads(transfers.context, transfers.downloads.fetches)
+        self.sharing_previews = SharingPreviews(database, self.stripped_downloads)
