@@ -73,6 +73,8 @@ import importlib
 from cloudgrpc import cli
 gateway = importlib.import_module(cli.MODULES["gateway"])  # each version has its own place for it
 gateway._check_campay = lambda config: None
+if hasattr(gateway, "payment_sandbox"):
+    gateway.payment_sandbox.check = lambda *_, **__: None
 cli.main()
 """
 
