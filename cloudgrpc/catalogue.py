@@ -145,9 +145,9 @@ class Entry:
         template = OPTIONAL_PART.sub(keep_or_drop, placeholders.include_remedies(words, installation=installation))
         return PLACEHOLDER.sub(write_fact, template)
 
-    def coded(self) -> dict[str, str]:
+    def serialize(self) -> dict[str, str]:
         """Return the fields for the `Coded` protobuf message."""
-        return {"code": self.code, "facts": json.dumps(self.facts, default=Entry.coded)}
+        return {"code": self.code, "facts": json.dumps(self.facts, default=Entry.serialize)}
 
     @classmethod
     def templates(cls) -> list[str]:

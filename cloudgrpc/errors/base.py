@@ -61,7 +61,7 @@ class CloudError(Entry, Exception):
 
     status: ClassVar[Status]
     exit_code: ClassVar[int]
-    # True if the error was created by `told`.
+    # True if the error was created by `with_message`.
     is_told = False
     __str__ = Exception.__str__
     __repr__ = Exception.__repr__
@@ -81,7 +81,7 @@ class CloudError(Entry, Exception):
         A parameter that is a `catalogue.Entry` is included twice: as text, and as `NAME_coded` for translation.
         """
         values = {name.rstrip("_"): fact for name in self.fact_names if (fact := vars(self).get(name)) is not None}
-        coded = {f"{name}_coded": fact.coded() for name, fact in values.items() if isinstance(fact, Entry)}
+        coded = {f"{name}_coded": fact.serialize() for name, fact in values.items() if isinstance(fact, Entry)}
         return {name: fact if isinstance(fact, int | float) else str(fact) for name, fact in values.items()} | coded
 
     @property

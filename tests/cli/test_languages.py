@@ -280,7 +280,7 @@ def test_french_guide_lists_only_questions_that_setup_asks() -> None:
 
 def test_gateway_warning_is_translated_from_its_code_and_values() -> None:
     node_offline = NodeOfflineWarning(node_id="kribi")
-    warning = pb.Concern(title=str(node_offline), coded=pb.Coded(**node_offline.coded()))
+    warning = pb.Concern(title=str(node_offline), coded=pb.Coded(**node_offline.serialize()))
     assert findings.describe_warning(warning)[0] == "kribi is offline."
     language.select("fr")
     assert findings.describe_warning(warning)[0] == "Le nœud kribi est hors ligne."

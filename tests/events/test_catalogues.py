@@ -55,7 +55,11 @@ def test_french_amounts_have_no_comma_that_would_read_as_decimals() -> None:
 def test_fact_that_looks_like_placeholder_is_not_substituted() -> None:
     moved = event_kinds.EntryMoved(source="/{path} [{source}]", path="/{source}", entry_id="e")
     assert str(moved) == "/{path} [{source}] was moved to /{source}"
-    assert json.loads(moved.coded()["facts"]) == {"source": "/{path} [{source}]", "path": "/{source}", "entry_id": "e"}
+    assert json.loads(moved.serialize()["facts"]) == {
+        "source": "/{path} [{source}]",
+        "path": "/{source}",
+        "entry_id": "e",
+    }
 
 
 def test_receipt_omits_missing_number_period_and_seller() -> None:
@@ -105,4 +109,4 @@ def test_legacy_flagged_payment_gets_code_and_facts_from_its_text() -> None:
     stored = "Campay's record does not match: it is in 'EUR', not in XAF"
     payment = Payment(state="processing", attention=stored, storage_bytes=1, email="", account_id="")
     record = payment_serializers.admin_record(payment)
-    assert {"code": record.attention_coded.code, "facts": record.attention_coded.facts} == flag.coded()
+    assert {"code": record.attention_coded.code, "facts": record.attention_coded.facts} == flag.serialize()

@@ -235,7 +235,7 @@ def test_awake_time_resets_after_gateway_pause(watch: NodeStats, clock: FakeHeal
 
 def test_a_reported_problem_keeps_its_code_and_facts() -> None:
     full = problems.CapacityReached(used_bytes=2048, capacity_bytes=1024)
-    assert problems.load(problems.dump(**full.coded(), sentence=str(full))).coded() == full.coded()
+    assert problems.load(problems.dump(**full.serialize(), sentence=str(full))).serialize() == full.serialize()
 
 
 @pytest.mark.parametrize(

@@ -58,8 +58,8 @@ class NodeCopies:
     async def _relay(self, chunk_id: str, checksum: str, source: NodeState, target: NodeState) -> None:
         """Read a chunk from the source, verify it, and write it to the target.
 
-        Errors from the source are re-raised using `told`, which sets `is_told`. This lets the caller distinguish them
-        from a failure to reach the target.
+        Errors from the source are re-raised using `with_message`, which sets `is_told`. This lets the caller
+        distinguish them from a failure to reach the target.
         """
         async with self._relays:
             try:

@@ -803,7 +803,7 @@ class GatewayOverloaded(AdminWarning):
 
 
 def decode(code: str, facts: str) -> AdminWarning | None:
-    """Rebuild a warning from its `Entry.coded` form, or return None if it comes from a newer release."""
+    """Rebuild a warning from its `Entry.serialize` form, or return None if it comes from a newer release."""
     values = json.loads(facts or "{}")
     try:
         if problem := values.get("problem"):

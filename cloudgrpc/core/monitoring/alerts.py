@@ -66,7 +66,7 @@ class Alert(Struct, frozen=True):
     is_told: bool = False
     gone_at: int = 0
     latest_at: int = 0
-    # `code` and `facts` describe the warning as `Entry.coded` does. `message` and `advice` are its English text.
+    # `code` and `facts` describe the warning as `Entry.serialize` does. `message` and `advice` are its English text.
     code: str = ""
     facts: str = ""
 
@@ -206,7 +206,7 @@ def _update_text(alert: Alert, warning: AdminWarning) -> Alert:
     advice = warning.fill(warning.extra_hint)
     if (alert.code, alert.message, alert.advice) == (warning.code, warning.message, advice):
         return alert
-    return replace(alert, message=warning.message, advice=advice, **warning.coded())
+    return replace(alert, message=warning.message, advice=advice, **warning.serialize())
 
 
 def get_due_message(state: AlertState, now: int, delay_us: int) -> tuple[AlertMessage, AlertState] | None:

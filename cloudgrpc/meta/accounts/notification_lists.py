@@ -55,7 +55,7 @@ def add(email: str, notice: notifications.Notification) -> int:
             account=account.account_id,
             number=number,
             kind=notice.code,
-            facts=notice.coded()["facts"],
+            facts=notice.serialize()["facts"],
             created_at=now(),
         )
         if notice.is_costly and account.wants_sms:
@@ -79,7 +79,7 @@ def _combine_with_unread(account_id: str, notice: notifications.Notification) ->
         if row.kind != notice.code or row.created_at < now() - BURST_GAP_US:
             continue
         if combined := notice.combine(notifications.from_stored(row.kind, row.facts)):
-            update = ListedNotice.update(facts=combined.coded()["facts"], created_at=now())
+            update = ListedNotice.update(facts=combined.serialize()["facts"], created_at=now())
             # The user may have read it in the meantime.
             return bool(update.where(_has_number(account_id, [row.number]), ~ListedNotice.is_read).execute())
     return False
@@ -91,7 +91,7 @@ def add_for_all(accounts: Any, notice: notifications.Notification) -> None:
         "account": Account.account_id,
         "number": _new_number(),
         "kind": notice.code,
-        "facts": notice.coded()["facts"],
+        "facts": notice.serialize()["facts"],
         "created_at": now(),
         "is_read": False,
     }

@@ -217,7 +217,7 @@ def _build_content(notice: notifications.Notification, rank: EmailPriority) -> _
     return {
         "kind": notice.code,
         "line": str(notice),
-        "facts": notice.coded()["facts"],
+        "facts": notice.serialize()["facts"],
         "rank": int(rank),
         "created_at": now(),
     }

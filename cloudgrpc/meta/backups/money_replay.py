@@ -108,7 +108,7 @@ def _as_duplicate(theirs: Row, other_id: str, our_payments: dict[str, Row]) -> R
     row = theirs | cancelled | {"receipt_number": None, "from_at": None, "until_at": None, "look_at": None}
     if theirs["email"] != our_payments.get(other_id, {}).get("email"):
         attention = PaymentUsedTwice(other_id=other_id)
-        row |= {"attention": str(attention), "attention_coded": json.dumps(attention.coded())}
+        row |= {"attention": str(attention), "attention_coded": json.dumps(attention.serialize())}
     return row
 
 

@@ -82,7 +82,7 @@ def record(
         account_id=account_id,
         actor_id=actor_id,
         node_id=details.pop("node_id", ""),
-        details=json.dumps(details, default=kinds.ClusterEvent.coded),
+        details=json.dumps(details, default=kinds.ClusterEvent.serialize),
         change=change.serialize() if change else "",
     )
     # Have this thread notify the listeners once the transaction is committed.

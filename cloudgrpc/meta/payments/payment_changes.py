@@ -54,10 +54,10 @@ def change(
     # A catalogue entry is stored twice: as English text, and as a code with parameters for translation.
     if isinstance(reason := columns.get("reason"), Entry):
         columns["reason"] = str(reason)
-        columns["reason_coded"] = json.dumps(reason.coded())
+        columns["reason_coded"] = json.dumps(reason.serialize())
     if isinstance(attention := columns.get("attention"), Entry):
         columns["attention"] = str(attention)
-        columns["attention_coded"] = json.dumps(attention.coded())
+        columns["attention_coded"] = json.dumps(attention.serialize())
     if not Payment.update(**columns).where((Payment.payment_id == payment_id) & condition).execute():
         return False
     record(Payment.get_by_id(payment_id), kind, visitor=visitor, operator=operator)

@@ -365,7 +365,7 @@ class ClusterMembership:
             chunk_count=usage.chunk_count,
             read_only=usage.read_only,
             read_only_reason=usage.read_only_reason,
-            problem=pb.Coded(**usage.problem.coded()) if usage.problem else None,
+            problem=pb.Coded(**usage.problem.serialize()) if usage.problem else None,
             zone=self._profile.zone,
             metrics_address=rpc.address(self._host, http_port) if http_port else "",
             opens_tunnels=self._dialer is not None,
@@ -387,7 +387,7 @@ class ClusterMembership:
             instance_id=self._store.identity.instance_id,
             read_only=usage.read_only,
             read_only_reason=usage.read_only_reason,
-            problem=pb.Coded(**usage.problem.coded()) if usage.problem else None,
+            problem=pb.Coded(**usage.problem.serialize()) if usage.problem else None,
             stores_on_disk=self._profile.stores_on_disk,
         )
 

@@ -177,7 +177,7 @@ def _coded_reason(stored: str, text: str, find: Callable[[str], Entry | None]) -
     """Return a reason as a code and facts. If the row only has the message `text`, `find` looks up its code."""
     if stored:
         return pb.Coded(**json.loads(stored))
-    return pb.Coded(**entry.coded()) if (entry := find(text)) else None
+    return pb.Coded(**entry.serialize()) if (entry := find(text)) else None
 
 
 def _ussd_code(payment: Payment) -> str:
