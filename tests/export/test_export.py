@@ -11,6 +11,7 @@ import sys
 import pexpect
 import pytest
 
+from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import media_files
@@ -264,3 +265,16 @@ def test_export_keeps_earlier_copy_if_digest_differs_unless_it_was_only_claimed(
         user.delete(file_id, permanent=True)
     assert [failure["path"] for failure in result["failures"]] == [f"{user.email}/thesis"]
     assert tree(out / user.email) == {"thesis": b"draft", "claimed": b"claimed"}
+
+
+@pytest.mark.parametrize("proof", ["", server_proof.for_export("another server's key")], ids=["missing", "wrong"])
+def test_every_export_call_needs_proof_of_server_secrets(user, proof):
+    admin, fields = user.cluster.admin, {"admin_key": admin_key(user.cluster), "proof": proof}
+    for call in (
+        lambda: admin.AnnounceExport(pb.AnnounceExportRequest(**fields)),
+        lambda: list(admin.ExportChunks(pb.ExportChunksRequest(**fields))),
+        lambda: list(admin.ExportChunks(pb.ExportChunksRequest(search_nodes=True, **fields))),
+        lambda: list(admin.BackupMetadata(pb.BackupMetadataRequest(restore_point="any", **fields))),
+    ):
+        with rejected("PERMISSION_DENIED", "export_needs_secrets"):
+            call()

@@ -512,3 +512,35 @@ def test_join_with_reserved_node_id_does_not_overwrite_cluster_certificates(tmp_
         asyncio.run(joining.join(config, node_id, code))
     assert joining.load_credentials(config, node_id) is None
     assert {path.name: path.read_bytes() for path in folder.iterdir()} == before
+
+
+def test_replacing_ca_asks_first_and_names_nodes_it_would_lock_out(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    def run_ca(*words: str, answer: str) -> str:
+        monkeypatch.setattr(sys, "stdin", io.StringIO(f"{answer}\n"))
+        for stream in (sys.stdin, sys.stderr):
+            monkeypatch.setattr(stream, "isatty", lambda: True)
+        cli.run(["certs", *map(str, gateway_args(cluster)), "ca", *words])
+        return capsys.readouterr().out
+
+    def signs_by_ca() -> dict[str, bool]:
+        return {ca.authority_id: ca.signs for ca in CertificateAuthority(cluster.certs, 90).trusted_cas}
+
+    with closing(TlsCluster(tmp_path, nodes=0, **UNHURRIED)) as cluster:
+        cluster.start()
+        for node_id in ("asleep", "stolen"):
+            JoiningMachine(cluster, tmp_path / node_id).join(cluster.invite(node_id), node_id)
+        run_certs(*gateway_args(cluster), "revoke", "stolen", "--yes")
+        (old,) = signs_by_ca()
+        run_certs(*gateway_args(cluster), "ca", "add")
+        (new,) = signs_by_ca().keys() - {old}
+        run_ca("use", new, answer="no")
+        run_ca("remove", old, answer="yes")
+        assert signs_by_ca() == {old: True, new: False}
+
+        run_ca("use", new, answer="yes")
+        assert "invited again: asleep." in run_ca("remove", old, answer="no")
+        assert signs_by_ca() == {old: False, new: True}
+        run_ca("remove", old, answer="yes")
+        assert signs_by_ca() == {new: True}

@@ -17,8 +17,8 @@ import pytest
 from PIL import ExifTags, Image
 
 from cloudgrpc.decoder import confinement, transcoding
-from cloudgrpc.decoder.messages import Conversion
-from cloudgrpc.decoder.process import Decoder
+from cloudgrpc.decoder.messages import Conversion, ScanRequest
+from cloudgrpc.decoder.process import Decoder, iter_pieces
 from support.installed_programs import installed
 from support.media_files import DOUALA, heic, jpeg, video
 
@@ -128,3 +128,27 @@ def test_confined_process_cannot_use_other_files_sockets_or_much_memory(tmp_path
     environment = {**os.environ, "PYTHONPATH": str(Path(confinement.__file__).parents[2])}
     command = [sys.executable, "-c", textwrap.dedent(program)]
     assert subprocess.check_output(command, cwd=tmp_path, env=environment, text=True).split() == ["refused"] * 7
+
+
+@pytest.mark.lengthy
+def test_tesseract_cannot_write_even_in_the_scratch_folder(tmp_path, monkeypatch):
+    script = r"""#!/bin/sh
+        [ "$1" = --list-langs ] && printf 'eng\nfra\nosd\n' && exit
+        trap '' XFSZ
+        (printf x > page)
+        [ -s page ] && outcome=written || outcome=refused
+        printf 'conf\ttext\n96\t%s' $outcome
+    """
+    (tmp_path / "tesseract").write_text(script)
+    (tmp_path / "tesseract").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    photo = jpeg(size=(160, 120))
+
+    async def read():
+        decoder = Decoder(is_for_ocr=True)
+        try:
+            return await decoder.read_text(ScanRequest(len(photo), 100, 0), iter_pieces(photo))
+        finally:
+            await decoder.close()
+
+    assert asyncio.run(read()).text == "refused"

@@ -14,6 +14,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import media_files
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import content, new_user
+from support.clients.grpc_user import small_file
 from support.installed_programs import installed
 from support.media_files import encode_image, heic, is_upright, jpeg, scene, video
 
@@ -274,3 +275,18 @@ def test_each_version_has_its_own_previews(user):
     user.upload("a.jpg", jpeg(size=(48, 64)))
     previews = [CookieClient(user).get(f"/previews/{file_id}?version={number}").content for number in (0, 1, 2)]
     assert list(map(image_size, previews)) == [(48, 64), (64, 48), (48, 64)]
+
+
+def test_chunk_ids_of_identical_photos_and_their_previews_are_unrelated(zoe):
+    photo, chunk_ids = jpeg(size=(1600, 1200)), []
+    for user in (new_user(zoe.cluster), new_user(zoe.cluster)):
+        user.upload("streamed.jpg", photo)
+        user.upload_small(small_file("batched.jpg", jpeg()))
+        for name in ("/streamed.jpg", "/batched.jpg"):
+            file_id = user.resolve(name).file.file_id
+            get_previews(user, file_id)
+            stored = user.cluster.chunks_of(file_id)
+            assert len(stored) > 1
+            chunk_ids += stored
+    fragments = [chunk_id[start : start + 12] for chunk_id in chunk_ids for start in range(0, 21, 4)]
+    assert len(set(fragments)) == len(fragments)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import datetime as dt
 import os
+import ssl
 import stat
 import threading
 import time
@@ -34,6 +35,7 @@ from cloudgrpc.errors import (
     PapersRefused,
     SettingsWrong,
 )
+from cloudgrpc.network.tls_contexts import server_context
 from cloudgrpc.servers.renewal import keep_renewed, make_gateway_renewer
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.ca_bundle import bundle_digest, parse_bundle
@@ -578,3 +580,9 @@ def test_join_record_round_trips_and_damage_is_detected(folder: Path) -> None:
     (folder / "joined.json").write_text("{")
     with pytest.raises(SettingsWrong, match="damaged"):
         read_join_record(folder)
+
+
+def test_https_needs_tls_1_2_or_newer(authority: CertificateAuthority, folder: Path) -> None:
+    credentials = join(authority, folder)
+    # A failed handshake would prove nothing, because many systems' OpenSSL rejects older versions by itself.
+    assert server_context(lambda: credentials.tls).minimum_version == ssl.TLSVersion.TLSv1_2
