@@ -21,6 +21,7 @@ from cloudgrpc.meta import sqlite_writer
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
+from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import DATABASE, Lease
 from cloudgrpc.system.fair_semaphore import ACCOUNT
 from support.metadata.meta_database import Meta, database_settings, opened
@@ -82,6 +83,30 @@ def test_concurrent_callers_each_get_their_own_result_or_error(database: Meta) -
     assert [str(failure) for failure in failures] == ["bad2 doesn't exist.", "bad1 doesn't exist."]
     assert all(isinstance(failure, Missing) for failure in failures)
     assert database.run(list_leases) == [f"good{n:02}" for n in range(20)]
+
+
+@pytest.mark.parametrize("database", ["postgres"], indirect=True)
+def test_drive_lock_holds_exactly_the_given_drives_until_commit(database: Meta) -> None:
+    first, second, other = (database.enroll().account_id for _ in range(3))
+    gate = BlockingTask()
+
+    def hold() -> None:
+        tree.lock([second, first])
+        gate.block()
+
+    def list_unlocked() -> set[str]:
+        return {row[0] for row in database.rows("SELECT account_id FROM account FOR SHARE SKIP LOCKED")}
+
+    async def work() -> None:
+        holder = asyncio.create_task(database.database.run(hold))
+        await gate.wait_entered()
+        unlocked = list_unlocked()
+        gate.open.set()
+        await holder
+        assert unlocked == {other}
+        assert list_unlocked() == {first, second, other}
+
+    asyncio.run(work())
 
 
 def test_writes_queued_behind_slow_write_share_one_commit(sqlite: Meta) -> None:

@@ -136,6 +136,23 @@ def test_idle_gateway_becomes_leader_only_when_lease_is_free(database: Meta, clo
     asyncio.run(work())
 
 
+def test_stalled_leader_steps_down_after_another_gateway_takes_its_lease(database: Meta, clock: MovedClock) -> None:
+    async def work() -> None:
+        takeovers: list[str] = []
+        gateways = {
+            name: Leases(database.database, [MAINTENANCE_LEASE], ROUND_S, partial(takeovers.append, name))
+            for name in ("first", "second")
+        }
+        for leader, follower in [("first", "second"), ("second", "first"), ("first", "second")]:
+            assert await gateways[leader].holds(MAINTENANCE_LEASE)
+            assert not await gateways[follower].holds(MAINTENANCE_LEASE)
+            database.sql("UPDATE lease SET until_at = 1")
+            clock.advance(ROUND_S)
+        assert takeovers == ["first", "second", "first"]
+
+    asyncio.run(work())
+
+
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)
 def test_single_gateway_renews_lease_only_to_probe_failing_database(database: Meta, clock: MovedClock) -> None:
     def fail() -> None:

@@ -228,6 +228,17 @@ def test_webhook_with_another_payments_reference_changes_nothing(buying: Sandbox
     assert buying.count_grants() == 0
 
 
+def test_webhook_cannot_take_reference_of_another_unclear_payment(buying: SandboxCustomer) -> None:
+    paid, unpaid = buying.buy(RESPONSE_LOST), buying.buy(NOT_CREATED, "basic")
+    buying.settle(paid, "SUCCESSFUL")
+    (reference,) = buying.campay.sandbox.transactions
+    buying.handle_webhook(unpaid, reference)
+    assert (buying.reload(unpaid).state, buying.reload(unpaid).reference) == ("processing", None)
+    buying.handle_webhook(paid, reference)
+    assert buying.reload(paid).state == "completed"
+    assert buying.count_grants() == 1
+
+
 def test_payment_without_transaction_stays_unclear_and_needs_admin_after_72_hours(buying: SandboxCustomer) -> None:
     payment = buying.buy(NOT_CREATED)
     buying.poll_all()

@@ -64,6 +64,7 @@ class FakeNode(MemoryStore):
         self.line = ConnectionMonitor("", 0, lambda: asyncio.sleep(0, result=True))
         self.reads: list[str] = []
         self.is_away = False
+        self.rejects_puts = False
         self.limits = MaintenanceLimits()
         self.puts_begun = 0
         self.held_puts: asyncio.Event | None = None  # if set, puts block on this event
@@ -71,6 +72,8 @@ class FakeNode(MemoryStore):
 
     async def put(self, chunk: ChunkData) -> tuple[str, ...]:
         self.puts_begun += 1
+        if self.rejects_puts:
+            raise NodeUnavailable(node_id=self.name, reason="away")
         if self.held_puts is not None:
             await self.held_puts.wait()
         return await super().put(chunk)
@@ -147,6 +150,7 @@ class Gateway:
             0.05,
             access_check=DownloadAccessCheck(used, PublicDownloadMeter(used, config.Links())),
         )
+        self.context = parts
         self.downloads = Downloads(parts)
         self.small_downloads = SmallDownloads(parts)
         self.uploads = Uploads(parts, config.Drive())
