@@ -74,10 +74,10 @@ class PaymentReconciler:
         fast_poll_s: float = FAST_POLL_US / 1_000_000,
         site: SiteSettings = DEFAULTS,
     ) -> None:
-        self._site = site
+        self._default_settings = site
         self._db = database
         self._campay = campay
-        self._often_us = int(fast_poll_s * 1_000_000)
+        self._fast_poll_us = int(fast_poll_s * 1_000_000)
         self._checks: dict[str, asyncio.Task[None]] = {}
         self._webhook_checks: set[asyncio.Task[None]] = set()
         self._checked_at: dict[str, float] = {}
@@ -101,8 +101,8 @@ class PaymentReconciler:
         is_open = payment.state == PaymentState.PROCESSING
         if payment.state not in CREDITABLE or (not is_open and payment.look_at is None):
             return
-        age = clock.monotonic() - self._checked_at.get(payment.payment_id, -FINISHED_CACHE_TTL_S)
-        if age >= (OPEN_CACHE_TTL_S if is_open else FINISHED_CACHE_TTL_S):
+        since_last_check_s = clock.monotonic() - self._checked_at.get(payment.payment_id, -FINISHED_CACHE_TTL_S)
+        if since_last_check_s >= (OPEN_CACHE_TTL_S if is_open else FINISHED_CACHE_TTL_S):
             await self.poll(payment.payment_id)
 
     async def poll(self, payment_id: str) -> None:
@@ -119,10 +119,10 @@ class PaymentReconciler:
         await self._db.run(payments.give_up_on_other_modes, self._mode, DUE_BATCH_SIZE)
         if self._campay is None:
             return
-        due = await self._db.run(payments.take_due, self._campay.mode, self._often_us, DUE_BATCH_SIZE)
+        due = await self._db.run(payments.take_due, self._campay.mode, self._fast_poll_us, DUE_BATCH_SIZE)
         semaphore = asyncio.Semaphore(MAX_CONCURRENT_CHECKS)
 
-        async def look(payment_id: str) -> None:
+        async def poll_and_log_errors(payment_id: str) -> None:
             async with semaphore:
                 try:
                     await self.poll(payment_id)
@@ -131,7 +131,7 @@ class PaymentReconciler:
                 except Exception:
                     log.exception("couldn't check payment %s; will retry later", payment_id)
 
-        await asyncio.gather(*map(look, due))
+        await asyncio.gather(*map(poll_and_log_errors, due))
 
     async def handle_webhook(self, payment_id: str, reference: str) -> None:
         """Handle a webhook reporting that a payment has changed. Nothing else in the webhook is trusted.
@@ -169,7 +169,7 @@ class PaymentReconciler:
         if payment.state in CREDITABLE and not payment.reference:
             # Forget the last wide search to force a new one.
             self._age_at_wide_search.pop(payment_id, None)
-            await self._search(payment)
+            await self._search_history(payment)
         await self.poll(payment_id)
 
     async def attach_reference(self, payment_id: str, reference: str, visitor: PeerInfo, operator: str) -> None:
@@ -183,7 +183,9 @@ class PaymentReconciler:
         if payment.reference:
             raise ReferenceKnown(reference=payment.reference)
         record = await self._get_client(payment).get_transaction(reference)
-        mismatch = find_mismatch(_expected_record(payment, reference), record) if record else reasons.UnknownToCampay()
+        mismatch = (
+            find_mismatch(_build_expected_record(payment, reference), record) if record else reasons.UnknownToCampay()
+        )
         if record is None or mismatch:
             raise ReferenceWrong(reference=reference, reason=str(mismatch))
         await self._record_reference(payment, record, visitor, operator)
@@ -220,17 +222,17 @@ class PaymentReconciler:
             return
         if not payment.reference:
             # This includes unclear payments that an admin has closed, because their money may still arrive.
-            await self._search(payment)
+            await self._search_history(payment)
             return
         record = await self._get_client(payment).get_transaction(payment.reference)
         if record is None:
-            self._warn(
+            self._log_if_newly_flagged(
                 payment, await self._db.run(payments.flag_unknown_to_campay, payment_id), reasons.UnknownToCampay()
             )
             return
-        await self._settle(payment, record)
+        await self._apply_record(payment, record)
 
-    async def _search(self, payment: Payment) -> None:
+    async def _search_history(self, payment: Payment) -> None:
         """Search Campay's history for the payment, and record its reference if found."""
         started = datetime.fromtimestamp(payment.created_at / 1_000_000, UTC)
         reference = await self._get_client(payment).find(payment.payment_id, started, started + CAMEROON_OFFSET)
@@ -251,9 +253,9 @@ class PaymentReconciler:
         # The age decreases if a wrong clock is set back, which also calls for a new search.
         if last_age is not None and abs(age - last_age) < WIDE_SEARCH_INTERVAL:
             return None
-        span = timedelta(microseconds=GIVE_UP_US) + DAY
+        search_margin = timedelta(microseconds=GIVE_UP_US) + DAY
         reference = await self._get_client(payment).find(
-            payment.payment_id, min(started, current_time) - span, started + span
+            payment.payment_id, min(started, current_time) - search_margin, started + search_margin
         )
         if not reference:
             self._age_at_wide_search[payment.payment_id] = age
@@ -280,33 +282,33 @@ class PaymentReconciler:
             payment.payment_id,
             record.reference,
             "",
-            self._often_us,
+            self._fast_poll_us,
             visitor=visitor,
             operator=operator,
         )
         if is_recorded:
-            await self._settle(payment, record)
+            await self._apply_record(payment, record)
             return
         latest = await self._db.read(payments.get_payment, payment.payment_id)
         if latest.reference != record.reference:
             raise ReferenceTaken(reference=record.reference)
 
-    async def _settle(self, payment: Payment, record: CampayRecord) -> None:
+    async def _apply_record(self, payment: Payment, record: CampayRecord) -> None:
         """Apply Campay's record to a payment: credit it, fail it, keep waiting or flag it for admin review.
 
         A payment with no account was rebuilt from Campay's history after a restore, so its customer has to be found.
         """
-        verdict, mismatch = evaluate_record(_expected_record(payment, record.reference), record)
-        sms_id = record.operator_reference or payment.operator_reference
+        verdict, mismatch = evaluate_record(_build_expected_record(payment, record.reference), record)
+        sms_transaction_id = record.operator_reference or payment.operator_reference
         fee_cents = record.fee_cents if verdict is PaymentVerdict.COMPLETE else None
-        if (sms_id, fee_cents) != (
+        if (sms_transaction_id, fee_cents) != (
             payment.operator_reference,
             None,
         ) and record.external_reference == payment.payment_id:
-            await self._db.run(payments.record_details, payment.payment_id, sms_id, fee_cents)
+            await self._db.run(payments.record_details, payment.payment_id, sms_transaction_id, fee_cents)
         match verdict:
             case PaymentVerdict.COMPLETE if not payment.account_id:
-                if not await self._db.run(payment_rebuild.complete, payment.payment_id, self._site):
+                if not await self._db.run(payment_rebuild.complete, payment.payment_id, self._default_settings):
                     await self._flag(payment, reasons.CustomerUnknown())
             case PaymentVerdict.COMPLETE:
                 if not await self._db.run(payments.complete, payment.payment_id):
@@ -319,9 +321,9 @@ class PaymentReconciler:
                 await self._flag(payment, reasons.CampayRecordMismatch(difference=mismatch))
 
     async def _flag(self, payment: Payment, reason: reasons.PaymentReviewReason) -> None:
-        self._warn(payment, await self._db.run(payments.flag, payment.payment_id, reason), reason)
+        self._log_if_newly_flagged(payment, await self._db.run(payments.flag, payment.payment_id, reason), reason)
 
-    def _warn(self, payment: Payment, is_new: bool, reason: reasons.PaymentReviewReason) -> None:
+    def _log_if_newly_flagged(self, payment: Payment, is_new: bool, reason: reasons.PaymentReviewReason) -> None:
         if is_new:
             log.warning("payment %s needs admin review: %s", payment.payment_id, reason)
 
@@ -348,7 +350,7 @@ class PaymentReconciler:
         return self._campay
 
 
-def _expected_record(payment: Payment, reference: str) -> ExpectedCampayRecord:
+def _build_expected_record(payment: Payment, reference: str) -> ExpectedCampayRecord:
     return ExpectedCampayRecord(
         payment.reference or reference, payment.payment_id, payment.amount_xaf, is_demo=payment.mode == "demo"
     )

@@ -89,8 +89,8 @@ class CustomerPayments:
     ) -> None:
         self._db = database
         self._key = digest_key.encode()
-        self._per_hour = config.limits.payments_per_hour
-        self._site = from_config(config)
+        self._payments_per_hour = config.limits.payments_per_hour
+        self._default_settings = from_config(config)
         self._promise = promise
         self._demo_max_xaf = config.campay.demo_max_xaf
         # The Campay account's mode (see `config.Campay.mode`), or "" if there's no account.
@@ -101,7 +101,7 @@ class CustomerPayments:
 
     async def settings(self) -> SiteSettings:
         """Return the current site settings, including the country, currency and tiers."""
-        return await self._db.read(site.get_current, self._site)
+        return await self._db.read(site.get_current, self._default_settings)
 
     async def list_modes(self, settings: SiteSettings) -> list[str]:
         """Return the payment modes that are currently available. Campay's comes first, if it's available."""
@@ -134,8 +134,8 @@ class CustomerPayments:
         plan = await self._db.read(plans.get_plan, caller.account_id)
         renewal = await self._db.read(plans.find_purchase_to_renew, caller.account_id)
         phone = decrypt_text(self._key, caller.account_id, plan.sealed_phone)
-        shortfall = await self._db.read(get_shortage, caller.account_id, waiting_bytes)
-        is_claimed = bool(await self._db.read(plans.list_claimed_renewals, caller.account_id))
+        shortage = await self._db.read(get_shortage, caller.account_id, waiting_bytes)
+        is_renewal_claimed = bool(await self._db.read(plans.list_claimed_renewals, caller.account_id))
         offers = await self.list_offers()
         return Storefront(
             offers,
@@ -148,8 +148,8 @@ class CustomerPayments:
             plan,
             renewal,
             phone,
-            shortfall,
-            is_claimed,
+            shortage,
+            is_renewal_claimed,
         )
 
     async def buy(
@@ -179,18 +179,20 @@ class CustomerPayments:
         """
         settings = await self.settings()
         # A retry must find its payment, even if an admin has since changed the tier or stopped selling.
-        accepted = await self._db.read(payments.find_accepted_offer, caller, tier_id, _clean_request_id(request_id))
-        if not (settings.sells or accepted):
+        original_offer = await self._db.read(
+            payments.find_accepted_offer, caller, tier_id, _clean_request_id(request_id)
+        )
+        if not (settings.sells or original_offer):
             raise NotSelling
         check_client_currency(currency, settings.currency)
-        chosen, mode = await self._find_provider(provider, settings)
-        if accepted and (accepted.quantity, accepted.is_gift) != (quantity, is_gift):
+        payment_provider, mode = await self._find_provider(provider, settings)
+        if original_offer and (original_offer.quantity, original_offer.is_gift) != (quantity, is_gift):
             raise RequestIdReused
-        offer = accepted or replace(await self.get_offer(tier_id, quantity, mode), is_gift=is_gift)
+        offer = original_offer or replace(await self.get_offer(tier_id, quantity, mode), is_gift=is_gift)
         # An admin may have changed the currency since the first check.
         check_client_currency(currency, offer.currency)
         choice = PaymentChoice(caller.account_id, provider, phone, place_id, settings.country, check_phone)
-        terms = await chosen.terms(choice)
+        terms = await payment_provider.terms(choice)
         if agreed_xaf not in (0, offer.amount_xaf):
             raise PriceChanged(now=f"{offer.amount_xaf:,}", expected=f"{agreed_xaf:,}", currency=offer.currency)
         order = PaymentOrder(
@@ -204,12 +206,12 @@ class CustomerPayments:
             terms.place,
             terms.payer,
         )
-        rules = [per_hour(f"payments of {caller.account_id}", self._per_hour), *terms.rate_limits]
-        payment, is_new = await self._db.run(payments.begin, caller, order, self._promise, rules, VISITOR.get())
+        rate_limits = [per_hour(f"payments of {caller.account_id}", self._payments_per_hour), *terms.rate_limits]
+        payment, is_new = await self._db.run(payments.begin, caller, order, self._promise, rate_limits, VISITOR.get())
         # An existing payment can also be pending, if its caller disconnected or its gateway crashed before starting it.
         # A retry may specify a different provider from the first attempt, and that provider must not start the payment.
-        if payment.state == PaymentState.PENDING and payment.provider in chosen.methods:
-            await chosen.start(payment, choice)
+        if payment.state == PaymentState.PENDING and payment.provider in payment_provider.methods:
+            await payment_provider.start(payment, choice)
         return await self._db.read(payments.get_payment, payment.payment_id), not is_new
 
     async def check(self, caller: Caller, payment_id: str) -> tuple[Payment, int]:
@@ -234,8 +236,8 @@ class CustomerPayments:
         after = read_token(page_token, int, str)
         if not 0 <= limit <= MAX_PAGE_SIZE:
             raise InvalidField(field="limit", reason=field_errors.NotInRange(minimum=0, maximum=MAX_PAGE_SIZE))
-        criteria = payment_lists.PaymentListFilter(account_id=caller.account_id)
-        results, cursor = await self._db.read(payment_lists.get_page, criteria, after, limit or MAX_PAGE_SIZE)
+        own_payments = payment_lists.PaymentListFilter(account_id=caller.account_id)
+        results, cursor = await self._db.read(payment_lists.get_page, own_payments, after, limit or MAX_PAGE_SIZE)
         if cursor and not limit:
             raise ListTooLong
         return results, write_token(*cursor) if cursor else ""

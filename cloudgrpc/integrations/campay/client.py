@@ -181,8 +181,8 @@ class CampayClient:
             # Campay doesn't document its time zone or whether the end date is inclusive. So each request ends on the
             # day the next one starts, and a transaction may be listed twice.
             end = start + timedelta(days=days_per_request)
-            days = {"start_date": start.isoformat(), "end_date": end.isoformat()}
-            response = await self._query("POST", "/history/", days)
+            date_range = {"start_date": start.isoformat(), "end_date": end.isoformat()}
+            response = await self._query("POST", "/history/", date_range)
             for entry in _require_parsed(responses.parse_history(self._require_body(response))):
                 by_reference[responses.get_entry_reference(entry)] = entry
         return list(by_reference.values())
@@ -202,36 +202,38 @@ class CampayClient:
         token = self._token.get()
         response = self._http.exchange(method, path, token, body)
         if response.status == 401:
-            response = self._http.exchange(method, path, self._token.get(refused=token), body)
+            response = self._http.exchange(method, path, self._token.get(rejected_token=token), body)
         return response
 
-    def _parse_collect_response(self, answer: CampayResponse) -> CollectResult:
+    def _parse_collect_response(self, response: CampayResponse) -> CollectResult:
         """Interpret Campay's response to a collect request.
 
         A CloudError is only raised if the customer definitely won't be charged. Any other response without a reference
         raises CollectOutcomeUnknown, because they may still be charged.
         """
-        reference = responses.parse_reference(answer.body)
-        if 200 <= answer.status < 300 and reference:
-            return CollectResult(reference, responses.get_text(answer.body, "ussd_code"))
-        code = responses.find_error_code(answer.body, answer.text)
+        reference = responses.parse_reference(response.body)
+        if 200 <= response.status < 300 and reference:
+            return CollectResult(reference, responses.get_text(response.body, "ussd_code"))
+        code = responses.find_error_code(response.body, response.text)
         if code:
-            raise responses.to_error(code, self._error_message(answer))
-        if answer.status in NON_CUSTOMER_ERROR_STATUSES:
-            raise MobileMoneyDown(reason=self._error_message(answer))
+            raise responses.to_error(code, self._error_message(response))
+        if response.status in NON_CUSTOMER_ERROR_STATUSES:
+            raise MobileMoneyDown(reason=self._error_message(response))
         # A 408 may come from a proxy that gave up waiting for Campay, so it doesn't prove that the request was
         # rejected.
-        if 400 <= answer.status < 500 and answer.status != 408:
-            raise responses.to_error("", self._error_message(answer))
-        raise CollectOutcomeUnknown(f"HTTP {answer.status} response has no reference: {self._error_message(answer)}")
+        if 400 <= response.status < 500 and response.status != 408:
+            raise responses.to_error("", self._error_message(response))
+        raise CollectOutcomeUnknown(
+            f"HTTP {response.status} response has no reference: {self._error_message(response)}"
+        )
 
-    def _require_body(self, answer: CampayResponse) -> Any:
-        if answer.status == 200 and answer.body is not None:
-            return answer.body
-        raise CampayDown(reason=f"HTTP {answer.status}: {self._error_message(answer)}")
+    def _require_body(self, response: CampayResponse) -> Any:
+        if response.status == 200 and response.body is not None:
+            return response.body
+        raise CampayDown(reason=f"HTTP {response.status}: {self._error_message(response)}")
 
-    def _error_message(self, answer: CampayResponse) -> str:
-        return responses.extract_message(answer.body, answer.text, (*self._secrets, self._token.now))
+    def _error_message(self, response: CampayResponse) -> str:
+        return responses.extract_message(response.body, response.text, (*self._secrets, self._token.current))
 
 
 class RequestThreadPool:
@@ -282,33 +284,33 @@ class CampayToken:
     """
 
     def __init__(self, http: CampayTransport, username: str, password: str) -> None:
-        self.now = ""
+        self.current = ""
         self._http = http
         self._credentials = {"username": username, "password": password}
         self._lock = threading.Lock()
-        self._until = 0.0
+        self._renew_at = 0.0
         self._failed_at = -1.0
         self._failure = ""
 
-    def get(self, refused: str = "") -> str:
-        """Return a valid token. `refused`: a token that Campay has rejected.
+    def get(self, rejected_token: str = "") -> str:
+        """Return a valid token. `rejected_token`: a token that Campay has rejected.
 
         Raises: NoCampayResponse, with `was_sent` false.
         """
         requested_at = time.monotonic()
         with self._lock:
-            if self.now and self.now != refused and time.monotonic() < self._until:
-                return self.now
+            if self.current and self.current != rejected_token and time.monotonic() < self._renew_at:
+                return self.current
             # Another thread has just failed to renew the token, and a retry would take just as long.
             if self._failed_at >= requested_at:
                 raise NoCampayResponse(self._failure, was_sent=False)
             try:
-                self.now, self._until = self._renew()
+                self.current, self._renew_at = self._renew()
             except NoCampayResponse as error:
                 self._failure = f"couldn't get a token: {error}"
                 self._failed_at = time.monotonic()
                 raise NoCampayResponse(self._failure, was_sent=False) from None
-            return self.now
+            return self.current
 
     def _renew(self) -> tuple[str, float]:
         """Fetch a new token, and return it with the monotonic time at which to renew it.
@@ -329,10 +331,8 @@ class CampayToken:
         )
         return token, started + lifetime_s - min(RENEWAL_MARGIN_S, lifetime_s / 10)
 
-    def _error_message(self, answer: CampayResponse) -> str:
-        return (
-            f"HTTP {answer.status}: {responses.extract_message(answer.body, answer.text, self._credentials.values())}"
-        )
+    def _error_message(self, response: CampayResponse) -> str:
+        return f"HTTP {response.status}: {responses.extract_message(response.body, response.text, self._credentials.values())}"
 
 
 def _require_parsed(value: T | None) -> T:

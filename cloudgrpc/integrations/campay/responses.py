@@ -125,13 +125,13 @@ def extract_message(body: Any, text: str, secrets: Iterable[str] = ()) -> str:
     return sanitise_text(message, secrets) or "no reason given"
 
 
-def sanitise_text(words: str, secrets: Iterable[str] = ()) -> str:
+def sanitise_text(text: str, secrets: Iterable[str] = ()) -> str:
     """Return the text as one short printable line, with `secrets` removed and phone numbers masked."""
     for secret in filter(None, secrets):
-        words = words.replace(secret, "…")
-    words = "".join(char if char.isprintable() else " " for char in words)
-    words = LONG_NUMBER.sub(lambda number: mask(re.sub(r"[^0-9]", "", number[0])), words)
-    return " ".join(words.split())[:MAX_TEXT_LENGTH].rstrip(". ")
+        text = text.replace(secret, "…")
+    text = "".join(char if char.isprintable() else " " for char in text)
+    text = LONG_NUMBER.sub(lambda number: mask(re.sub(r"[^0-9]", "", number[0])), text)
+    return " ".join(text.split())[:MAX_TEXT_LENGTH].rstrip(". ")
 
 
 def parse_reference(body: Any) -> str:
@@ -153,7 +153,7 @@ def parse_record(body: Any) -> CampayRecord | None:
         operator_reference=""
         if (sms_id := _get_string(body, "operator_reference")).lower() in NULL_STRINGS
         else sms_id.upper(),
-        fee_cents=_fee_cents(body),
+        fee_cents=_parse_fee_cents(body),
     )
 
 
@@ -192,7 +192,7 @@ def parse_transactions(entries: Iterable[dict[str, Any]]) -> list[CampayHistoryE
     transactions = []
     for entry in entries:
         if reference := get_entry_reference(entry):
-            listed = CampayHistoryEntry(
+            transaction = CampayHistoryEntry(
                 reference,
                 _find_our_payment_id(entry),
                 parse_whole_xaf(entry.get("amount")),
@@ -202,7 +202,7 @@ def parse_transactions(entries: Iterable[dict[str, Any]]) -> list[CampayHistoryE
                 provider=PROVIDERS.get(_get_string(entry, "operator").lower(), ""),
                 description=sanitise_text(_get_string(entry, "description").partition(ID_PREFIX)[0]),
             )
-            transactions.append(listed)
+            transactions.append(transaction)
     return transactions
 
 
@@ -232,7 +232,7 @@ def _parse_timestamp(text: str) -> int:
     return max(0, int(at.replace(tzinfo=at.tzinfo or UTC).timestamp() * 1_000_000))
 
 
-def _fee_cents(body: dict[str, Any]) -> int | None:
+def _parse_fee_cents(body: dict[str, Any]) -> int | None:
     """Return the fee: the amount minus `app_amount`, the net amount that's added to the balance."""
     amount_xaf = parse_whole_xaf(body.get("amount"))
     net = DECIMAL.fullmatch(str(body.get("app_amount")))

@@ -43,7 +43,7 @@ def complete(payment_id: str, account_id: str) -> bool:
         return False
     payment = Payment.get_by_id(payment_id)
     if not payment.is_gift:
-        _grant(payment, account)
+        _grant_storage(payment, account)
     if payment.amount_xaf and payment.mode in REAL_MODES:
         payment.receipt_number = receipt_numbers.get_highest() + 1
     payment.save(only=[Payment.from_at, Payment.until_at, Payment.receipt_number])
@@ -52,7 +52,7 @@ def complete(payment_id: str, account_id: str) -> bool:
     return True
 
 
-def _grant(payment: Payment, account: Account) -> None:
+def _grant_storage(payment: Payment, account: Account) -> None:
     """Add a payment's storage to a locked account and set the period on `payment`, which the caller saves."""
     payment_id = payment.payment_id
     account_id = account.account_id
@@ -90,7 +90,7 @@ def _build_receipt(payment: Payment) -> PaymentReceipt:
         until_at=payment.until_at or 0,
         amount_xaf=payment.amount_xaf,
         currency=payment.currency,
-        seller=_seller_line(payment),
+        seller=_format_seller(payment),
     )
 
 
@@ -103,9 +103,9 @@ def _build_gift_receipt(payment: Payment) -> GiftReceipt:
         days=payment.days,
         amount=payment.amount_xaf,
         currency=payment.currency,
-        seller=_seller_line(payment),
+        seller=_format_seller(payment),
     )
 
 
-def _seller_line(payment: Payment) -> str:
+def _format_seller(payment: Payment) -> str:
     return " · ".join(filter(None, payment.seller.splitlines()))

@@ -85,7 +85,7 @@ def begin(
     if existing := _find_open(caller, order):
         if existing.quantity != order.offer.quantity:
             raise InvalidField(field="quantity", reason=field_errors.OtherQuantityOpen(quantity=existing.quantity))
-        _join(existing, order.request_id)
+        _record_joined_request(existing, order.request_id)
         return existing, False
     if wait := rate_limits.take(rules):
         raise TooManyPayments(seconds=ceil_seconds(wait))
@@ -128,11 +128,11 @@ def begin(
     )
     record(payment, kinds.PaymentStarted, visitor=visitor)
     if order.place:
-        notifications.add(caller.email, _order_notification(offer, order.place))
+        notifications.add(caller.email, _build_order_notification(offer, order.place))
     return payment, True
 
 
-def _order_notification(offer: StorageOffer, payment_number: PaymentNumber) -> OrderPlaced:
+def _build_order_notification(offer: StorageOffer, payment_number: PaymentNumber) -> OrderPlaced:
     return OrderPlaced(
         bytes=offer.storage_bytes,
         amount=offer.amount_xaf,
@@ -154,8 +154,10 @@ def check_available(account_id: str, storage_bytes: int, days: int, promise: Ove
     quota = account.quota_bytes
     # A purchase with `days` replaces the current plan's storage; any other purchase adds to the quota.
     new_quota = quota + storage_bytes - (plans.get_plan(account_id).storage_bytes if days else 0)
-    last = plans.find_purchase_to_renew(account_id) if days and account.used_bytes > quota else None
-    if new_quota > max(quota, account.used_bytes) and not (last and storage_bytes <= last.storage_bytes):
+    purchase_to_renew = plans.find_purchase_to_renew(account_id) if days and account.used_bytes > quota else None
+    if new_quota > max(quota, account.used_bytes) and not (
+        purchase_to_renew and storage_bytes <= purchase_to_renew.storage_bytes
+    ):
         overcommit.check_sale(account_id, new_quota, promise)
     if new_quota > MAX_QUOTA:
         raise SoldOut(
@@ -329,10 +331,10 @@ def flag(payment_id: str, attention: reasons.PaymentReviewReason, *, is_fallback
 
     With `is_fallback`, a payment that's already flagged keeps its existing, more specific reason.
     """
-    is_change = Payment.attention == "" if is_fallback else Payment.attention != str(attention)
+    needs_flag = Payment.attention == "" if is_fallback else Payment.attention != str(attention)
     return change(
         payment_id,
-        Payment.state.in_(states.CREDITABLE) & is_change,
+        Payment.state.in_(states.CREDITABLE) & needs_flag,
         kinds.PaymentFlagged,
         attention=attention,
     )
@@ -403,13 +405,15 @@ def take_due(mode: str, interval_us: int, limit: int) -> list[str]:
     due = list(locked(query.limit(limit)))
     for payment in due:
         has_failed = payment.state == PaymentState.FAILED
-        wait = states.poll_delay_us(_age_us(payment, current_time), payment.looks, interval_us, has_failed=has_failed)
+        wait = states.poll_delay_us(
+            _compute_polling_age_us(payment, current_time), payment.looks, interval_us, has_failed=has_failed
+        )
         check_at = None if wait is None else current_time + wait
         Payment.update(looks=Payment.looks + 1, look_at=check_at).where(
             Payment.payment_id == payment.payment_id
         ).execute()
         if wait is None:
-            _give_up(payment, reasons.ResultOverdue())
+            _flag_if_unresolved(payment, reasons.ResultOverdue())
     return [payment.payment_id for payment in due]
 
 
@@ -423,19 +427,19 @@ def give_up_on_other_modes(mode: str, limit: int) -> None:
         Payment.update(look_at=None).where(Payment.payment_id == payment.payment_id).execute()
         if payment.state == PaymentState.PENDING:
             fail_if_unsent(payment.payment_id)
-        _give_up(payment, reasons.ModeMismatch(mode=payment.mode))
+        _flag_if_unresolved(payment, reasons.ModeMismatch(mode=payment.mode))
 
 
-def _age_us(payment: Payment, moment: int) -> int:
-    """Return a payment's age at `moment`.
+def _compute_polling_age_us(payment: Payment, current_time: int) -> int:
+    """Return a payment's age at `current_time`.
 
     The age stays below `GIVE_UP_US` unless `confirmed_now` agrees, so that a wrong clock can't make the gateway give up
     on the payment.
     """
-    return int(max(confirmed_now() - payment.created_at, min(moment - payment.created_at, states.GIVE_UP_US - 1)))
+    return int(max(confirmed_now() - payment.created_at, min(current_time - payment.created_at, states.GIVE_UP_US - 1)))
 
 
-def _give_up(payment: Payment, attention: reasons.PaymentReviewReason) -> None:
+def _flag_if_unresolved(payment: Payment, attention: reasons.PaymentReviewReason) -> None:
     if payment.state == PaymentState.PROCESSING or payment.is_unclear:
         flag(payment.payment_id, attention, is_fallback=True)
 
@@ -475,7 +479,7 @@ def _find_by_request(caller: Caller, request_id: str | None) -> Payment | None:
     return get_payment(joined.payment_id) if joined else started
 
 
-def _join(payment: Payment, request_id: str | None) -> None:
+def _record_joined_request(payment: Payment, request_id: str | None) -> None:
     """Record that a request was given this payment.
 
     Otherwise, retrying the request after the payment has finished would start a new one.
@@ -527,5 +531,5 @@ def unless_cancelled(state: PaymentState) -> Any:
 
 
 @prepared.exists
-def _is_any_due(moment: int) -> Any:
-    return Payment.select(Payment.payment_id).where(Payment.look_at <= moment).limit(1)
+def _is_any_due(current_time: int) -> Any:
+    return Payment.select(Payment.payment_id).where(Payment.look_at <= current_time).limit(1)

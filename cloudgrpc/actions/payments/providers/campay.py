@@ -59,10 +59,10 @@ class CampayProvider:
         self._campay = campay
         self._reconciler = reconciler
         self._key = key
-        self._site = from_config(config)
-        self._per_hour = config.limits.payments_per_hour
-        self._answer_us = int(config.campay.timeout_s * TIMEOUTS_PER_COLLECTION * 1_000_000)
-        self._collecting: set[asyncio.Task[None]] = set()
+        self._default_settings = from_config(config)
+        self._payments_per_hour = config.limits.payments_per_hour
+        self._response_timeout_us = int(config.campay.timeout_s * TIMEOUTS_PER_COLLECTION * 1_000_000)
+        self._collection_tasks: set[asyncio.Task[None]] = set()
         self.prefixes = {"mtn_momo": config.payments.mtn_prefixes, "orange_money": config.payments.orange_prefixes}
 
     async def mode(self, settings: SiteSettings, /) -> str:
@@ -79,7 +79,7 @@ class CampayProvider:
         return Terms(
             masked_phone=phones.mask(number),
             sealed_phone=encrypt_text(self._key, choice.account_id, number),
-            rate_limits=[per_hour(f"payments from {digest}", self._per_hour)],
+            rate_limits=[per_hour(f"payments from {digest}", self._payments_per_hour)],
         )
 
     async def start(self, payment: Payment, choice: PaymentChoice) -> None:
@@ -90,7 +90,7 @@ class CampayProvider:
         if self._campay is None:
             raise PaymentsOff
         task = asyncio.create_task(self._collect(self._campay, payment, phones.normalise(choice.phone)))
-        self._collecting.add(task)
+        self._collection_tasks.add(task)
         task.add_done_callback(self._on_collection_done)
         await shielded(task)
 
@@ -105,14 +105,14 @@ class CampayProvider:
 
         A payment that gets no response is left without a Campay reference, and will be checked after the next start.
         """
-        if self._collecting:
-            await asyncio.wait(self._collecting, timeout=SHUTDOWN_TIMEOUT_S)
-        for task in self._collecting:
+        if self._collection_tasks:
+            await asyncio.wait(self._collection_tasks, timeout=SHUTDOWN_TIMEOUT_S)
+        for task in self._collection_tasks:
             task.cancel()
-        await asyncio.gather(*self._collecting, return_exceptions=True)
+        await asyncio.gather(*self._collection_tasks, return_exceptions=True)
 
     def _on_collection_done(self, task: asyncio.Task[None]) -> None:
-        self._collecting.discard(task)
+        self._collection_tasks.discard(task)
         if not task.cancelled():
             task.exception()
 
@@ -122,8 +122,8 @@ class CampayProvider:
         The payment is marked as requested in the database first, so that only one caller ever sends the request.
         """
         payment_id = payment.payment_id
-        site_title = (await self._db.read(site.get_current, self._site)).title
-        if not await self._db.run(payments.mark_requested, payment_id, self._answer_us):
+        site_title = (await self._db.read(site.get_current, self._default_settings)).title
+        if not await self._db.run(payments.mark_requested, payment_id, self._response_timeout_us):
             # The payment has just been cancelled.
             return
         # Campay's history shows the description, but not always our ID.
