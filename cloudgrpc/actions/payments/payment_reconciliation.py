@@ -64,7 +64,7 @@ WIDE_SEARCH_INTERVAL = timedelta(hours=1)
 class PaymentReconciler:
     """Updates payments to the state that Campay reports.
 
-    `campay` is None if there's no Campay account. For `fast_poll_s`, see `wait_us` in `core.payments.payment_states`.
+    `campay` is None if there's no Campay account. For `fast_poll_s`, see `payment_states.poll_delay_us`.
     """
 
     def __init__(
@@ -101,6 +101,7 @@ class PaymentReconciler:
         is_open = payment.state == PaymentState.PROCESSING
         if payment.state not in CREDITABLE or (not is_open and payment.look_at is None):
             return
+        # The default makes a payment with no recorded check count as due.
         since_last_check_s = clock.monotonic() - self._checked_at.get(payment.payment_id, -FINISHED_CACHE_TTL_S)
         if since_last_check_s >= (OPEN_CACHE_TTL_S if is_open else FINISHED_CACHE_TTL_S):
             await self.poll(payment.payment_id)
@@ -198,6 +199,7 @@ class PaymentReconciler:
 
     def _on_check_done(self, payment_id: str, task: asyncio.Task[None]) -> None:
         del self._checks[payment_id]
+        # Limit memory use. Forgetting these times only causes some extra requests to Campay.
         if len(self._checked_at) >= MAX_CACHED_CHECKS:
             self._checked_at.clear()
             self._age_at_wide_search.clear()
@@ -235,6 +237,7 @@ class PaymentReconciler:
     async def _search_history(self, payment: Payment) -> None:
         """Search Campay's history for the payment, and record its reference if found."""
         started = datetime.fromtimestamp(payment.created_at / 1_000_000, UTC)
+        # Campay may list the payment under its date in UTC or in Cameroon, so search both.
         reference = await self._get_client(payment).find(payment.payment_id, started, started + CAMEROON_OFFSET)
         if not reference:
             reference = await self._search_widely_if_due(payment, started)
@@ -289,6 +292,7 @@ class PaymentReconciler:
         if is_recorded:
             await self._apply_record(payment, record)
             return
+        # It isn't an error if a concurrent check has already recorded the same reference for this payment.
         latest = await self._db.read(payments.get_payment, payment.payment_id)
         if latest.reference != record.reference:
             raise ReferenceTaken(reference=record.reference)
@@ -329,6 +333,7 @@ class PaymentReconciler:
 
     async def _check_after_webhook(self, payment: Payment, reference: str) -> None:
         try:
+            # The webhook may supply a reference that we haven't received in a response from Campay.
             if reference and not payment.reference:
                 await self._verify_and_record_reference(payment, reference)
             await self.poll(payment.payment_id)

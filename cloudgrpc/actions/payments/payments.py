@@ -104,7 +104,7 @@ class CustomerPayments:
         return await self._db.read(site.get_current, self._default_settings)
 
     async def list_modes(self, settings: SiteSettings) -> list[str]:
-        """Return the payment modes that are currently available. Campay's comes first, if it's available."""
+        """Return the available payment modes: Campay's first (such as "production" or "demo"), then "transfer"."""
         if not settings.sells:
             return []
         modes = [await provider.mode(settings) for provider in self._providers]
@@ -119,6 +119,7 @@ class CustomerPayments:
         return [self._build_offer(tier, 1, settings, mode) for tier in settings.tiers]
 
     async def seller(self) -> str:
+        """Return the seller's name, address and tax number for receipts, one per line."""
         return (await self.settings()).seller
 
     async def get_overview(self, caller: Caller, waiting_bytes: int = 0) -> Storefront:
@@ -229,7 +230,7 @@ class CustomerPayments:
     async def history(self, caller: Caller, limit: int, page_token: str) -> tuple[list[Payment], str]:
         """Return a page of the caller's payments, newest first, and the next page's token ("" at the end).
 
-        A `limit` of 0 returns all payments in a single page.
+        A `limit` of 0 asks for all payments in a single page, and fails if there are more than `MAX_PAGE_SIZE`.
 
         Raises: InvalidField, ListTooLong.
         """
@@ -284,6 +285,7 @@ class CustomerPayments:
         return self._build_offer(tiers[tier_id], quantity, settings, mode)
 
     def _build_offer(self, tier: Tier, quantity: int, settings: SiteSettings, mode: str) -> StorageOffer:
+        # In Campay's demo mode, the amount charged can be less than the price.
         amount = charged_xaf(tier.price_xaf * quantity, mode, self._demo_max_xaf)
         return build_offer(tier, quantity, amount, settings.currency)
 

@@ -110,6 +110,7 @@ class CampayClient:
         Raises: PhoneWrong, AmountRefused, PaymentRefused, PaymentThrottled or MobileMoneyDown if the customer
         definitely won't be charged; otherwise CollectOutcomeUnknown.
         """
+        # Campay asks for a UUID with hyphens, but an older release wouldn't recognise that ID after a rollback.
         external_reference = payment_id if self._needs_plain_ids() else payment_ids.to_external_reference(payment_id)
         request = {
             "amount": str(amount_xaf),
@@ -188,6 +189,7 @@ class CampayClient:
         return list(by_reference.values())
 
     async def _query(self, method: str, path: str, body: dict[str, str] | None = None) -> CampayResponse:
+        """Send a read-only request, using the thread pool for lookups. Raises: CampayDown."""
         try:
             return await self._looking.run(lambda: self._send_request(method, path, body))
         except NoCampayResponse as error:

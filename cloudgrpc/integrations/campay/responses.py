@@ -84,7 +84,7 @@ def floor_xaf(value: object) -> int | None:
 
 
 def find_error_code(body: Any, text: str) -> str:
-    """Return ER101, ER102, ER201 or ER301 if it appears anywhere in the response, or "" otherwise."""
+    """Return the first known Campay error code, such as ER101, in the JSON or else the raw text, or "" if none."""
     for candidate in [*_iter_strings(body), *([text] if body is None else [])]:
         match = ERROR_CODE.search(candidate)
         if match:
@@ -207,6 +207,7 @@ def parse_transactions(entries: Iterable[dict[str, Any]]) -> list[CampayHistoryE
 
 
 def _get_payment_id(body: dict[str, Any]) -> str:
+    """Return the transaction's external reference, converted to our payment ID format if it's a UUID."""
     return payment_ids.from_external_reference(_get_string(body, "external_reference"))
 
 
@@ -218,6 +219,7 @@ def _find_our_payment_id(entry: dict[str, Any]) -> str:
     """
     description = str(entry.get("description"))
     could_be_ours = ID_PREFIX in description or not get_text(entry, "description")
+    # Someone else's UUID keeps its hyphens, so it won't match `PAYMENT_ID`.
     reference = _get_payment_id(entry) if could_be_ours else _get_string(entry, "external_reference")
     match = PAYMENT_ID.search(reference) or PAYMENT_ID.search(description)
     return match[0] if match else ""

@@ -28,6 +28,7 @@ def complete(payment_id: str, account_id: str) -> bool:
     # Assigning the receipt number requires this lock.
     overcommit.lock_quotas()
     # Lock the account so that it can't be removed between the payment update and the quota update.
+    # An account that has already been removed has no root folder.
     account = locked(Account.select().where(Account.account_id == account_id, Account.root_id != "")).first()
     if account is None or not change(
         payment_id,
@@ -62,6 +63,7 @@ def _grant_storage(payment: Payment, account: Account) -> None:
         storage_bytes=payment.storage_bytes,
         granted_at=plans.next_granted_at(account_id) if payment.days else payment.completed_at,
         is_timed=bool(payment.days),
+        # On a grant, this means storage from a free voucher. It's unrelated to `Payment.is_gift`.
         is_gift=not payment.amount_xaf,
     )
     if payment.days:

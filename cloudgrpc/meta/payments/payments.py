@@ -241,6 +241,7 @@ def record_reference(
         reference=reference,
         ussd_code=ussd_code,
         is_unclear=False,
+        # Clear the reason why the payment was unclear, but keep the reason why it failed.
         reason=Case(None, [(Payment.state == PaymentState.FAILED, Payment.reason)], ""),
         attention="",
         look_at=now() + wait_us,
@@ -295,6 +296,7 @@ def fail_if_unsent(payment_id: str) -> bool:
 
 
 def record_details(payment_id: str, operator_reference: str, fee_cents: int | None) -> None:
+    """Store the mobile network's transaction ID, and Campay's fee if it's known."""
     details: Columns = {Payment.operator_reference: operator_reference}
     if fee_cents is not None:
         details[Payment.fee_cents] = fee_cents
@@ -376,7 +378,7 @@ def cancel(caller: Caller, payment_id: str, visitor: PeerInfo) -> Payment:
     payment = Payment.get_by_id(payment.payment_id)
     if not cancelled and payment.state != PaymentState.CANCELLED:
         raise PaymentEnded(status_=payment.state)
-    # The claim may have extended a plan past its expiry.
+    # The customer's claim to have paid by transfer may have extended their plan past its expiry, so recalculate it.
     if payment.claimed_at and payment.days:
         plans.settle(payment.account_id)
     return payment
@@ -440,6 +442,7 @@ def _compute_polling_age_us(payment: Payment, current_time: int) -> int:
 
 
 def _flag_if_unresolved(payment: Payment, attention: reasons.PaymentReviewReason) -> None:
+    """Ask an admin to review a payment that will no longer be polled, if its result is still unknown."""
     if payment.state == PaymentState.PROCESSING or payment.is_unclear:
         flag(payment.payment_id, attention, is_fallback=True)
 
@@ -492,6 +495,7 @@ def _record_joined_request(payment: Payment, request_id: str | None) -> None:
 
 
 def _find_retried(caller: Caller, order: PaymentOrder) -> Payment | None:
+    """Return the payment from an earlier attempt at this request, if any. Raises: RequestIdReused."""
     payment = _find_by_request(caller, order.request_id)
     if payment and (payment.tier_id, payment.is_gift) != (order.offer.tier_id, order.offer.is_gift):
         raise RequestIdReused
@@ -501,7 +505,7 @@ def _find_retried(caller: Caller, order: PaymentOrder) -> Payment | None:
 def _find_open(caller: Caller, order: PaymentOrder) -> Payment | None:
     """Return the caller's open payment for this tier and mode.
 
-    Payments in other modes can't be continued here.
+    Payments in other modes can't be continued here. One that a crash left unsent is marked as failed and not returned.
     """
     is_own = (Payment.account_id == caller.account_id) & is_same_product(
         order.offer.tier_id, is_gift=order.offer.is_gift
@@ -512,7 +516,7 @@ def _find_open(caller: Caller, order: PaymentOrder) -> Payment | None:
 
 
 def is_same_product(tier_id: str, *, is_gift: bool) -> Any:
-    """Return the condition matching the payments of which a customer can only have one open per mode.
+    """Return an SQL condition for payments that buy the same thing. A customer can only have one open per mode.
 
     It excludes gifts whose transfer has been claimed, so that someone can buy gifts for both parents in one evening.
     """
@@ -527,9 +531,11 @@ def _is_reference_taken(reference: str) -> bool:
 
 
 def unless_cancelled(state: PaymentState) -> Any:
+    """Return an SQL expression that sets a payment to `state`, but leaves a cancelled payment cancelled."""
     return Case(None, [(Payment.state == PaymentState.CANCELLED, PaymentState.CANCELLED)], state)
 
 
 @prepared.exists
 def _is_any_due(current_time: int) -> Any:
+    """Check whether any payment is due to be polled. This is cheap enough for every maintenance run."""
     return Payment.select(Payment.payment_id).where(Payment.look_at <= current_time).limit(1)

@@ -66,6 +66,7 @@ class CampayProvider:
         self.prefixes = {"mtn_momo": config.payments.mtn_prefixes, "orange_money": config.payments.orange_prefixes}
 
     async def mode(self, settings: SiteSettings, /) -> str:
+        """Return the Campay account's mode, such as "production" or "demo", or "" if this site can't use Campay."""
         return self._campay.mode if self._campay and settings.is_campay_country else ""
 
     async def terms(self, choice: PaymentChoice) -> Terms:
@@ -85,7 +86,7 @@ class CampayProvider:
     async def start(self, payment: Payment, choice: PaymentChoice) -> None:
         """Collect the money. Continue if the caller disconnects, because the customer may still be charged.
 
-        Raises: anything that `CampayClient.collect` raises, except Unclear.
+        Raises: anything that `CampayClient.collect` raises, except CollectOutcomeUnknown.
         """
         if self._campay is None:
             raise PaymentsOff
@@ -114,6 +115,7 @@ class CampayProvider:
     def _on_collection_done(self, task: asyncio.Task[None]) -> None:
         self._collection_tasks.discard(task)
         if not task.cancelled():
+            # Mark the exception as retrieved, because the caller may have disconnected.
             task.exception()
 
     async def _collect(self, campay: CampayClient, payment: Payment, phone: str) -> None:
@@ -124,7 +126,7 @@ class CampayProvider:
         payment_id = payment.payment_id
         site_title = (await self._db.read(site.get_current, self._default_settings)).title
         if not await self._db.run(payments.mark_requested, payment_id, self._response_timeout_us):
-            # The payment has just been cancelled.
+            # The payment has just been cancelled, or a concurrent retry is sending the request.
             return
         # Campay's history shows the description, but not always our ID.
         description = f"{site_title} {payment.tier_name}, payment {payment_id}"
