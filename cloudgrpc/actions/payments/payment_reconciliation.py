@@ -99,7 +99,9 @@ class PaymentReconciler:
         Raises: PaymentsOff, CampayDown.
         """
         is_open = payment.state == PaymentState.PROCESSING
-        if payment.state not in CREDITABLE or (not is_open and payment.look_at is None):
+        has_scheduled_check = payment.look_at is not None
+        may_still_complete = payment.state in CREDITABLE and (is_open or has_scheduled_check)
+        if not may_still_complete:
             return
         # The default makes a payment with no recorded check count as due.
         since_last_check_s = clock.monotonic() - self._checked_at.get(payment.payment_id, -FINISHED_CACHE_TTL_S)
@@ -228,9 +230,8 @@ class PaymentReconciler:
             return
         record = await self._get_client(payment).get_transaction(payment.reference)
         if record is None:
-            self._log_if_newly_flagged(
-                payment, await self._db.run(payments.flag_unknown_to_campay, payment_id), reasons.UnknownToCampay()
-            )
+            is_new = await self._db.run(payments.flag_unknown_to_campay, payment_id)
+            self._log_if_newly_flagged(payment, is_new, reasons.UnknownToCampay())
             return
         await self._apply_record(payment, record)
 
@@ -305,10 +306,9 @@ class PaymentReconciler:
         verdict, mismatch = evaluate_record(_build_expected_record(payment, record.reference), record)
         sms_transaction_id = record.operator_reference or payment.operator_reference
         fee_cents = record.fee_cents if verdict is PaymentVerdict.COMPLETE else None
-        if (sms_transaction_id, fee_cents) != (
-            payment.operator_reference,
-            None,
-        ) and record.external_reference == payment.payment_id:
+        has_new_details = sms_transaction_id != payment.operator_reference or fee_cents is not None
+        is_for_this_payment = record.external_reference == payment.payment_id
+        if has_new_details and is_for_this_payment:
             await self._db.run(payments.record_details, payment.payment_id, sms_transaction_id, fee_cents)
         match verdict:
             case PaymentVerdict.COMPLETE if not payment.account_id:
@@ -325,7 +325,8 @@ class PaymentReconciler:
                 await self._flag(payment, reasons.CampayRecordMismatch(difference=mismatch))
 
     async def _flag(self, payment: Payment, reason: reasons.PaymentReviewReason) -> None:
-        self._log_if_newly_flagged(payment, await self._db.run(payments.flag, payment.payment_id, reason), reason)
+        is_new = await self._db.run(payments.flag, payment.payment_id, reason)
+        self._log_if_newly_flagged(payment, is_new, reason)
 
     def _log_if_newly_flagged(self, payment: Payment, is_new: bool, reason: reasons.PaymentReviewReason) -> None:
         if is_new:

@@ -328,13 +328,13 @@ class CampayToken:
         if not isinstance(token, str) or not TOKEN_PATTERN.fullmatch(token):
             # Don't include the response in the error, because it may contain a token.
             raise NoCampayResponse("the response has no valid token", was_sent=True)
-        lifetime_s = min(
-            float(responses.floor_xaf(body.get("expires_in")) or DEFAULT_TOKEN_LIFETIME_S), MAX_TOKEN_LIFETIME_S
-        )
+        expires_in_s = responses.floor_xaf(body.get("expires_in"))
+        lifetime_s = min(float(expires_in_s or DEFAULT_TOKEN_LIFETIME_S), MAX_TOKEN_LIFETIME_S)
         return token, started + lifetime_s - min(RENEWAL_MARGIN_S, lifetime_s / 10)
 
     def _error_message(self, response: CampayResponse) -> str:
-        return f"HTTP {response.status}: {responses.extract_message(response.body, response.text, self._credentials.values())}"
+        message = responses.extract_message(response.body, response.text, self._credentials.values())
+        return f"HTTP {response.status}: {message}"
 
 
 def _require_parsed(value: T | None) -> T:

@@ -73,7 +73,7 @@ def parse_whole_xaf(value: object) -> int | None:
 
 
 def floor_xaf(value: object) -> int | None:
-    """Parse a balance, rounding down because fees can leave a fraction. Return None if it isn't a number."""
+    """Parse a number and round it down, or return None if it's invalid. Fees can leave a fraction in a balance."""
     try:
         amount = Decimal(str(value))
     except InvalidOperation:
@@ -85,7 +85,8 @@ def floor_xaf(value: object) -> int | None:
 
 def find_error_code(body: Any, text: str) -> str:
     """Return the first known Campay error code, such as ER101, in the JSON or else the raw text, or "" if none."""
-    for candidate in [*_iter_strings(body), *([text] if body is None else [])]:
+    candidates = [text] if body is None else list(_iter_strings(body))
+    for candidate in candidates:
         match = ERROR_CODE.search(candidate)
         if match:
             return match[0].upper()
@@ -120,8 +121,11 @@ def extract_message(body: Any, text: str, secrets: Iterable[str] = ()) -> str:
     if isinstance(body, dict):
         candidates = [message for key in MESSAGE_FIELDS for message in _iter_strings(body.get(key))]
         message = next(iter(candidates), "") or next(_iter_strings(list(body.values())), "")
+    elif body is not None:
+        message = next(_iter_strings(body), "")
     else:
-        message = next(_iter_strings(body), "") if body is not None else re.sub(r"<[^>]*>", " ", text)
+        # The response isn't JSON, so remove any HTML tags.
+        message = re.sub(r"<[^>]*>", " ", text)
     return sanitise_text(message, secrets) or "no reason given"
 
 
@@ -143,6 +147,7 @@ def parse_record(body: Any) -> CampayRecord | None:
     """Parse a transaction record. Return None if the response isn't one."""
     if not isinstance(body, dict) or not _get_string(body, "reference") or not _get_string(body, "status"):
         return None
+    sms_transaction_id = _get_string(body, "operator_reference")
     return CampayRecord(
         reference=_get_string(body, "reference"),
         external_reference=_get_payment_id(body),
@@ -150,9 +155,7 @@ def parse_record(body: Any) -> CampayRecord | None:
         currency=_get_string(body, "currency"),
         status=_get_string(body, "status"),
         reason=get_text(body, "reason"),
-        operator_reference=""
-        if (sms_id := _get_string(body, "operator_reference")).lower() in NULL_STRINGS
-        else sms_id.upper(),
+        operator_reference="" if sms_transaction_id.lower() in NULL_STRINGS else sms_transaction_id.upper(),
         fee_cents=_parse_fee_cents(body),
     )
 
@@ -238,8 +241,10 @@ def _parse_fee_cents(body: dict[str, Any]) -> int | None:
     """Return the fee: the amount minus `app_amount`, the net amount that's added to the balance."""
     amount_xaf = parse_whole_xaf(body.get("amount"))
     net = DECIMAL.fullmatch(str(body.get("app_amount")))
-    fee = amount_xaf * 100 - round(Decimal(net[0]) * 100) if amount_xaf is not None and net else -1
-    return fee if fee >= 0 else None
+    if amount_xaf is None or net is None:
+        return None
+    fee_cents = amount_xaf * 100 - round(Decimal(net[0]) * 100)
+    return fee_cents if fee_cents >= 0 else None
 
 
 def _get_string(body: dict[str, Any], key: str) -> str:

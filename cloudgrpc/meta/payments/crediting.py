@@ -67,9 +67,8 @@ def _grant_storage(payment: Payment, account: Account) -> None:
         is_gift=not payment.amount_xaf,
     )
     if payment.days:
-        period = next(
-            candidate for candidate in plans.settle(account_id) if candidate.purchase.payment_id == payment_id
-        )
+        periods = plans.settle(account_id)
+        period = next(candidate for candidate in periods if candidate.purchase.payment_id == payment_id)
         payment.from_at = period.from_at
         payment.until_at = period.until_at
     else:

@@ -94,7 +94,9 @@ def begin(
         _check_gift_available(caller.account_id, offer.storage_bytes, promise)
     else:
         check_available(caller.account_id, offer.storage_bytes, offer.days, promise)
-    if offer.days and not offer.is_gift and order.place is None:
+    is_renewable = bool(offer.days) and not offer.is_gift
+    is_transfer = order.place is not None
+    if is_renewable and not is_transfer:
         locked(Account.select(Account.account_id).where(Account.account_id == caller.account_id)).execute()
         # Keep the encrypted phone number so that it can be suggested for the renewal.
         plans.remember_payer(caller.account_id, order.provider, order.sealed_phone)
@@ -155,9 +157,9 @@ def check_available(account_id: str, storage_bytes: int, days: int, promise: Ove
     # A purchase with `days` replaces the current plan's storage; any other purchase adds to the quota.
     new_quota = quota + storage_bytes - (plans.get_plan(account_id).storage_bytes if days else 0)
     purchase_to_renew = plans.find_purchase_to_renew(account_id) if days and account.used_bytes > quota else None
-    if new_quota > max(quota, account.used_bytes) and not (
-        purchase_to_renew and storage_bytes <= purchase_to_renew.storage_bytes
-    ):
+    is_late_renewal = purchase_to_renew is not None and storage_bytes <= purchase_to_renew.storage_bytes
+    needs_more_capacity = new_quota > max(quota, account.used_bytes)
+    if needs_more_capacity and not is_late_renewal:
         overcommit.check_sale(account_id, new_quota, promise)
     if new_quota > MAX_QUOTA:
         raise SoldOut(
@@ -438,7 +440,9 @@ def _compute_polling_age_us(payment: Payment, current_time: int) -> int:
     The age stays below `GIVE_UP_US` unless `confirmed_now` agrees, so that a wrong clock can't make the gateway give up
     on the payment.
     """
-    return int(max(confirmed_now() - payment.created_at, min(current_time - payment.created_at, states.GIVE_UP_US - 1)))
+    confirmed_age_us = confirmed_now() - payment.created_at
+    capped_age_us = min(current_time - payment.created_at, states.GIVE_UP_US - 1)
+    return int(max(confirmed_age_us, capped_age_us))
 
 
 def _flag_if_unresolved(payment: Payment, attention: reasons.PaymentReviewReason) -> None:
@@ -507,11 +511,10 @@ def _find_open(caller: Caller, order: PaymentOrder) -> Payment | None:
 
     Payments in other modes can't be continued here. One that a crash left unsent is marked as failed and not returned.
     """
-    is_own = (Payment.account_id == caller.account_id) & is_same_product(
-        order.offer.tier_id, is_gift=order.offer.is_gift
-    )
+    is_own = Payment.account_id == caller.account_id
+    matches_product = is_same_product(order.offer.tier_id, is_gift=order.offer.is_gift)
     is_open = (Payment.mode == order.mode) & Payment.state.in_(states.OPEN)
-    payment: Payment | None = Payment.get_or_none(is_own & is_open)
+    payment: Payment | None = Payment.get_or_none(is_own & matches_product & is_open)
     return None if payment and fail_if_unsent(payment.payment_id) else payment
 
 
