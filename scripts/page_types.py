@@ -66,7 +66,7 @@ def render_module() -> str:
         HEADER
         + "\n".join(_render_interface(message) for message in messages.values())
         + f"\nexport interface Requests {{\n{requests}}}\n"
-        + f"\nexport interface Answers {{\n{responses}}}\n"
+        + f"\nexport interface Responses {{\n{responses}}}\n"
         + "\nexport type Method = keyof Requests;\n"
         + f"\nexport interface AdminCalls {{\n{calls}}}\n"
         + f"\nexport const READS: Method[] = {[name for name, rpc in methods.items() if _is_read_only(rpc)]};\n"

@@ -65,7 +65,7 @@ export function Frame({ children }: { children: ComponentChildren }): JSX.Elemen
  */
 function focusHeading(): () => void {
   const before = document.activeElement;
-  const look = () => {
+  const tryFocus = () => {
     const heading = document.querySelector<HTMLElement>("h1");
     if (!heading) return;
     observer.disconnect();
@@ -73,9 +73,9 @@ function focusHeading(): () => void {
     heading.tabIndex = -1;
     heading.focus({ preventScroll: true });
   };
-  const observer = new MutationObserver(look);
+  const observer = new MutationObserver(tryFocus);
   observer.observe(document.body, { childList: true, subtree: true });
-  look();
+  tryFocus();
   return () => observer.disconnect();
 }
 
@@ -155,7 +155,7 @@ function Navigation(): JSX.Element {
 
 /** A link that behaves as a button, so that it looks like the other navigation items. */
 function AddButton(): JSX.Element {
-  const pressed = (event: TargetedKeyboardEvent<HTMLAnchorElement>) => {
+  const handleKeyDown = (event: TargetedKeyboardEvent<HTMLAnchorElement>) => {
     if (event.key !== " ") return;
     event.preventDefault();
     openAddMenu(event.currentTarget);
@@ -165,7 +165,7 @@ function AddButton(): JSX.Element {
       href="#add"
       role="button"
       aria-haspopup="menu"
-      onKeyDown={pressed}
+      onKeyDown={handleKeyDown}
       onClick={(event) => {
         event.preventDefault();
         openAddMenu(event.currentTarget);

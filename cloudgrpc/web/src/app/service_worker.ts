@@ -80,7 +80,9 @@ function handleRequest(request: Request): Promise<Response> | undefined {
   if (request.method === "POST" && pathname === "/share") return receiveSharedFiles(request);
   if (request.method !== "GET") return;
   if (request.mode === "navigate") {
-    return ROUTE_NAMES.includes(pathname.split("/")[1]) && !DOWNLOAD_PATH.test(pathname) ? page(request) : undefined;
+    return ROUTE_NAMES.includes(pathname.split("/")[1]) && !DOWNLOAD_PATH.test(pathname)
+      ? servePage(request)
+      : undefined;
   }
   if (pathname === PAGE_CHECK_PATH) return checkPage(search.slice(1));
   if (search.endsWith(CACHED_SUFFIX)) return fetchImage(pathname + search.slice(0, -CACHED_SUFFIX.length));
@@ -97,7 +99,7 @@ function handleRequest(request: Request): Promise<Response> | undefined {
  *
  * Otherwise, and on every reload, fetch it from the gateway, falling back to the cache.
  */
-async function page(request: Request): Promise<Response> {
+async function servePage(request: Request): Promise<Response> {
   const isInstant = request.cache === "default" && INSTANT_ROUTES.includes(new URL(request.url).pathname.split("/")[1]);
   const cached = isInstant && await readCache(INSTANT_PAGE);
   if (cached) return cached;

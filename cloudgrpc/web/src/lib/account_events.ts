@@ -3,7 +3,7 @@
  * translations.
  */
 import { renderTemplate } from "./catalogue.ts";
-import { type Message, msg, textOf } from "./language.ts";
+import { getMessageTemplate, type Message, msg } from "./language.ts";
 import type { AccountEvents, Coded } from "./rpc_types.ts";
 
 const EVENTS: Record<keyof AccountEvents, Message> = {
@@ -100,5 +100,5 @@ const EVENTS: Record<keyof AccountEvents, Message> = {
 export function accountEventText(coded: Coded): string | undefined {
   const message = EVENTS[coded.code as keyof AccountEvents];
   const facts = JSON.parse(coded.facts || "{}");
-  return message && renderTemplate(textOf(message, facts), facts);
+  return message && renderTemplate(getMessageTemplate(message, facts), facts);
 }

@@ -1,9 +1,9 @@
 /** The gateway API client. Every unary RPC is a JSON request to POST /api/Service/Method. */
 import { signal } from "@preact/signals";
 import { loadMessages } from "./language.ts";
-import { type Answers, type Method, READS, type Requests } from "./rpc_types.ts";
+import { type Method, READS, type Requests, type Responses } from "./rpc_types.ts";
 
-export type { Answers, Method, Requests };
+export type { Method, Requests, Responses };
 export type ErrorFacts = Record<string, string | number | boolean>;
 
 /** A failed request. `code` is the stable error code from cloudgrpc/errors/, and `message` is its English message. */
@@ -37,10 +37,10 @@ export function call<M extends Method>(
   method: M,
   request: Requests[M],
   { isPatient = true } = {},
-): Promise<Answers[M]> {
+): Promise<Responses[M]> {
   const options = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(request) };
   const isRead = READS.includes(method);
-  const answer = requestJson<Answers[M]>(() => send(`/api/${method}`, options), isPatient && isRead);
+  const answer = requestJson<Responses[M]>(() => send(`/api/${method}`, options), isPatient && isRead);
   // If there's a path, it may only be that part that's missing.
   const { folderId, fileId, path = "/" } = request as { folderId?: string; fileId?: string; path?: string };
   return isRead && path === "/" ? watchAccess(fileId || folderId, answer) : answer;
@@ -106,10 +106,10 @@ export async function* paginate<T extends { nextPageToken?: string }>(
 
 /** Wrap `fetch` for all gateway requests: throw ApiError, retry on overload, and renew an ended session. */
 export function send(url: string, options: RequestInit = {}): Promise<Response> {
-  return watchAccess(CONTENT_URL.exec(url)?.[1], sendPatiently(url, options));
+  return watchAccess(CONTENT_URL.exec(url)?.[1], sendWithRetries(url, options));
 }
 
-async function sendPatiently(url: string, options: RequestInit): Promise<Response> {
+async function sendWithRetries(url: string, options: RequestInit): Promise<Response> {
   if (pendingSignOut) await pendingSignOut();
   for (let tries = 1;; tries++) {
     const answer = await fetchAndTrackOnline(url, options);

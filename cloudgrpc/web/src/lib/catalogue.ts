@@ -3,7 +3,7 @@
  */
 import { deployment, formatCommand } from "./commands.ts";
 import { day, duration, formatList, money, shortDateTime, size } from "./format.ts";
-import { fill, translationOf } from "./language.ts";
+import { fill, findTranslation } from "./language.ts";
 import type { Coded } from "./rpc_types.ts";
 
 /** The server's catalogues, as named in scripts/page_translations.py. */
@@ -44,10 +44,10 @@ export function translateCoded(
   coded: Coded | undefined,
   field: "words" | "customer" | "hint" = "words",
 ): string | undefined {
-  const sayNested = (entry: Coded) =>
+  const translateNested = (entry: Coded) =>
     NESTED_CATALOGUES[catalogue]?.map((nested) => translateCoded(nested, entry)).find(Boolean);
-  const facts = JSON.parse(coded?.facts || "{}", (name, fact) => name && fact?.code ? sayNested(fact) : fact);
-  const template = translationOf(`${field}:${catalogue}:${coded?.code}`, facts);
+  const facts = JSON.parse(coded?.facts || "{}", (name, fact) => name && fact?.code ? translateNested(fact) : fact);
+  const template = findTranslation(`${field}:${catalogue}:${coded?.code}`, facts);
   return template && renderTemplate(template, facts);
 }
 
@@ -56,7 +56,7 @@ export function renderTemplate(template: string, facts: EntryFacts): string | un
   const applies = (part: string) => findPlaceholders(part).every(([name, form]) => isConditionMet(facts[name], form));
   // A remedy without a translation stays in the text, where it counts as a missing fact.
   const getRemedy = (place: string, name: string) =>
-    translationOf(`remedy:${name}:${deployment.value.installation}`, facts) ?? place;
+    findTranslation(`remedy:${name}:${deployment.value.installation}`, facts) ?? place;
   const text = template.replace(REMEDY, getRemedy).replace(OPTIONAL_PART, (_, part) => applies(part) ? part : "");
   if (!findPlaceholders(text).every(([name, form]) => name in facts || form === "unless")) return undefined;
 

@@ -41,8 +41,8 @@ export function fold(text: string): string {
 /** Return a comparator for natural sort order. It caches sort keys, so create a new one for each list. */
 export function naturalOrder(): (one: string, other: string) => number {
   const keys = new Map<string, string>();
-  const keyOf = (name: string) => keys.get(name) ?? keys.set(name, sortKey(name)).get(name)!;
-  return (one, other) => one === other ? 0 : keyOf(one) < keyOf(other) ? -1 : 1;
+  const getCachedKey = (name: string) => keys.get(name) ?? keys.set(name, sortKey(name)).get(name)!;
+  return (one, other) => one === other ? 0 : getCachedKey(one) < getCachedKey(other) ? -1 : 1;
 }
 
 /** Return the items sorted naturally by name, with folders first. */

@@ -24,7 +24,7 @@ export const ENGLISH = "en";
 const STORED = "language";
 
 // How long to wait for translations before showing English until they arrive.
-const PATIENCE_MS = 6000;
+const LOAD_TIMEOUT_MS = 6000;
 
 /**
  * The available languages, which the gateway lists in the HTML. Each has its native name and the digests of its parts.
@@ -33,7 +33,7 @@ export const LANGUAGES = [...globalThis.document?.querySelectorAll<HTMLMetaEleme
   .map(({ lang, content, dataset }) => ({ code: lang, name: content, digests: dataset }));
 
 /** The current language tag, such as "pt-BR". */
-export const language = signal(preferred());
+export const language = signal(getPreferredLanguage());
 
 /** The translations that have loaded, by language and key. */
 export const translations = signal<Record<string, Record<string, Translation>>>({});
@@ -41,7 +41,7 @@ export const translations = signal<Record<string, Record<string, Translation>>>(
 const neededParts = new Set<Part>();
 const loads = new Map<string, Promise<unknown>>();
 
-function preferred(): string {
+function getPreferredLanguage(): string {
   const codes = LANGUAGES.map(({ code }) => code);
   const withoutRegion = (tag: string) => tag.split("-")[0];
   for (const wanted of [globalThis.localStorage?.getItem(STORED) ?? "", ...navigator.languages ?? []]) {
@@ -55,7 +55,7 @@ export async function choose(code: string): Promise<void> {
   localStorage.setItem(STORED, code);
   await loadNeededParts(code);
   // The user may have chosen another language in the meantime.
-  language.value = preferred();
+  language.value = getPreferredLanguage();
 }
 
 /** Load one part of the translations, and retry any parts that failed earlier. Never rejects. */
@@ -88,7 +88,7 @@ function loadFile(code: string, file: string): Promise<unknown> {
     const known = translations.peek();
     translations.value = { ...known, [code]: { ...known[code], ...part.default } };
   }, () => loads.delete(file));
-  return Promise.race([loaded, new Promise((resolve) => setTimeout(resolve, PATIENCE_MS))]);
+  return Promise.race([loaded, new Promise((resolve) => setTimeout(resolve, LOAD_TIMEOUT_MS))]);
 }
 
 /** Translate a string written directly in the call, and fill in its placeholders. */
@@ -98,17 +98,17 @@ export function t<Text extends string>(text: Text | Message<Text>, ...facts: Fac
 
 /** Translate a message that was marked for translation elsewhere, and fill in its placeholders. */
 export function translate<Text extends string>(message: Message<Text>, ...[facts = {}]: FactsFor<Text>): string {
-  return fill(textOf(message, facts), facts);
+  return fill(getMessageTemplate(message, facts), facts);
 }
 
 /** Return a message in the user's language, without filling in its placeholders. */
-export function textOf(message: Message, facts: Record<string, unknown>): string {
+export function getMessageTemplate(message: Message, facts: Record<string, unknown>): string {
   const { english, plural = english } = message;
-  return translationOf(keyOf(message), facts) ?? (Number(facts.n) === 1 ? english : plural);
+  return findTranslation(keyOf(message), facts) ?? (Number(facts.n) === 1 ? english : plural);
 }
 
 /** Return the translation for a key, in the plural form that the facts select. */
-export function translationOf(key: string, facts: Record<string, unknown>): string | undefined {
+export function findTranslation(key: string, facts: Record<string, unknown>): string | undefined {
   const found = translations.value[language.value]?.[key];
   if (typeof found !== "object") return found;
   const category = new Intl.PluralRules(language.value).select(Number(facts[found.countedBy ?? "n"]));

@@ -1,7 +1,7 @@
 /** Cache data in the browser so that the web app can start offline, and clear that data again. */
 import { effect } from "@preact/signals";
 import { CACHED_SUFFIX, PAGE_CHECK_PATH } from "./urls.ts";
-import { type Answers, ApiError, call, isGone, isOnline, type Method, refusalCount, type Requests } from "./api.ts";
+import { ApiError, call, isGone, isOnline, type Method, refusalCount, type Requests, type Responses } from "./api.ts";
 import { inBackupFolders, inThumbnailBatches, inUnwantedPhotos, inUploads } from "./database.ts";
 import { language, messageFiles } from "./language.ts";
 import { randomId } from "./random.ts";
@@ -35,7 +35,7 @@ let isCleared = false;
 let checkedShares: string | undefined;
 
 /** Fetch data for a view like `call`, but return the last response to the same request when offline. */
-export async function callWithCache<M extends Method>(method: M, request: Requests[M]): Promise<Answers[M]> {
+export async function callWithCache<M extends Method>(method: M, request: Requests[M]): Promise<Responses[M]> {
   const key = `/${method}?${encodeURIComponent(JSON.stringify(request))}`;
   const kept = await globalThis.caches?.match(key, { cacheName: RESPONSE_CACHE }).catch(() => undefined);
   const refusalsBefore = refusalCount.peek();

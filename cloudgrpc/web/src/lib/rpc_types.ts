@@ -3704,7 +3704,7 @@ export interface Requests {
   "UploadService/RecordBackup": RecordBackupRequest;
 }
 
-export interface Answers {
+export interface Responses {
   "AuthService/SendOTP": SendOTPResponse;
   "AuthService/VerifyOTP": VerifyOTPResponse;
   "AuthService/Enroll": EnrollResponse;

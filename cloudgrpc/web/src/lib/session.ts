@@ -1,6 +1,6 @@
 /** Session state: the signed-in account and its storage usage. */
 import { computed, effect, signal } from "@preact/signals";
-import { type Answers, call, fetchAndTrackOnline, isOnline, readError, setPendingSignOut } from "./api.ts";
+import { call, fetchAndTrackOnline, isOnline, readError, type Responses, setPendingSignOut } from "./api.ts";
 import {
   callWithCache,
   clearCachedContent,
@@ -30,10 +30,10 @@ interface Storage {
   /** Used storage that can't be freed automatically to make room for uploads. */
   keptBytes: number;
   autoFree: boolean;
-  massDeletions: NonNullable<Answers["StorageService/GetStorageInfo"]["massDeletions"]>;
+  massDeletions: NonNullable<Responses["StorageService/GetStorageInfo"]["massDeletions"]>;
 }
 
-interface Start {
+interface StartupData {
   isSignedIn?: boolean;
   /** The name of the cookie that makes the gateway ignore this browser's session. */
   signedOutCookie?: string;
@@ -56,15 +56,15 @@ interface Start {
 }
 
 /** Start-up data that the gateway embeds in index.html. */
-export const startupData: Start = JSON.parse(
+export const startupData: StartupData = JSON.parse(
   globalThis.document?.querySelector<HTMLMetaElement>("meta[name=cloudgrpc]")?.content || "{}",
 );
 export const isSignedIn = signal(startupData.isSignedIn ?? false);
-export const account = signal<Answers["AuthService/WhoAmI"] | undefined>(undefined);
+export const account = signal<Responses["AuthService/WhoAmI"] | undefined>(undefined);
 export const storage = signal<Storage | undefined>(undefined);
 
 /** The prices, and this account's purchases. */
-export const offer = signal<Answers["PaymentService/GetStorageTiers"] | undefined>(undefined);
+export const offer = signal<Responses["PaymentService/GetStorageTiers"] | undefined>(undefined);
 /** Whether the admin has chosen not to sell storage. If so, the web app never mentions buying. */
 export const hasNoShop = computed(() => !!(offer.value ?? startupData.site)?.hasNoShop);
 /** Whether storage is currently on sale. */

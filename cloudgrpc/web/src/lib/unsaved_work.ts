@@ -9,7 +9,7 @@ export const CACHE_OWNER = "cached-account";
 /** sessionStorage key: set when files from another app were dropped, until this tab has told the user. */
 export const DROPPED_FILES = "dropped-files";
 
-interface Owned {
+interface OwnedRecord {
   key: string;
   userId?: string | undefined;
 }
@@ -33,7 +33,7 @@ export function listKeptFiles(): Promise<KeptFile[]> {
 }
 
 /** Return the current account's unsaved text edits. */
-export function listDrafts(): Promise<(Owned & { name: string })[]> {
+export function listDrafts(): Promise<(OwnedRecord & { name: string })[]> {
   return listOwn(inDrafts);
 }
 
@@ -83,22 +83,22 @@ export function deleteUnsavedWork(): Promise<unknown> {
   return deleteWhere(isOwn);
 }
 
-function isOwn({ userId }: Owned): boolean {
+function isOwn({ userId }: OwnedRecord): boolean {
   return !userId || userId === getCacheOwner();
 }
 
-async function listOwn<T extends Owned>(inStore: InStore): Promise<T[]> {
+async function listOwn<T extends OwnedRecord>(inStore: InStore): Promise<T[]> {
   return (await inStore<T[]>("readonly", (store) => store.getAll()) ?? []).filter(isOwn);
 }
 
-function deleteWhere(isDeleted: (record: Owned) => boolean): Promise<unknown> {
+function deleteWhere(isDeleted: (record: OwnedRecord) => boolean): Promise<unknown> {
   return Promise.all(
     [inKeptFiles, inDrafts].map((inStore) => replaceEach(inStore, (record) => isDeleted(record) ? undefined : record)),
   );
 }
 
 /** Replace a store's records in one transaction. A record is deleted if `replace` returns undefined. */
-function replaceEach<T extends Owned>(inStore: InStore, replace: (record: T) => T | undefined): Promise<unknown> {
+function replaceEach<T extends OwnedRecord>(inStore: InStore, replace: (record: T) => T | undefined): Promise<unknown> {
   return inStore("readwrite", (store) => {
     const request = store.getAll();
     request.onsuccess = () => {

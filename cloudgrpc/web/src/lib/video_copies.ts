@@ -9,15 +9,15 @@ const POLL_INTERVAL_MS = 4000;
  */
 export function watchCopy(address: string, report: (state: CopyState) => void): () => void {
   let [state, isStopped] = ["none" as CopyState, false];
-  const look = async () => {
+  const poll = async () => {
     if (isStopped) return;
     const answer = await fetch(`${address}&state=1`).catch(() => undefined);
     // Keep the previous state if the connection drops or the server is restarting.
     if (answer && answer.status < 500) state = (await answer.json().catch(() => ({}))).state ?? "none";
     if (!isStopped) report(state);
-    if (state === "waiting" || !answer) setTimeout(look, POLL_INTERVAL_MS);
+    if (state === "waiting" || !answer) setTimeout(poll, POLL_INTERVAL_MS);
   };
-  look();
+  poll();
   return () => void (isStopped = true);
 }
 

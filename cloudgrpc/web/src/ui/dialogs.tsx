@@ -5,7 +5,7 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { errorText } from "../lib/errors.ts";
 import { t } from "../lib/language.ts";
 
-interface Open {
+interface OpenDialog {
   id: number;
   element: JSX.Element;
   close: (result?: unknown) => void;
@@ -16,7 +16,7 @@ interface Toast {
 }
 
 const TOAST_MS = 8000;
-const dialogs = signal<Open[]>([]);
+const dialogs = signal<OpenDialog[]>([]);
 const currentToast = signal<Toast | undefined>(undefined);
 let lastDialogId = 0;
 let toastTimer = 0;
@@ -81,7 +81,7 @@ export function Dialogs(): JSX.Element {
   return <>{dialogs.value.map((each) => <Modal key={each.id} {...each} />)}</>;
 }
 
-function Modal({ id, element, close }: Open): JSX.Element {
+function Modal({ id, element, close }: OpenDialog): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
     const before = document.activeElement as HTMLElement | null;

@@ -11,17 +11,17 @@ import { Shown } from "./loading_states.tsx";
 import { toast } from "./dialogs.tsx";
 
 /** Everything the features export from their `later.ts`, plus the `address` signal that the loaded code uses. */
-type Later = Record<string, unknown>;
+type LazyExports = Record<string, unknown>;
 
-const later = signal<Later | undefined>(undefined);
+const later = signal<LazyExports | undefined>(undefined);
 let failures = 0;
 let styles: Promise<unknown> | undefined;
 
-async function load(): Promise<Later> {
+async function load(): Promise<LazyExports> {
   if (later.value) return later.value;
   const content = getAssetUrl("later");
   // Chrome caches failed imports, so each retry needs a different URL.
-  const code: Promise<Later> = import(failures ? `${content}&try=${failures}` : content).catch((error) => {
+  const code: Promise<LazyExports> = import(failures ? `${content}&try=${failures}` : content).catch((error) => {
     failures++;
     throw error;
   });

@@ -27,7 +27,7 @@ export function End(
     setChosen(value);
     choose(value && new Date(value).toISOString());
   };
-  const suggested = () => localInput(Date.now() + Math.min(7, maxDays || 7) * DAY_MS);
+  const suggestExpiry = () => localInput(Date.now() + Math.min(7, maxDays || 7) * DAY_MS);
   return (
     <>
       <Option label={t("Expires")}>
@@ -36,7 +36,7 @@ export function End(
             class="input"
             id={id}
             value={chosen && "date"}
-            onChange={({ currentTarget }) => set(currentTarget.value && suggested())}
+            onChange={({ currentTarget }) => set(currentTarget.value && suggestExpiry())}
           >
             <option value="" disabled={maxDays > 0}>{t("never")}</option>
             <option value="date">{t("on a date")}</option>

@@ -1,6 +1,6 @@
 /** Translate sentences that contain links or other elements, so that translators can reorder the parts. */
 import { type ComponentChild, isValidElement, type VNode } from "preact";
-import { fill, type Message, textOf } from "../lib/language.ts";
+import { fill, getMessageTemplate, type Message } from "../lib/language.ts";
 import type { Placeholders } from "../lib/messages.ts";
 
 type Tags<Text> = Text extends `${string}</${infer Name}>${infer Rest}` ? Name | Tags<Rest> : never;
@@ -18,7 +18,7 @@ export function rich<Text extends string>(
   message: Message<Text>,
   facts: RichValues & Record<Placeholders<Text>, unknown> & Record<Tags<Text>, Wrap>,
 ): ComponentChild[] {
-  return textOf(message, facts).split(PIECE).map((piece) => renderPiece(piece, facts));
+  return getMessageTemplate(message, facts).split(PIECE).map((piece) => renderPiece(piece, facts));
 }
 
 function renderPiece(piece: string, facts: RichValues): ComponentChild {

@@ -19,10 +19,10 @@ const changeCount = signal(0);
 let pollCount = 0;
 
 async function pollCluster(): Promise<void> {
-  const [number, patience] = [++pollCount, AbortSignal.timeout(TIMEOUT_MS)];
+  const [number, timeoutSignal] = [++pollCount, AbortSignal.timeout(TIMEOUT_MS)];
   try {
-    const status = await call("GetSystemStatus", {}, patience);
-    const list = await call("ListAllNodes", {}, patience);
+    const status = await call("GetSystemStatus", {}, timeoutSignal);
+    const list = await call("ListAllNodes", {}, timeoutSignal);
     if (number !== pollCount) return;
     batch(() => {
       deployment.value = status;

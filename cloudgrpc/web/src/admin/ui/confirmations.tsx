@@ -24,8 +24,8 @@ export interface ConfirmOptions {
   submit: (fields: Record<string, string>) => Promise<unknown>;
 }
 
-export function confirmAction(asked: ConfirmOptions): Promise<unknown> {
-  return openDialog((close) => <ConfirmDialog {...asked} close={() => close()} />);
+export function confirmAction(options: ConfirmOptions): Promise<unknown> {
+  return openDialog((close) => <ConfirmDialog {...options} close={() => close()} />);
 }
 
 function ConfirmDialog(
@@ -34,13 +34,13 @@ function ConfirmDialog(
   const work = useAsyncAction();
   const [entered, setEntered] = useState("");
   const answer = async (given: Record<string, string>) => {
-    const result = await submit(given).catch(failed).finally(notifyChanged);
+    const result = await submit(given).catch(showError).finally(notifyChanged);
     close();
     if (typeof result === "function") setTimeout(result); // wait until this dialog has restored focus
     else toast(typeof result === "string" ? result : t("Done"));
   };
   const form = useRef<HTMLFormElement>(null);
-  const failed = (error: unknown) => {
+  const showError = (error: unknown) => {
     if (!form.current) toast(errorText(error)); // the dialog has already been closed
     throw error;
   };
@@ -116,7 +116,7 @@ export function ActionButton(
 ): JSX.Element | null {
   const work = useAsyncAction();
   if (ROLES.indexOf(currentAdmin.value?.role ?? "view") < ROLES.indexOf(needs)) return null;
-  const pressed = async () => {
+  const handleClick = async () => {
     try {
       await run();
     } catch (error) {
@@ -124,7 +124,12 @@ export function ActionButton(
     }
   };
   return (
-    <button type="button" class={`button ${extra}`} aria-disabled={work.isBusy} onClick={() => work.run(pressed)}>
+    <button
+      type="button"
+      class={`button ${extra}`}
+      aria-disabled={work.isBusy}
+      onClick={() => work.run(handleClick)}
+    >
       {name}
     </button>
   );

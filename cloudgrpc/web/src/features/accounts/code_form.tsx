@@ -87,7 +87,7 @@ export function ResendCode({ step }: { step: Step }): JSX.Element | null {
     return () => clearInterval(timer);
   }, []);
   if (isWithoutEmail(step)) return null;
-  const again = () =>
+  const resend = () =>
     sendCode(step).then(() => setSaid(t("A new email is on its way.")), (error) => setSaid(errorText(error)));
   const left = ((step.nextAt ?? 0) - now) / 1000;
   return (
@@ -98,7 +98,7 @@ export function ResendCode({ step }: { step: Step }): JSX.Element | null {
           : (
             <>
               {t("Didn't get the email? Check your spam folder.")}{" "}
-              <button type="button" class="text-button" onClick={again}>{t("Resend email")}</button>
+              <button type="button" class="text-button" onClick={resend}>{t("Resend email")}</button>
             </>
           )}
       </p>

@@ -83,11 +83,11 @@ export function StorageBanner(): JSX.Element | null {
   };
   // Following the banner's link dismisses it, except for a renewal reminder. That stays until it's explicitly
   // dismissed, because the purchase may still fail.
-  const seen = () => void (found?.isRenewable || dismiss());
+  const markSeen = () => void (found?.isRenewable || dismiss());
   useLayoutEffect(() => {
     if (!isKnown) return;
     if (!found) localStorage.removeItem(key);
-    else if (hasOwnNote) seen();
+    else if (hasOwnNote) markSeen();
   }, [key, isKnown, found?.reason, found?.text, hasOwnNote]);
   if (!found || !isKnown || hasOwnNote || localStorage.getItem(key) === found.reason) return null;
   return (
@@ -96,8 +96,8 @@ export function StorageBanner(): JSX.Element | null {
       <p>{found.text}</p>
       <span class="buttons">
         {isSelling.value
-          ? <BuyLink of={found} class="button" onClick={seen} />
-          : <Link class="button" href="/storage" onClick={seen}>{t("View storage usage")}</Link>}
+          ? <BuyLink of={found} class="button" onClick={markSeen} />
+          : <Link class="button" href="/storage" onClick={markSeen}>{t("View storage usage")}</Link>}
         {found.reason && <IconButton icon="close" name={t("Dismiss")} onClick={dismiss} />}
       </span>
     </div>

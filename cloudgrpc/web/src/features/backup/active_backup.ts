@@ -171,7 +171,9 @@ function enqueue(photos: Photo[], states: State[]): void {
   const fresh = new Map(wanted.map((photo) => [photo.mark, photo]));
   deleteStoredItems(photos.filter((photo) => fresh.get(photo.mark) !== photo).map(({ item }) => item));
   for (const { item } of fresh.values()) unfinished.add(item);
-  if (fresh.size) queued.set(addFilesWithRules([...fresh.values()].map(toUpload), { ...backupRules, end }), fresh);
+  if (fresh.size) {
+    queued.set(addFilesWithRules([...fresh.values()].map(toUpload), { ...backupRules, end: handleUploadEnd }), fresh);
+  }
   blankedPaths.value = [...blankedPaths.value, ...listBlankedPaths([...fresh.values()])];
   hideNoMediaFolders(photos.map(({ item }) => `${FOLDER}/${item.path}`));
   const paths = new Set(photos.map(({ item }) => item.path));
@@ -195,7 +197,7 @@ export function toUpload(
   };
 }
 
-function end({ batch, original, path, state }: Upload): void {
+function handleUploadEnd({ batch, original, path, state }: Upload): void {
   const photo = queued.get(batch)?.get(original?.mark ?? "");
   if (!photo) return;
   queued.get(batch)?.delete(photo.mark);

@@ -10,7 +10,7 @@ const MAX_CONCURRENT_READS = 16;
 const browser = globalThis as { showDirectoryPicker?(options: { id: string; startIn: string }): Promise<FolderHandle> };
 
 /** A folder and all its files, including those in subfolders, as of `folder.readAt`. */
-export interface Read {
+export interface FolderScan {
   folder: Folder;
   items: Item[];
 }
@@ -19,16 +19,16 @@ export interface Read {
 type ProgressCallback = (count: number) => void;
 
 /** Let the user pick a folder. Return undefined if they cancel. Raises: DOMException. */
-export async function chooseFolder(progress: ProgressCallback = () => {}): Promise<Read | undefined> {
+export async function chooseFolder(progress: ProgressCallback = () => {}): Promise<FolderScan | undefined> {
   if (browser.showDirectoryPicker) {
     const handle = await browser.showDirectoryPicker({ id: "camera", startIn: "pictures" })
       .catch((error) => error.name === "AbortError" ? undefined : Promise.reject(error));
-    return handle && await scanFolder(await keyOf(handle.name, handle), handle, progress);
+    return handle && await scanFolder(await getFolderKey(handle.name, handle), handle, progress);
   }
   const items = toItems(await openFilePicker("folder"));
   if (!items.length) return;
   const [name] = items[0].path.split("/");
-  return { folder: { key: await keyOf(name), name, readAt: Date.now() }, items };
+  return { folder: { key: await getFolderKey(name), name, readAt: Date.now() }, items };
 }
 
 /** Request permission to read a remembered folder again. Browsers only prompt right after a click or tap. */
@@ -37,7 +37,10 @@ export async function requestPermission({ handle }: Folder): Promise<void> {
 }
 
 /** Rescan a remembered folder. Return undefined if it's gone, or if there's no handle or permission. */
-export async function rescanFolder(folder: Folder, progress: ProgressCallback = () => {}): Promise<Read | undefined> {
+export async function rescanFolder(
+  folder: Folder,
+  progress: ProgressCallback = () => {},
+): Promise<FolderScan | undefined> {
   const handle = await getPermittedHandle(folder);
   return handle && await scanFolder(folder.key, handle, progress).catch(() => undefined);
 }
@@ -92,7 +95,7 @@ function isHidden(path: string): boolean {
  *
  * If either folder has no handle, they're matched by name alone.
  */
-async function keyOf(name: string, handle?: FolderHandle): Promise<string> {
+async function getFolderKey(name: string, handle?: FolderHandle): Promise<string> {
   for (const known of await loadRemembered()) {
     if (known.name !== name) continue;
     if (!handle || !known.handle) return known.key;
@@ -107,7 +110,7 @@ async function getPermittedHandle({ handle }: Folder): Promise<FolderHandle | un
 }
 
 /** Scan a folder recursively. Raises: DOMException, if the folder no longer exists. */
-async function scanFolder(key: string, handle: FolderHandle, progress: ProgressCallback): Promise<Read> {
+async function scanFolder(key: string, handle: FolderHandle, progress: ProgressCallback): Promise<FolderScan> {
   progress(0);
   const folder = { key, name: handle.name, readAt: Date.now(), handle };
   const found = await listFiles(handle, handle.name);

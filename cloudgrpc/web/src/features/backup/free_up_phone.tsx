@@ -14,7 +14,7 @@ import { toast } from "../../ui/dialogs.tsx";
 import { Disclosure } from "../../ui/disclosure.tsx";
 import { Link } from "../../ui/link.tsx";
 import { BlankedLocations, locationHint } from "./blanked_locations.tsx";
-import { chooseFolder, type Read, requestPermission } from "./folder.ts";
+import { chooseFolder, type FolderScan, requestPermission } from "./folder.ts";
 import { backupTitle, Button, Note, Progress } from "./parts.tsx";
 import { type Check, type CheckedFile, checkPhone } from "./phone_check.ts";
 import { type Folder, forgetFolder, setUnwanted, unwantedMarks } from "./saved_state.ts";
@@ -78,7 +78,7 @@ function NoGuaranteeWarning(): JSX.Element | null {
 function useFreshCheck(): FreshCheck {
   const [round, setRound] = useState(0);
   const [doneShare, setDoneShare] = useState(0);
-  const chosenReads = useRef(new Map<string, Read>()).current;
+  const chosenReads = useRef(new Map<string, FolderScan>()).current;
   const isChoosing = useRef(false);
   const stop = useRef(new AbortController());
   const restart = () => setRound((last) => last + 1);

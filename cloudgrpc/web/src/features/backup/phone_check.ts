@@ -7,7 +7,7 @@ import { isPhoto } from "../../lib/kinds.ts";
 import { refreshStorage } from "../../lib/session.ts";
 import { runInWorker, withRetries } from "../transfers/index.ts";
 import { isLocationBlanked } from "./blanked_locations.tsx";
-import { type Read, rescanFolder } from "./folder.ts";
+import { type FolderScan, rescanFolder } from "./folder.ts";
 import { type Folder, loadRemembered } from "./saved_state.ts";
 import { compareWithDrive, forEachConcurrently, MAX_CONCURRENT_READS, type State } from "./missing_files.ts";
 import { estimateDates, type FileDates, type ScannedFile } from "./deletion_cutoff.ts";
@@ -42,12 +42,12 @@ export interface Check {
  * `progress` receives the fraction of the work completed. Raises: ApiError, or the abort reason of `signal`.
  */
 export async function checkPhone(
-  chosenReads: ReadonlyMap<string, Read>,
+  chosenReads: ReadonlyMap<string, FolderScan>,
   progress: (share: number) => void,
   signal: AbortSignal,
 ): Promise<Check> {
   const folders = await loadRemembered();
-  const reads: Read[] = [];
+  const reads: FolderScan[] = [];
   const unread: Folder[] = [];
   for (const folder of folders) {
     const read = chosenReads.get(folder.key) ?? await rescanFolder(folder);

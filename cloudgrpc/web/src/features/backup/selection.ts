@@ -8,7 +8,7 @@ import { UNFINISHED_BACKUP } from "../../lib/offline.ts";
 import { navigate } from "../../lib/router.ts";
 import { toast } from "../../ui/dialogs.tsx";
 import { openFilePicker } from "../transfers/index.ts";
-import { chooseFolder, type Read, requestPermission, rescanFolder, sortNewestFirst, toItems } from "./folder.ts";
+import { chooseFolder, type FolderScan, requestPermission, rescanFolder, sortNewestFirst, toItems } from "./folder.ts";
 import { deleteStoredItems, type Item, loadStoredItems } from "./staged_files.ts";
 import { notBackedUpCount } from "./backup_status.tsx";
 import { loadRemembered, rememberedFolders, rememberFolder, setUnwanted } from "./saved_state.ts";
@@ -20,7 +20,7 @@ import { isTakeout } from "./takeout/detection.ts";
 export interface Selection {
   items: Item[];
   /** The scanned folders whose files make up `items`. Empty for individually picked photos. */
-  reads: Read[];
+  reads: FolderScan[];
   /** The comparison results, set once every item has been compared with the drive. */
   photos?: Photo[];
   /** The state of the photos to upload. */
@@ -60,7 +60,7 @@ export async function selectRemembered({ mayAsk }: { mayAsk: boolean }): Promise
   const folders = rememberedFolders.value.filter(({ handle }) => handle);
   // Request all permissions before scanning anything, because browsers only prompt for a few seconds after the click.
   for (const folder of mayAsk ? folders : []) await requestPermission(folder);
-  const reads: Read[] = [];
+  const reads: FolderScan[] = [];
   const unreadNames: string[] = [];
   for (const folder of folders) {
     const read = await rescanFolder(folder, (count) => scannedCount.value = count);
@@ -85,7 +85,7 @@ export async function selectPending(): Promise<void> {
   }
 }
 
-export async function select(items: Item[], reads: Read[] = []): Promise<void> {
+export async function select(items: Item[], reads: FolderScan[] = []): Promise<void> {
   selection.value?.stop.abort();
   const stop = new AbortController();
   const begun: Selection = { items, reads, wanted: "absent", stop };
@@ -126,7 +126,7 @@ export function uploadWhenOnline(): void {
 }
 
 /** Remember the folders with their current files, and return their keys. */
-function rememberAll(reads: Read[]): string[] {
+function rememberAll(reads: FolderScan[]): string[] {
   for (const { folder, items } of reads) {
     rememberFolder(folder, items.filter(({ aside }) => aside !== "hidden").map(({ path }) => path));
   }

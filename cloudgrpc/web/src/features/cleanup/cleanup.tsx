@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { type Answers, call } from "../../lib/api.ts";
+import { call, type Responses } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { formatList, size } from "../../lib/format.ts";
 import { type Message, msg, plural, t, translate } from "../../lib/language.ts";
@@ -109,7 +109,7 @@ function FileList({ list }: { list: ListName }): JSX.Element {
     : groups.flat().filter(({ id }) => picked.has(id));
   const extras = groups.flatMap(getExtraCopies);
 
-  const trashOne = async (file: CleanupFile): Promise<Answers["StorageService/TrashDuplicate"]> => {
+  const trashOne = async (file: CleanupFile): Promise<Responses["StorageService/TrashDuplicate"]> => {
     // Pass the version so that the file isn't deleted if someone has overwritten it since it was listed.
     if (!isOfCopies) return await call("FileService/DeleteFile", { fileId: file.id, expectedVersion: file.version });
     // The server checks that the kept copy still exists, because it may have been deleted in another tab.

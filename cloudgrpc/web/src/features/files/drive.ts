@@ -1,5 +1,5 @@
 /** Look up existing files and create folders on the server. */
-import { type Answers, call, paginate } from "../../lib/api.ts";
+import { call, paginate, type Responses } from "../../lib/api.ts";
 import { normalizeName } from "../../lib/free_names.ts";
 
 const MAX_NAME_LOOKUPS = 8; // Look up at most this many names individually. For more, list the whole folder.
@@ -44,7 +44,7 @@ export const drive: Drive = {
 };
 
 function collectItems(
-  { files = [], folders = [] }: Answers["FileService/ListFiles"],
+  { files = [], folders = [] }: Responses["FileService/ListFiles"],
   found: Map<string, ExistingItem>,
 ): void {
   for (

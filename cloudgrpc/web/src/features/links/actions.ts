@@ -5,19 +5,19 @@ import { withLater } from "../../ui/lazy.tsx";
 import { type Entry, type FileAction, listing } from "../files/index.ts";
 import { copyLinkTo, toShareable } from "./links.ts";
 
-type Later = typeof import("./later.ts");
+type LazyExports = typeof import("./later.ts");
 
 export function sharingActions(entries: Entry[]): FileAction[] {
   const [{ id }, n] = [entries[0], entries.length];
   const fileIds = entries.map((entry) => entry.id);
-  const openDialog = () => withLater<Later>(({ share }) => share(toShareable(entries)));
+  const openDialog = () => withLater<LazyExports>(({ share }) => share(toShareable(entries)));
   const { place, parts: [albumId] } = parse(listing.value.path);
   const toAlbum: FileAction = {
     icon: "album",
     text: t("Add to album"),
     short: t("Album"),
     ...place === "photos" && { bar: "all", isCommon: true },
-    run: () => withLater<Later>(({ addToAlbum }) => addToAlbum(entries)),
+    run: () => withLater<LazyExports>(({ addToAlbum }) => addToAlbum(entries)),
   };
   // Other people's files can't be reshared, but they can be copied and then shared, or added to an album.
   if (entries.some(({ parent }) => parent.permission !== "own")) {
@@ -27,7 +27,7 @@ export function sharingActions(entries: Entry[]): FileAction[] {
       short: t("Share"),
       bar: "all",
       isCommon: true,
-      run: () => withLater<Later>(({ shareCopy }) => shareCopy(entries)),
+      run: () => withLater<LazyExports>(({ shareCopy }) => shareCopy(entries)),
     };
     return entries.every(({ media, kind }) => media && kind !== "pdf") ? [toAlbum, copy] : [copy];
   }
@@ -41,7 +41,7 @@ export function sharingActions(entries: Entry[]): FileAction[] {
       bar: "all",
       isCommon: true,
       short: t("Remove"),
-      run: () => withLater<Later>(({ removeFromAlbum }) => removeFromAlbum(albumId, fileIds)),
+      run: () => withLater<LazyExports>(({ removeFromAlbum }) => removeFromAlbum(albumId, fileIds)),
     },
   ];
   return actions.filter((action) => !!action);

@@ -1,5 +1,5 @@
 /** Fetch, classify and copy public links. */
-import { type Answers, call, paginate } from "../../lib/api.ts";
+import { call, paginate, type Responses } from "../../lib/api.ts";
 import { copyText } from "../../lib/clipboard.ts";
 import { errorText } from "../../lib/errors.ts";
 import { plural, t } from "../../lib/language.ts";
@@ -17,7 +17,7 @@ export interface Shareable {
   fileIds?: string[];
 }
 
-export type SharingPreview = Answers["SharingService/PreviewSharing"];
+export type SharingPreview = Responses["SharingService/PreviewSharing"];
 
 const MAX_PREVIEWED_IDS = 5000;
 
@@ -60,7 +60,7 @@ export function toShareable(entries: Entry[]): Shareable {
 /** Ask who can open an item, and what is shared inside it. */
 export function fetchAudience(
   { fileId, fileIds = [fileId!], albumId }: Partial<Shareable>,
-): Promise<Answers["SharingService/GetAudience"]> {
+): Promise<Responses["SharingService/GetAudience"]> {
   return call("SharingService/GetAudience", albumId ? { albumId } : { fileIds: fileIds.slice(0, MAX_PREVIEWED_IDS) });
 }
 

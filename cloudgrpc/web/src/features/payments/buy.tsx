@@ -69,7 +69,7 @@ function Purchase(): JSX.Element {
   const offer = { ...loaded, data: loaded.data && adjustOfferForGift(loaded.data) };
   usePolling(offer.reload, offer.error ? POLL_MS : 0, unpaid);
   if (order) {
-    const ended = (outcome: Outcome) => {
+    const handleOutcome = (outcome: Outcome) => {
       if (outcome.payment) showPayment(outcome.payment.paymentId!);
       else {
         setUnpaid({ ...outcome, path: address.value.path });
@@ -77,7 +77,7 @@ function Purchase(): JSX.Element {
       }
       clearSavedOrder(order.request.requestId);
     };
-    return <OrderProgress order={order} isNew={order !== earlier.current} ended={ended} />;
+    return <OrderProgress order={order} isNew={order !== earlier.current} ended={handleOutcome} />;
   }
   const tier = offer.data?.tiers?.find(({ tierId }) => tierId === parts[0]);
   return (

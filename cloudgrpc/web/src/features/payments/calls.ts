@@ -1,13 +1,13 @@
 /** Payment requests and polling, designed for connections that may stall. */
 import { useEffect } from "preact/hooks";
 import {
-  type Answers,
   ApiError,
   connectionError,
   isOnline,
   type Method,
   readJson,
   type Requests,
+  type Responses,
   send,
 } from "../../lib/api.ts";
 import type { PaymentRecord } from "../../lib/rpc_types.ts";
@@ -22,7 +22,7 @@ export async function callOnce<M extends Method>(
   method: M,
   request: Requests[M],
   limitMs = DEFAULT_TIMEOUT_MS,
-): Promise<Answers[M]> {
+): Promise<Responses[M]> {
   const answer = await send(`/api/${method}`, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
@@ -57,7 +57,7 @@ export async function fetchRecentPayments(): Promise<PaymentRecord[]> {
 /**
  * Fetch a payment. The status check waits for Campay, so fall back to the payment history if Campay doesn't respond.
  */
-export async function readPayment(paymentId: string): Promise<Answers["PaymentService/CheckPaymentStatus"]> {
+export async function readPayment(paymentId: string): Promise<Responses["PaymentService/CheckPaymentStatus"]> {
   try {
     return await callOnce("PaymentService/CheckPaymentStatus", { paymentId });
   } catch (error) {
@@ -69,24 +69,24 @@ export async function readPayment(paymentId: string): Promise<Answers["PaymentSe
 }
 
 /**
- * Poll `look` while the page is visible, one call at a time, and immediately when the user or the connection returns.
+ * Poll `check` while the page is visible, one call at a time, and immediately when the user or the connection returns.
  */
-export function usePolling(look: () => Promise<unknown>, everyMs: number, key: unknown = ""): void {
+export function usePolling(check: () => Promise<unknown>, everyMs: number, key: unknown = ""): void {
   useEffect(() => {
     if (!everyMs) return;
     let isBusy = false;
-    const once = () => {
+    const pollOnce = () => {
       if (isBusy || document.hidden) return;
       isBusy = true;
-      look().finally(() => isBusy = false);
+      check().finally(() => isBusy = false);
     };
-    const timer = setInterval(once, everyMs);
-    document.addEventListener("visibilitychange", once);
-    addEventListener("online", once);
+    const timer = setInterval(pollOnce, everyMs);
+    document.addEventListener("visibilitychange", pollOnce);
+    addEventListener("online", pollOnce);
     return () => {
       clearInterval(timer);
-      document.removeEventListener("visibilitychange", once);
-      removeEventListener("online", once);
+      document.removeEventListener("visibilitychange", pollOnce);
+      removeEventListener("online", pollOnce);
     };
   }, [everyMs, key]);
 }

@@ -53,7 +53,7 @@ function Payment({ id }: { id: string }): JSX.Element {
   const [{ payment, quotaBytes, at, error }, setSeen] = useState<Report & { at?: Date; error?: unknown }>({});
   const calls = useRef({ begun: 0, shown: 0 });
   const hadEnded = useRef(false);
-  const look = async () => {
+  const checkStatus = async () => {
     const turn = ++calls.current.begun;
     const news = await readPayment(id).then(
       ({ payment, quotaBytes }) => ({ payment, quotaBytes, at: new Date(), error: undefined }),
@@ -64,10 +64,10 @@ function Payment({ id }: { id: string }): JSX.Element {
     setSeen((last) => ({ ...last, ...news }));
   };
   const isUnknown = isError(error, "payment_unknown");
-  useEffect(() => void look(), []);
+  useEffect(() => void checkStatus(), []);
   // Money may still arrive for a payment that failed or was cancelled.
   usePolling(
-    look,
+    checkStatus,
     isUnknown || payment?.completedAt ? 0 : !payment || error || canFinishSoon(payment) ? POLL_MS : SLOW_POLL_MS,
   );
   useEffect(() => {
@@ -87,7 +87,7 @@ function Payment({ id }: { id: string }): JSX.Element {
       ? (
         <>
           <DoNotPayAgainWarning />
-          <LoadError error={error} retry={look} />
+          <LoadError error={error} retry={checkStatus} />
         </>
       )
       : <Waiting />;
@@ -111,7 +111,7 @@ function Payment({ id }: { id: string }): JSX.Element {
           </div>
         )}
         {isTransfer(payment)
-          ? <Transfer payment={payment} look={look} />
+          ? <Transfer payment={payment} look={checkStatus} />
           : payment.isUnclear
           ? <UnclearPayment payment={payment} at={at!} />
           : payment.status === "pending"
@@ -119,7 +119,7 @@ function Payment({ id }: { id: string }): JSX.Element {
           : isOpen(payment)
           ? <Confirm payment={payment} />
           : <FailedPayment payment={payment} />}
-        {isOpen(payment) && <Cancel payment={payment} look={look} />}
+        {isOpen(payment) && <Cancel payment={payment} look={checkStatus} />}
       </section>
     </>
   );

@@ -10,7 +10,7 @@ export function Sources(): JSX.Element | null {
   const { sources = [], plan } = offer.value ?? {};
   if (!sources.some(({ paymentId }) => paymentId)) return null;
   const running = sources.find(({ validUntil }) => validUntil);
-  const whenOf = (source: StorageSource) => {
+  const describeValidity = (source: StorageSource) => {
     if (!source.validUntil) return planLength(0);
     if (plan?.isExtended && source === running) {
       return t("extended while we confirm your renewal (until {until} at the latest)", {
@@ -30,7 +30,7 @@ export function Sources(): JSX.Element | null {
               ? <Link href={`/payment/${source.paymentId}/receipt`}>{source.tierName}</Link>
               : <span>{t("Included with your account")}</span>}
             <b class="num">{size(source.storageBytes)}</b>
-            <span class="hint">{whenOf(source)}</span>
+            <span class="hint">{describeValidity(source)}</span>
           </li>
         ))}
       </ul>

@@ -29,22 +29,22 @@ export function TimelineHandle({ layout, y, screen, jump }: Scrolling): JSX.Elem
   const above = useRef(0);
   if (held === undefined) above.current = Math.max(0, innerHeight - screen - y);
 
-  const positionOf = ({ clientY }: PointerEvent) => {
+  const getTrackPosition = ({ clientY }: PointerEvent) => {
     const { top, height } = track.current!.getBoundingClientRect();
     return (clientY - top) / height;
   };
   const drag = (event: PointerEvent) => {
-    const next = Math.max(0, Math.min(1, positionOf(event) - grip.current));
+    const next = Math.max(0, Math.min(1, getTrackPosition(event) - grip.current));
     setHeld(next);
     jump(next ? trackToOffset(layout, next, screen) : -screen);
   };
-  const down = (event: PointerEvent) => {
+  const handlePointerDown = (event: PointerEvent) => {
     track.current!.setPointerCapture(event.pointerId);
-    grip.current = (event.target as Element).closest("[role=slider]") ? positionOf(event) - position : 0;
+    grip.current = (event.target as Element).closest("[role=slider]") ? getTrackPosition(event) - position : 0;
     if (grip.current) setHeld(position);
     else drag(event);
   };
-  const pressed = (event: KeyboardEvent) => {
+  const handleKeyDown = (event: KeyboardEvent) => {
     if (!(event.key in MONTHS_PER_KEY)) return;
     event.preventDefault();
     jump(sections[Math.max(0, Math.min(sections.length - 1, at + MONTHS_PER_KEY[event.key]))].top);
@@ -54,7 +54,7 @@ export function TimelineHandle({ layout, y, screen, jump }: Scrolling): JSX.Elem
       ref={track}
       class={`track ${held === undefined ? "" : "held"}`}
       style={{ "--above": `${above.current}px` }}
-      onPointerDown={down}
+      onPointerDown={handlePointerDown}
       onPointerMove={(event) => held !== undefined && drag(event)}
       onLostPointerCapture={() => setHeld(undefined)}
     >
@@ -72,7 +72,7 @@ export function TimelineHandle({ layout, y, screen, jump }: Scrolling): JSX.Elem
         aria-valuenow={sections.length - at}
         aria-valuetext={monthName(month)}
         style={{ top: `${position * 100}%` }}
-        onKeyDown={pressed}
+        onKeyDown={handleKeyDown}
       >
         <b>{monthName(month)}</b>
         <Icon name="up-down" class="s" />

@@ -28,13 +28,18 @@ export function useScrolling(body: RefObject<HTMLElement | null>, months: Month[
   const written = useRef(isBack ? path : "");
   const timer = useRef(0);
 
-  const covered = () => parseFloat(getComputedStyle(body.current!).scrollMarginTop);
-  const now = () => covered() - body.current!.getBoundingClientRect().top;
+  const getCoveredHeight = () => parseFloat(getComputedStyle(body.current!).scrollMarginTop);
+  const getScrollOffset = () => getCoveredHeight() - body.current!.getBoundingClientRect().top;
   const measure = () => {
     const heading = HEADING_REM * parseFloat(getComputedStyle(document.documentElement).fontSize);
-    setView({ width: body.current!.clientWidth, heading, y: now(), screen: innerHeight - covered() });
+    setView({
+      width: body.current!.clientWidth,
+      heading,
+      y: getScrollOffset(),
+      screen: innerHeight - getCoveredHeight(),
+    });
   };
-  const jump = (to: number) => scrollBy(0, Math.round(to - now()));
+  const jump = (to: number) => scrollBy(0, Math.round(to - getScrollOffset()));
 
   useLayoutEffect(() => {
     measure();
@@ -63,9 +68,9 @@ export function useScrolling(body: RefObject<HTMLElement | null>, months: Month[
     measure();
   }, [asked, width, layout.height, layout.sections.length]);
   useLayoutEffect(() => {
-    const scrolled = () => {
+    const handleScroll = () => {
       if (!width || address.peek().place !== "photos") return;
-      savedAnchor = place.current = now() > 0 ? anchorAt(layout, now()) : undefined;
+      savedAnchor = place.current = getScrollOffset() > 0 ? anchorAt(layout, getScrollOffset()) : undefined;
       measure();
       clearTimeout(timer.current);
       timer.current = self.setTimeout(write, URL_DEBOUNCE_MS);
@@ -76,8 +81,8 @@ export function useScrolling(body: RefObject<HTMLElement | null>, months: Month[
       written.current = month ? `${path}${separator}month=${month}&skip=${+skip.toFixed(2)}` : path;
       navigate(written.current, { replace: true });
     };
-    addEventListener("scroll", scrolled);
-    return () => removeEventListener("scroll", scrolled);
+    addEventListener("scroll", handleScroll);
+    return () => removeEventListener("scroll", handleScroll);
   }, [layout]);
   return { layout, y, screen, jump };
 }

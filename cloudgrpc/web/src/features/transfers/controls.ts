@@ -9,7 +9,7 @@ import { addToList, getUploads, removeFromList } from "./list.ts";
 import { basename } from "./names.ts";
 import { abortUpload, prepareAndStart, processQueue } from "./queue.ts";
 import { deleteRecords, saveRecords } from "./resuming/saved_uploads.ts";
-import { keyOf, toRecord } from "./sending/sending.ts";
+import { getUploadKey, toRecord } from "./sending/sending.ts";
 import { createTransmit } from "./sending/transmit.ts";
 import { cancelTus } from "./sending/tus.ts";
 import { newUpload, type Upload } from "./upload.ts";
@@ -53,7 +53,7 @@ export async function retry(upload: Upload): Promise<void> {
     });
   }
   Object.assign(again, { state: "preparing", tries: 0, retryAt: 0 });
-  await deleteRecords([keyOf(again)]); // otherwise the name wouldn't be checked again
+  await deleteRecords([getUploadKey(again)]); // otherwise the name wouldn't be checked again
   await prepareAndStart(batch, [again]);
 }
 
@@ -64,7 +64,7 @@ export function remove(uploads: readonly Upload[]): void {
     upload.state = "paused";
   }
   removeFromList(uploads);
-  deleteRecords(uploads.map(keyOf));
+  deleteRecords(uploads.map(getUploadKey));
   const timer = setTimeout(() => discard(uploads), UNDO_MS);
   const undo = () => {
     clearTimeout(timer);
@@ -90,7 +90,7 @@ export function clearFinished(): void {
 
 /** Discard partial uploads, both in the browser and on the server. */
 function discard(uploads: readonly Upload[]): void {
-  deleteRecords(uploads.map(keyOf));
+  deleteRecords(uploads.map(getUploadKey));
   const transmit = createTransmit(new AbortController().signal);
   for (const { url } of uploads) if (url) cancelTus(url, transmit).catch(() => {});
   for (const upload of uploads) upload.batch.rules?.end(upload);

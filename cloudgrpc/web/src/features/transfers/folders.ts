@@ -21,7 +21,7 @@ export class Folders {
     const isWantedFolder = (path: string) => names.has(path);
     for (const path of emptyFolders) names.set(path, names.get(path) ?? new Set());
     const taken = new Map<string, ExistingItem>();
-    const look = async (folder: string, id: string): Promise<void> => {
+    const scanFolder = async (folder: string, id: string): Promise<void> => {
       const wanted = [...names.get(folder) ?? []];
       const found = wanted.length ? await this.drive.find(id, wanted) : new Map<string, ExistingItem>();
       await Promise.all(wanted.map((name) => {
@@ -30,11 +30,11 @@ export class Folders {
         if (!isWantedFolder(path)) taken.set(path, existing);
         else if (existing.isFolder) {
           this.ids.set(path, Promise.resolve(existing.id));
-          return look(path, existing.id);
+          return scanFolder(path, existing.id);
         }
       }));
     };
-    await look("", this.rootId);
+    await scanFolder("", this.rootId);
     return taken;
   }
 

@@ -24,7 +24,9 @@ export function reserveName(name: string, taken: Set<string>): string {
 /** Replace a generic name with a timestamp. The clipboard and some cameras call every picture "image.png". */
 export function timestampedName(name: string, at: Date): string {
   if (!/^image\.\w+$/i.test(name)) return name;
-  const two = (value: number) => String(value).padStart(2, "0");
-  const day = [at.getFullYear(), two(at.getMonth() + 1), two(at.getDate())].join("-");
-  return `${day} ${two(at.getHours())}.${two(at.getMinutes())}.${two(at.getSeconds())}${name.slice(5).toLowerCase()}`;
+  const padTwoDigits = (value: number) => String(value).padStart(2, "0");
+  const day = [at.getFullYear(), padTwoDigits(at.getMonth() + 1), padTwoDigits(at.getDate())].join("-");
+  return `${day} ${padTwoDigits(at.getHours())}.${padTwoDigits(at.getMinutes())}.${padTwoDigits(at.getSeconds())}${
+    name.slice(5).toLowerCase()
+  }`;
 }

@@ -72,19 +72,19 @@ async function resolveConflicts(
   taken: Map<string, ExistingItem>,
   choices: ConflictChoices | undefined,
 ): Promise<Upload[]> {
-  const choiceOf = ({ path }: Upload) => {
+  const getChoice = ({ path }: Upload) => {
     const choice = choices?.each.get(path) ?? choices?.all;
     return choice === "version" && taken.get(path)?.isFolder ? "both" : choice;
   };
-  for (const [folder, uploads] of groupByFolder(clashing.filter((each) => choiceOf(each) === "both"))) {
+  for (const [folder, uploads] of groupByFolder(clashing.filter((each) => getChoice(each) === "both"))) {
     const free = await withRetries(() => batch.folders.freeNames(folder, uploads.map(({ name }) => name)));
     uploads.forEach((upload, at) => Object.assign(upload, { name: free[at], requestId: randomId() }));
   }
   for (const upload of clashing) {
     // The user agreed to replace this version, not one that's uploaded in the meantime.
-    if (choiceOf(upload) === "version") upload.expectedVersion = taken.get(upload.path)?.version;
+    if (getChoice(upload) === "version") upload.expectedVersion = taken.get(upload.path)?.version;
   }
-  return clashing.filter((upload) => choiceOf(upload) === "skip");
+  return clashing.filter((upload) => getChoice(upload) === "skip");
 }
 
 /** Add numbers to files that have the same name, as photos from some phones do. */

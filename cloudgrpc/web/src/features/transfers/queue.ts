@@ -15,7 +15,7 @@ import { deleteRecords, saveRecords } from "./resuming/saved_uploads.ts";
 import { getModifiedNs } from "./sending/file_time.ts";
 import { chooseRecovery } from "./sending/recovery.ts";
 import { canStart, isSmall } from "./sending/scheduling.ts";
-import { keyOf, sendUpload, toRecord } from "./sending/sending.ts";
+import { getUploadKey, sendUpload, toRecord } from "./sending/sending.ts";
 import { chooseGroup, sendGroup } from "./sending/small_uploads.ts";
 import type { StoredFile } from "./sending/tus.ts";
 import { summarize } from "./summary.ts";
@@ -201,7 +201,7 @@ function handleQueueIdle(): void {
   if (done === all) announcement.value = t(plural("{n} file uploaded", "{n} files uploaded"), { n: all });
   refreshStorage().catch(() => {});
   const open = new Set(getUploads().filter(({ state }) => state !== "done").map(({ batch }) => batch));
-  const complete = getUploads().filter(({ batch }) => !open.has(batch)).map(keyOf);
+  const complete = getUploads().filter(({ batch }) => !open.has(batch)).map(getUploadKey);
   // Wait first, because another tab with the same files may still need these records.
   setTimeout(() => deleteRecords(complete), FORGET_DELAY_MS);
 }

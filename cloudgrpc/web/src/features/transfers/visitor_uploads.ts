@@ -61,7 +61,7 @@ async function send(file: File, state: HTMLElement): Promise<string> {
   bar.setAttribute("aria-label", file.name);
   let tries = 0;
   let keptBytes = 0;
-  const moved = (kept: number, sent: number) => {
+  const handleProgress = (kept: number, sent: number) => {
     if (kept > keptBytes) tries = 0;
     keptBytes = Math.max(keptBytes, kept);
     bar.value = sent / (file.size || 1);
@@ -69,7 +69,7 @@ async function send(file: File, state: HTMLElement): Promise<string> {
   for (;; tries++) {
     state.replaceChildren(bar);
     try {
-      await sendOnce(file, requestId, moved);
+      await sendOnce(file, requestId, handleProgress);
       return "";
     } catch (error) {
       if (chooseRecovery(error, tries).how === "failed" || tries === RETRY_DELAYS_S.length) return errorMessage(error);

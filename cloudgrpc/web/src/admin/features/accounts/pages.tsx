@@ -126,7 +126,7 @@ export function PersonPage({ id }: { id: string }): JSX.Element {
 }
 
 function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
-  const all = (place: string) => (
+  const renderShowAllLink = (place: string) => (
     <Link class="button plain" href={`/admin/${place}?user=${encodeURIComponent(user.email!)}`}>{t("Show all")}</Link>
   );
   const state = <Badge of={userStatus(user)} />;
@@ -161,7 +161,7 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
       </Section>
       <DependentFolders user={user} of={details} />
       {!cluster.value.hasNoSales && (
-        <Section isPart title={t("Payments")} actions={all("payments")}>
+        <Section isPart title={t("Payments")} actions={renderShowAllLink("payments")}>
           <PaymentTable payments={details.payments} />
         </Section>
       )}
@@ -196,7 +196,7 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
           ]]}
         />
       </Section>
-      <Section isPart title={t("Events")} actions={all("events")}>
+      <Section isPart title={t("Events")} actions={renderShowAllLink("events")}>
         <EventList events={details.events} />
       </Section>
     </>

@@ -17,16 +17,16 @@ export async function followEvents(
   let known: FeedState | undefined;
   for (; !stop.aborted; await sleep(RETRY_MS)) {
     if (document.hidden) continue; // browsers share just six connections between all tabs
-    const line = new AbortController();
-    const cut = () => line.abort();
-    stop.addEventListener("abort", cut, { signal: line.signal });
-    document.addEventListener("visibilitychange", cut, { signal: line.signal });
+    const connection = new AbortController();
+    const disconnect = () => connection.abort();
+    stop.addEventListener("abort", disconnect, { signal: connection.signal });
+    document.addEventListener("visibilitychange", disconnect, { signal: connection.signal });
     try {
-      known ??= await fetchLatestEvents(filter, limit, line.signal);
+      known ??= await fetchLatestEvents(filter, limit, connection.signal);
       report(known.events);
-      setTimeout(cut, STREAM_LIFETIME_MS);
+      setTimeout(disconnect, STREAM_LIFETIME_MS);
       for await (
-        const events of stream("StreamSystemEvents", { ...filter, afterId: String(known.lastId) }, line.signal)
+        const events of stream("StreamSystemEvents", { ...filter, afterId: String(known.lastId) }, connection.signal)
       ) {
         known = appendEvents(known, events, limit);
         report(known.events);
@@ -37,7 +37,7 @@ export async function followEvents(
         if (error.facts.field === "after_id") known = undefined; // the gateway has a different database now
       }
     }
-    cut();
+    disconnect();
   }
 }
 

@@ -56,9 +56,9 @@ export function ClaimsPage(): JSX.Element {
 
 /** Preserve the order of the claims, but move competing claims so that they directly follow the first one. */
 function groupCompetingClaims(claims: PaymentClaim[]): PaymentClaim[] {
-  const rivalsOf = ({ rivalPaymentIds: ids }: PaymentClaim) =>
+  const findCompetingClaims = ({ rivalPaymentIds: ids }: PaymentClaim) =>
     ids ? claims.filter(({ payment }) => ids.includes(payment!.paymentId!)) : [];
-  return [...new Set(claims.flatMap((claim) => [claim, ...rivalsOf(claim)]))];
+  return [...new Set(claims.flatMap((claim) => [claim, ...findCompetingClaims(claim)]))];
 }
 
 function Claim({ claim, findings }: { claim: PaymentClaim; findings?: StatementFinding[] }): JSX.Element {

@@ -8,9 +8,9 @@
 export function toCsv<Row>(rows: Row[], columns: (keyof Row & string)[], separator: string): string {
   const titles = columns.map((name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
   const decimalMark = separator === ";" ? "," : ".";
-  const written = (value: unknown) =>
+  const formatCell = (value: unknown) =>
     typeof value === "number" ? String(value).replace(".", decimalMark) : escapeCell(String(value ?? ""));
-  const lines = [titles, ...rows.map((row) => columns.map((name) => written(row[name])))];
+  const lines = [titles, ...rows.map((row) => columns.map((name) => formatCell(row[name])))];
   return "\ufeff" + lines.map((line) => line.join(separator) + "\r\n").join("");
 }
 

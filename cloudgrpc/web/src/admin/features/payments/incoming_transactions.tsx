@@ -165,9 +165,9 @@ async function askForCustomer(transaction: IncomingTransaction): Promise<void> {
 
 function askForOrder(transaction: IncomingTransaction, orders: PaymentRecord[]): void {
   if (orders.length === 1) return askToConfirm({ payment: orders[0], transaction });
-  const lineOf = (order: PaymentRecord) =>
+  const describeOrder = (order: PaymentRecord) =>
     [formatTimestamp(order.createdAt), money(order.amount, order.currency), paymentState(order)[0]].join(" · ");
-  const options = Object.fromEntries(orders.map((order, index) => [index, lineOf(order)]));
+  const options = Object.fromEntries(orders.map((order, index) => [index, describeOrder(order)]));
   confirmAction({
     title: t("Which order is this payment for?"),
     fields: <Select label={orders[0].email!} name="index" options={options} first="0" />,

@@ -52,14 +52,14 @@ function TierRow({ tier, currency, update, remove }: {
   remove: () => void;
 }): JSX.Element {
   // Numbers are kept as strings, exactly as typed, which protobuf's JSON format accepts.
-  const bound = (name: keyof TierSetting) => ({
+  const bindField = (name: keyof TierSetting) => ({
     value: tier[name] || "",
     onInput: ({ currentTarget }: { currentTarget: HTMLInputElement }) => update({ [name]: currentTarget.value }),
   });
   const digitsOnly = { inputMode: "numeric", title: t("Use digits only.") } as const;
   return (
     <fieldset class="tier-fields">
-      <Field label={t("Name")} maxLength={40} required {...bound("name")} />
+      <Field label={t("Name")} maxLength={40} required {...bindField("name")} />
       <AmountField
         label={t("Price ({currency})", { currency: currencyName(currency) })}
         name="price"
@@ -72,10 +72,10 @@ function TierRow({ tier, currency, update, remove }: {
         pattern="[1-9][0-9]{0,8}|1000000000"
         required
         {...digitsOnly}
-        {...bound("storageMb")}
+        {...bindField("storageMb")}
       />
-      <Field label={t("Days")} type="number" min="0" max="3660" placeholder={t("forever")} {...bound("days")} />
-      <Field label={t("Description")} maxLength={200} {...bound("description")} />
+      <Field label={t("Days")} type="number" min="0" max="3660" placeholder={t("forever")} {...bindField("days")} />
+      <Field label={t("Description")} maxLength={200} {...bindField("description")} />
       <ActionButton class="plain" name={t("Remove")} run={remove} />
     </fieldset>
   );

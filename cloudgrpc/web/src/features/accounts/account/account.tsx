@@ -4,7 +4,7 @@
  */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { type Answers, call, isOnline } from "../../../lib/api.ts";
+import { call, isOnline, type Responses } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { day, shortDate } from "../../../lib/format.ts";
 import { inContext, plural, t } from "../../../lib/language.ts";
@@ -172,7 +172,7 @@ function ProfileForm(): JSX.Element {
 }
 
 /** A signed-in device: either a session or a sync app's access key. */
-type ConnectedDevice = NonNullable<Answers["AuthService/ListSessions"]["sessions"]>[number] & AccessKeyInfo;
+type ConnectedDevice = NonNullable<Responses["AuthService/ListSessions"]["sessions"]>[number] & AccessKeyInfo;
 
 function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
   const isOpen = !account.value?.closesAt;
@@ -184,7 +184,7 @@ function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
     return [...sessions, ...keys.filter((key) => key.forDevice)];
   });
   const work = useAsyncAction();
-  const end = (which: { sessionId: string } | { others: true } | undefined, apps: ConnectedDevice[] = []) =>
+  const signOutDevices = (which: { sessionId: string } | { others: true } | undefined, apps: ConnectedDevice[] = []) =>
     work.run(async () => {
       if (!await revokeKeys(apps)) return;
       const { ended = 0 } = which ? await call("AuthService/EndSession", which) : {};
@@ -193,19 +193,23 @@ function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
       toast(t(plural("{n} device was signed out.", "{n} devices were signed out."), { n: ended + apps.length }));
     });
   const pair = () => work.run(() => showPairingCode().then(devices.reload));
-  const endCurrent = () =>
+  const signOutCurrent = () =>
     work.run(async () => {
       if (await confirmIfLastDevice()) await confirmAndSignOut();
     });
-  const endOne = (one: ConnectedDevice) =>
-    one.isCurrent ? endCurrent() : one.keyId ? end(undefined, [one]) : end({ sessionId: one.sessionId ?? "" });
+  const signOutDevice = (one: ConnectedDevice) =>
+    one.isCurrent
+      ? signOutCurrent()
+      : one.keyId
+      ? signOutDevices(undefined, [one])
+      : signOutDevices({ sessionId: one.sessionId ?? "" });
   // Signing out doesn't need the list, or a connection.
   if (!devices.data && (devices.error || !isOnline.value)) {
     return (
       <>
         {!!devices.error && <LoadError error={devices.error} retry={devices.reload} />}
         <div class="buttons">
-          <button type="button" class="button" onClick={endCurrent}>{t("Sign out")}</button>
+          <button type="button" class="button" onClick={signOutCurrent}>{t("Sign out")}</button>
         </div>
       </>
     );
@@ -219,7 +223,7 @@ function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
               <Device
                 key={one.sessionId ?? one.keyId}
                 device={one}
-                end={() => endOne(one)}
+                end={() => signOutDevice(one)}
               />
             ))}
           </ul>
@@ -240,7 +244,7 @@ function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
               <button
                 type="button"
                 class="button"
-                onClick={() => end({ others: true }, all.filter((one) => one.keyId))}
+                onClick={() => signOutDevices({ others: true }, all.filter((one) => one.keyId))}
               >
                 {t("Sign out all other devices")}
               </button>

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { accountEventText } from "../../../lib/account_events.ts";
-import { type Answers, call } from "../../../lib/api.ts";
+import { call, type Responses } from "../../../lib/api.ts";
 import { shortDateTime } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
@@ -13,7 +13,7 @@ import { useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError } from "../../../ui/parts.tsx";
 import { deviceName } from "./devices.ts";
 
-type Page = Answers["HistoryService/ListHistory"];
+type Page = Responses["HistoryService/ListHistory"];
 type HistoryEvent = NonNullable<Page["entries"]>[number];
 
 const FIRST_ROWS = 8;
@@ -38,7 +38,7 @@ export function History(): JSX.Element {
   const history = useFresh(() => readAtLeast(shownCount.current), `${email} ${fullName}`);
   shownCount.current = history.data?.entries?.length ?? 0;
   const work = useAsyncAction();
-  const more = () => work.run(async () => history.set(await readMore(history.data!)));
+  const showMore = () => work.run(async () => history.set(await readMore(history.data!)));
   return (
     <Shown of={history}>
       {({ entries = [], nextPageToken }) => (
@@ -48,7 +48,9 @@ export function History(): JSX.Element {
             : <p class="hint">{t("No recent activity.")}</p>}
           {nextPageToken && (
             <div class="buttons">
-              <button type="button" class="button" aria-disabled={work.isBusy} onClick={more}>{t("Show more")}</button>
+              <button type="button" class="button" aria-disabled={work.isBusy} onClick={showMore}>
+                {t("Show more")}
+              </button>
             </div>
           )}
           {!!work.error && <FieldError id="history-error" error={work.error} />}

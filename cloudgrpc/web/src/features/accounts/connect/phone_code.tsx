@@ -34,14 +34,14 @@ export function PhoneCode({ name }: { name: string }): JSX.Element {
   const work = useAsyncAction();
   useEffect(() => {
     if (!code) return;
-    const look = async () => {
+    const pollKeys = async () => {
       const { keys } = await call("AuthService/ListAccessKeys", {});
       const key = keys?.find(({ keyId }) => keyId === code.keyId);
       if (key && !key.lastUsedAt) return;
       setUsed(!!key);
       setCode(undefined);
     };
-    const timer = setInterval(() => document.hidden || look().catch(() => {}), POLL_MS);
+    const timer = setInterval(() => document.hidden || pollKeys().catch(() => {}), POLL_MS);
     return () => clearInterval(timer);
   }, [code]);
   if (isUsed) {

@@ -16,7 +16,7 @@ import { KeyFields, KeyList, readKeyOptions, showKey } from "./parts.tsx";
 
 export function AccessKeys(): JSX.Element {
   const listed = useFresh(() => call("AuthService/ListAccessKeys", {}));
-  const end = async ({ keyId, name = "" }: AccessKeyInfo) => {
+  const revoke = async ({ keyId, name = "" }: AccessKeyInfo) => {
     const text = t("Apps that use this key will lose access immediately. Your files won't be deleted.");
     if (!await confirmAction({ title: t("Revoke the key {name}?", { name }), text, button: t("Revoke key") })) return;
     await revokeKeys([{ keyId }]).catch((error) => toast(errorText(error)));
@@ -27,7 +27,7 @@ export function AccessKeys(): JSX.Element {
       type="button"
       class="button plain"
       aria-label={`${t("Revoke key")}: ${key.name}`}
-      onClick={() => end(key)}
+      onClick={() => revoke(key)}
     >
       {t("Revoke key")}
     </button>

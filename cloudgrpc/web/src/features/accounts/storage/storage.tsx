@@ -1,7 +1,7 @@
 /** The storage page, which shows how much storage is used and what's using it. */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { type Answers, call } from "../../../lib/api.ts";
+import { call, type Responses } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { fileKind, type Kind } from "../../../lib/kinds.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
@@ -18,7 +18,7 @@ import { BuyLink, getStorageWarning } from "../storage_banner.tsx";
 import { AutoFreeCheckbox, DeletePreviousVersions, setAutoFree } from "./free_up_storage.tsx";
 import { UnfinishedUploads } from "./unfinished_uploads.tsx";
 
-type Usage = Answers["StorageService/GetStorageUsage"];
+type Usage = Responses["StorageService/GetStorageUsage"];
 
 const NAMES: Record<Exclude<Kind, "folder">, Message> = {
   video: msg("Videos"),

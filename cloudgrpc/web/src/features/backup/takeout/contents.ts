@@ -8,7 +8,7 @@
  */
 import { isPhoto } from "../../../lib/kinds.ts";
 import type { Item } from "../staged_files.ts";
-import { generateSidecarNames, matchesTitle, shotOf } from "./sidecar_names.ts";
+import { generateSidecarNames, getShotName, matchesTitle } from "./sidecar_names.ts";
 
 // Matches the gateway's size limit for sidecar files.
 const MAX_JSON_BYTES = 1 << 20;
@@ -70,7 +70,7 @@ interface JsonFields {
 }
 
 /** A photo, and its sidecar file if it has one. */
-interface Matched {
+interface MatchedPhoto {
   name: string;
   item: Item;
   side?: Item;
@@ -165,14 +165,16 @@ function isTrashed(photoName: string, { trashed, title }: JsonFields): boolean {
  * Return a folder's photos with their sidecar files. If a sidecar file's truncated name matches several different
  * shots, its title decides which one it's used for.
  */
-async function withSideFiles(files: Map<string, Item>): Promise<Matched[]> {
+async function withSideFiles(files: Map<string, Item>): Promise<MatchedPhoto[]> {
   const photos = [...files]
     .filter(([, item]) => item.aside !== "hidden" && isPhoto(item.file))
     .map(([name, item]) => ({ name, item, ...findSidecar(name, files) }));
   const shotsBySide = new Map<Item | undefined, Set<string>>();
-  for (const { name, side } of photos) shotsBySide.set(side, (shotsBySide.get(side) ?? new Set()).add(shotOf(name)));
+  for (const { name, side } of photos) {
+    shotsBySide.set(side, (shotsBySide.get(side) ?? new Set()).add(getShotName(name)));
+  }
 
-  const matched: Matched[] = [];
+  const matched: MatchedPhoto[] = [];
   for (const { name, item, side, isTruncated } of photos) {
     const fields = side && await readJson(side);
     const isAmbiguous = isTruncated && shotsBySide.get(side)?.size !== 1;

@@ -94,14 +94,14 @@ function queueUploads(plan: Plan): void {
     currentImport.value = { step: "sending", plan, endedCount: plan.uploads.length - openPaths.size };
     if (!openPaths.size) finishImport(plan);
   };
-  const end = ({ path, stored }: Upload) => {
+  const handleUploadEnd = ({ path, stored }: Upload) => {
     if (!openPaths.delete(path)) return;
     const photo = photosByPath.get(path);
     if (photo) { for (const copy of [photo, ...photo.twins]) copy.fileId = stored?.fileId; }
     advance();
   };
   uploadUnchanged.value = undefined;
-  if (plan.uploads.length) addFilesWithRules(plan.uploads, { ...importRules, end });
+  if (plan.uploads.length) addFilesWithRules(plan.uploads, { ...importRules, end: handleUploadEnd });
   advance();
 }
 

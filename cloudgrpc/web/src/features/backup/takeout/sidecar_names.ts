@@ -47,15 +47,15 @@ export function* generateSidecarNames(name: string): Generator<SidecarName> {
  * Only letters and digits are compared, because Google replaces other characters.
  */
 export function matchesTitle(name: string, title: string): boolean {
-  const lettersOf = (text: string) => text.normalize("NFC").replace(/[^\p{L}\p{N}]/gu, "");
-  const [own, ...originals] = uneditedNames(name).map((one) => lettersOf(stemOf(one)));
-  return lettersOf(title).startsWith(own) || originals.includes(lettersOf(stemOf(title)));
+  const keepAlphanumerics = (text: string) => text.normalize("NFC").replace(/[^\p{L}\p{N}]/gu, "");
+  const [own, ...originals] = uneditedNames(name).map((one) => keepAlphanumerics(getStem(one)));
+  return keepAlphanumerics(title).startsWith(own) || originals.includes(keepAlphanumerics(getStem(title)));
 }
 
 /** Return what the names of a photo, its edited copies and its Live Photo video have in common. */
-export function shotOf(name: string): string {
+export function getShotName(name: string): string {
   const names = uneditedNames(name);
-  return stemOf(names[names.length - 1]);
+  return getStem(names[names.length - 1]);
 }
 
 /** Return the names that a sidecar file's name may be based on, each with a duplicate number such as "(1)". */
@@ -83,7 +83,7 @@ function uneditedNames(name: string): string[] {
   return names;
 }
 
-function stemOf(name: string): string {
+function getStem(name: string): string {
   return FILENAME_PARTS.exec(name)?.[1] ?? name;
 }
 

@@ -1,6 +1,6 @@
 /** Ask before a move, copy or restore changes who can open the files. */
 import type { JSX } from "preact";
-import { type Answers, call } from "../../../lib/api.ts";
+import { call, type Responses } from "../../../lib/api.ts";
 import { inBatches } from "../../../lib/batches.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { msg, t, translate } from "../../../lib/language.ts";
@@ -10,7 +10,7 @@ import { submitHandler } from "../../../ui/forms.ts";
 import { refresh } from "../browse/listing.ts";
 import { hasReaders, listReaders } from "./readers.ts";
 
-type AccessChange = Answers["SharingService/PreviewAccessChange"];
+type AccessChange = Responses["SharingService/PreviewAccessChange"];
 type Action = keyof typeof BUTTONS;
 
 const BUTTONS = { move: msg("Move"), copy: msg("Copy"), restore: msg("Restore") };

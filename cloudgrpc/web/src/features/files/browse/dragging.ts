@@ -47,16 +47,16 @@ function createDropHandlers(
   selector: string,
   moveAt: (event: DragEvent) => ((entries: Entry[]) => Promise<void>) | undefined,
 ) {
-  const accepted = (event: DragEvent) => {
+  const acceptDrag = (event: DragEvent) => {
     const move = dragged.length && event.dataTransfer?.types.includes(DRAG_DATA_TYPE) ? moveAt(event) : undefined;
     if (move) event.preventDefault();
     return move;
   };
   return {
     onDragOver: (event: DragEvent) =>
-      highlightDropTarget(accepted(event) ? (event.target as Element).closest(selector) : null),
+      highlightDropTarget(acceptDrag(event) ? (event.target as Element).closest(selector) : null),
     onDragLeave: () => highlightDropTarget(null),
-    onDrop: (event: DragEvent) => accepted(event)?.(dragged).catch((error) => toast(errorText(error))),
+    onDrop: (event: DragEvent) => acceptDrag(event)?.(dragged).catch((error) => toast(errorText(error))),
   };
 }
 

@@ -196,26 +196,26 @@ function NameInput({ entry }: { entry: Entry }): JSX.Element {
   const tried = useRef(entry.name);
   const [isRefused, setRefused] = useState(false);
   useLayoutEffect(() => selectStem(input.current, entry.isFolder), []);
-  const end = () => {
+  const stopRenaming = () => {
     if (renamingId.value === entry.id) renamingId.value = "";
   };
-  useLayoutEffect(() => end, []); // The row may disappear during editing.
+  useLayoutEffect(() => stopRenaming, []); // The row may disappear during editing.
   const save = async () => {
     const name = input.current?.value.trim();
-    if (renamingId.value !== entry.id || !name || name === tried.current || name === entry.name) return end();
+    if (renamingId.value !== entry.id || !name || name === tried.current || name === entry.name) return stopRenaming();
     tried.current = name;
     try {
       await rename(entry, name);
-      end();
+      stopRenaming();
     } catch (error) {
       toast(errorText(error));
       setRefused(true);
-      if (document.activeElement !== input.current) end();
+      if (document.activeElement !== input.current) stopRenaming();
     }
   };
-  const pressed = (event: KeyboardEvent) => {
+  const handleKeyDown = (event: KeyboardEvent) => {
     event.stopPropagation();
-    if (event.key === "Escape") end();
+    if (event.key === "Escape") stopRenaming();
     if (event.key !== "Enter" || event.isComposing) return;
     event.preventDefault(); // Otherwise, Enter would also submit a dialog that asks about the name.
     save();
@@ -228,7 +228,7 @@ function NameInput({ entry }: { entry: Entry }): JSX.Element {
       aria-label={t("New name")}
       aria-invalid={isRefused}
       enterKeyHint="done"
-      onKeyDown={pressed}
+      onKeyDown={handleKeyDown}
       onBlur={save}
     />
   );

@@ -130,13 +130,13 @@ export function watchListing(): void {
   refusalCount.subscribe(() => cachedLists.clear());
   setOrdinaryDeletionCheck(isOrdinaryDeletion);
   let touchedAt = performance.now();
-  let lookedAt = touchedAt;
+  let polledAt = touchedAt;
   for (const kind of ACTIVITY_EVENTS) addEventListener(kind, () => touchedAt = performance.now());
-  const again = async () => {
+  const pollAndReschedule = async () => {
     const before = refreshCount.value;
     const now = performance.now();
-    if (now - lookedAt >= Math.min((now - touchedAt) / BACKOFF_DIVISOR, IDLE_POLL_MS)) {
-      lookedAt = now;
+    if (now - polledAt >= Math.min((now - touchedAt) / BACKOFF_DIVISOR, IDLE_POLL_MS)) {
+      polledAt = now;
       await poll();
     }
     const hasChanged = refreshCount.value !== before;
@@ -145,9 +145,9 @@ export function watchListing(): void {
     // Refresh a large list less often if it keeps changing.
     const { entries, months } = listing.value;
     const pauseMs = months ? PHOTOS_PAUSE_MS : entries.length / 2;
-    setTimeout(again, hasChanged ? POLL_MS + pauseMs : POLL_MS);
+    setTimeout(pollAndReschedule, hasChanged ? POLL_MS + pauseMs : POLL_MS);
   };
-  setTimeout(again, POLL_MS);
+  setTimeout(pollAndReschedule, POLL_MS);
   document.addEventListener("visibilitychange", poll);
 }
 

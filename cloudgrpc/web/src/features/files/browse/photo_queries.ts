@@ -1,5 +1,5 @@
 /** List and count the photos that match a filter. A search for words covers only some of the photos per request. */
-import { type Answers, call, paginate, type Requests } from "../../../lib/api.ts";
+import { call, paginate, type Requests, type Responses } from "../../../lib/api.ts";
 import { callWithCache } from "../../../lib/offline.ts";
 import type { PhotoFilter } from "./photo_filter.ts";
 import type { SearchStatus } from "./search_queries.ts";
@@ -9,7 +9,7 @@ import { createMonth, type Month } from "./timeline.ts";
 export async function fetchPhotos(
   filter: PhotoFilter,
   paging: Requests["FileService/ListPhotos"],
-): Promise<Answers["FileService/ListPhotos"]> {
+): Promise<Responses["FileService/ListPhotos"]> {
   const page = await getCaller(filter)("FileService/ListPhotos", { ...toRequest(filter), ...paging });
   const pageToken = page.nextPageToken;
   return pageToken && !page.found?.length ? fetchPhotos(filter, { ...paging, pageToken }) : page;

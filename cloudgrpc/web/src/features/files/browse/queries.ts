@@ -1,5 +1,5 @@
 /** Fetch a folder, search results or another list from the server, one page at a time. */
-import { type Answers, call, paginate } from "../../../lib/api.ts";
+import { call, paginate, type Responses } from "../../../lib/api.ts";
 import { callWithCache } from "../../../lib/offline.ts";
 import { type Address, pathTo } from "../../../lib/router.ts";
 import { type AlbumInfo, type Audience, CLUTTER, type SharedFileEntry } from "../../../lib/rpc_types.ts";
@@ -82,7 +82,7 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
   });
   let [folderId, hasMembers] = ["", false];
   let audience: Audience | undefined;
-  let firstPage: Answers["FileService/ListFiles"] | undefined;
+  let firstPage: Responses["FileService/ListFiles"] | undefined;
   if (address.parts.length) {
     const from = address.place === "shared" ? address.parts[0] : "";
     const found = await callWithCache("FileService/ResolvePath", {

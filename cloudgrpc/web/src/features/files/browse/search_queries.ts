@@ -152,7 +152,7 @@ function parsePeriod(period: string): Criteria {
   const [, days, before, year] = period.match(/^(?:(\d{1,4})d|(before-)?([12]\d{3}))$/) ?? [];
   if (days) return { newerThan: new Date(serverNow() - Number(days) * DAY_MS).toISOString() };
   if (!year) return {};
-  const endOf = (number: number) => new Date(new Date(number + 1, 0).getTime() - 1).toISOString();
-  const start = endOf(Number(year) - 1);
-  return before ? { olderThan: start } : { newerThan: start, olderThan: endOf(Number(year)) };
+  const getYearEnd = (number: number) => new Date(new Date(number + 1, 0).getTime() - 1).toISOString();
+  const start = getYearEnd(Number(year) - 1);
+  return before ? { olderThan: start } : { newerThan: start, olderThan: getYearEnd(Number(year)) };
 }

@@ -21,7 +21,7 @@ export interface PhotoRange {
 }
 
 /** A request for the photos in the months from `newest` to `oldest`. */
-export interface Read {
+export interface MonthsRequest {
   newest: string;
   oldest: string;
   pageToken: string;
@@ -89,7 +89,7 @@ export function updateMonths(months: Month[], change: (entries: Entry[]) => Entr
 }
 
 /** Return the next request needed to load a range, or undefined if the whole range is up to date. */
-export function getNextRequest(months: Month[], range: PhotoRange): Read | undefined {
+export function getNextRequest(months: Month[], range: PhotoRange): MonthsRequest | undefined {
   let start = -countNewerPhotos(months, range.month);
   for (const [at, { key, count, fresh, token }] of months.entries()) {
     if (fresh < count && start + count > range.from && start + fresh < range.to) {
@@ -104,7 +104,7 @@ export function getNextRequest(months: Month[], range: PhotoRange): Read | undef
 /** Merge a response into the months, and correct their counts, which may be out of date. */
 export function mergePage(
   months: Month[],
-  read: Pick<Read, "newest" | "oldest">,
+  read: Pick<MonthsRequest, "newest" | "oldest">,
   found: Entry[],
   token: string,
 ): Month[] {

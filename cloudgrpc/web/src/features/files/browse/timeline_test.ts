@@ -22,12 +22,12 @@ function makePhotos(counts: Record<number, number>): Entry[] {
   return Object.entries(counts).flatMap(([month, length]) => Array.from({ length }, (_, at) => makePhoto(+month, at)));
 }
 
-function keyOf(entry: Entry): string {
+function getSortKey(entry: Entry): string {
   return `${entry.media!.takenAt} ${entry.id}`;
 }
 
 function sortPhotos(photos: Entry[]): Entry[] {
-  return photos.toSorted((one, other) => keyOf(one) < keyOf(other) ? 1 : -1);
+  return photos.toSorted((one, other) => getSortKey(one) < getSortKey(other) ? 1 : -1);
 }
 
 function countByMonth(photos: Entry[]): Month[] {
@@ -41,15 +41,15 @@ function loadRange(months: Month[], range: PhotoRange, photos: Entry[]): Month[]
     if (!left) throw new Error("The requests do not end.");
     const { newest, oldest, pageToken, pageSize } = next;
     const rest = sortPhotos(photos).filter((one) =>
-      getMonthKey(one) <= newest && getMonthKey(one) >= oldest && (!pageToken || keyOf(one) < pageToken)
+      getMonthKey(one) <= newest && getMonthKey(one) >= oldest && (!pageToken || getSortKey(one) < pageToken)
     );
-    months = mergePage(months, next, rest.slice(0, pageSize), rest[pageSize] ? keyOf(rest[pageSize - 1]) : "");
+    months = mergePage(months, next, rest.slice(0, pageSize), rest[pageSize] ? getSortKey(rest[pageSize - 1]) : "");
   }
   return months;
 }
 
 function assertTimeline(months: Month[], photos: Entry[]): void {
-  deepStrictEqual(toListingFields(months).entries.map(keyOf), sortPhotos(photos).map(keyOf));
+  deepStrictEqual(toListingFields(months).entries.map(getSortKey), sortPhotos(photos).map(getSortKey));
   deepStrictEqual(months.map(({ count }) => count), countByMonth(photos).map(({ count }) => count));
 }
 

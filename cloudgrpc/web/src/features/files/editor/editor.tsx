@@ -88,7 +88,7 @@ function Editor({ opened, list }: { opened: Draft; list: string }): JSX.Element 
     await change({ text: newest.current.saved, unanswered: [] });
     leave();
   };
-  const pressed = (event: KeyboardEvent) => {
+  const handleKeyDown = (event: KeyboardEvent) => {
     if (event.key !== "s" || !(event.ctrlKey || event.metaKey)) return;
     event.preventDefault();
     store();
@@ -98,7 +98,7 @@ function Editor({ opened, list }: { opened: Draft; list: string }): JSX.Element 
     isKept ? "Not saved yet. A draft is stored on this device." : "Not saved yet. Don't leave this page.",
   );
   return (
-    <main class="editor" id="main" onKeyDown={pressed}>
+    <main class="editor" id="main" onKeyDown={handleKeyDown}>
       <header>
         <IconButton icon="back" name={t("Close")} onClick={hasChanges && !isKept ? discard : leave} />
         <h1 title={draft.name}>

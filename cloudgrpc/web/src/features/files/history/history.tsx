@@ -25,7 +25,7 @@ const ACTIONS: Record<FolderChange, [icon: string, Message]> = {
   copy_shared: ["share", msg("Shared a copy: {path}")],
 };
 
-interface Read {
+interface LoadedHistory {
   entries: HistoryEntry[];
   next: string;
 }
@@ -49,16 +49,16 @@ export function showHistory(folderId: string, name: string): Promise<unknown> {
  *
  * The server scans only some of the owner's events per request, so a page may be empty.
  */
-async function readOn(folderId: string, known: Read = { entries: [], next: "" }): Promise<Read> {
+async function readMore(folderId: string, known: LoadedHistory = { entries: [], next: "" }): Promise<LoadedHistory> {
   const page = await call("HistoryService/ListHistory", { folderId, pageSize: PAGE, pageToken: known.next });
   const read = { entries: [...known.entries, ...page.entries ?? []], next: page.nextPageToken ?? "" };
-  return page.entries || !read.next ? read : readOn(folderId, read);
+  return page.entries || !read.next ? read : readMore(folderId, read);
 }
 
 /** Read from the start, and include at least `count` entries, so that a refresh doesn't shorten the list. */
-async function readAtLeast(folderId: string, count: number): Promise<Read> {
-  let read = await readOn(folderId);
-  while (read.next && read.entries.length < count) read = await readOn(folderId, read);
+async function readAtLeast(folderId: string, count: number): Promise<LoadedHistory> {
+  let read = await readMore(folderId);
+  while (read.next && read.entries.length < count) read = await readMore(folderId, read);
   return read;
 }
 
@@ -66,7 +66,7 @@ function History({ folderId }: { folderId: string }): JSX.Element {
   const shownCount = useRef(0);
   const [history, work] = [useFresh(() => readAtLeast(folderId, shownCount.current)), useAsyncAction()];
   shownCount.current = history.data?.entries.length ?? 0;
-  const more = () => work.run(async () => history.set(await readOn(folderId, history.data)));
+  const showMore = () => work.run(async () => history.set(await readMore(folderId, history.data)));
   return (
     <Shown of={history}>
       {({ entries, next }) => (
@@ -75,7 +75,9 @@ function History({ folderId }: { folderId: string }): JSX.Element {
             ? <ul class="items folder-history">{entries.map((entry, row) => <Row key={row} {...entry} />)}</ul>
             : <p class="hint">{t("No recent changes.")}</p>}
           {next && (
-            <button type="button" class="button" aria-disabled={work.isBusy} onClick={more}>{t("Show more")}</button>
+            <button type="button" class="button" aria-disabled={work.isBusy} onClick={showMore}>
+              {t("Show more")}
+            </button>
           )}
           {!!work.error && <FieldError id="folder-history-error" error={work.error} />}
         </>

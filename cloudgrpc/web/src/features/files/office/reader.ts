@@ -8,7 +8,7 @@ import type { NoPreviewReason, Page, ReaderLocale, ReadRequest, ReadResult } fro
 export type Parts = Record<string, Uint8Array>;
 /** Return the image at a path, or a placeholder if browsers can't display it. */
 export type ImageLookup = (path: string) => Tree;
-type Read = (parts: Parts, wording: ReaderLocale, pictureAt: ImageLookup) => Page[] | Promise<Page[]>;
+type DocumentReader = (parts: Parts, locale: ReaderLocale, pictureAt: ImageLookup) => Page[] | Promise<Page[]>;
 
 const MAX_ENTRIES = 20_000;
 const MAX_IMAGE_BYTES = 50 << 20; // Total for all images.
@@ -23,18 +23,22 @@ class TooLarge extends Error {}
  *
  * `maxBytes` is the amount of XML that this reader can process within a low-end phone's memory.
  */
-export function serve(read: Read, maxBytes: number): void {
+export function serve(read: DocumentReader, maxBytes: number): void {
   installPolyfills();
   self.onmessage = async ({ data }: MessageEvent<ReadRequest>) =>
     self.postMessage(await handleRequest(data, read, maxBytes));
 }
 
-async function handleRequest({ bytes, wording }: ReadRequest, read: Read, maxBytes: number): Promise<ReadResult> {
+async function handleRequest(
+  { bytes, wording: locale }: ReadRequest,
+  read: DocumentReader,
+  maxBytes: number,
+): Promise<ReadResult> {
   if (COMPOUND_FILE_MAGIC.every((byte, at) => bytes[at] === byte)) return { refusal: classifyCompoundFile(bytes) };
   try {
     return {
-      pages: (await read(unpack(bytes, maxBytes), wording, createImageLookup(bytes, wording.pictureMark))).map(
-        shortened,
+      pages: (await read(unpack(bytes, maxBytes), locale, createImageLookup(bytes, locale.pictureMark))).map(
+        truncatePage,
       ),
     };
   } catch (error) {
@@ -96,7 +100,7 @@ export function zipParts(parts: Parts): Uint8Array<ArrayBuffer> {
   return zipSync(parts, { level: 0 }) as Uint8Array<ArrayBuffer>;
 }
 
-function shortened(page: Page): Page {
+function truncatePage(page: Page): Page {
   let [nodes, letters, isCut] = [0, 0, page.isCut];
   const keep = (trees: Tree[]): Tree[] =>
     trees.flatMap((tree): Tree[] => {

@@ -21,17 +21,21 @@ async function readSheets(parts: Parts, { language }: ReaderLocale): Promise<Pag
     range: `A1:${colToLetter(MAX_COLUMNS)}${MAX_ROWS + 1}`, // one more of each, to notice a cut
     readStyles: true,
   });
-  const pages = sheets.map((sheet) => pageOf(sheet, createFormatter(language, dateSystem === "1904")));
+  const pages = sheets.map((sheet) => sheetToPage(sheet, createFormatter(language, dateSystem === "1904")));
   return visible > MAX_SHEETS ? [...pages, { name: "…", trees: [], isCut: true }] : pages;
 }
 
 /** Return the names of chart, dialog and macro sheets, which would make the library reject the whole file. */
 function findNonWorksheets(parts: Parts): Set<string> {
-  const listed = (path: string, name: string) =>
+  const listAttributes = (path: string, name: string) =>
     parts[path] ? findAll(parseXml(new TextDecoder().decode(parts[path])), name).map((one) => one.attributes) : [];
-  const others = listed("xl/_rels/workbook.xml.rels", "Relationship").filter(({ Type }) => !/worksheet$/.test(Type));
+  const others = listAttributes("xl/_rels/workbook.xml.rels", "Relationship").filter(({ Type }) =>
+    !/worksheet$/.test(Type)
+  );
   const ids = new Set(others.map(({ Id }) => Id));
-  return new Set(listed("xl/workbook.xml", "sheet").filter((one) => ids.has(one["r:id"])).map(({ name }) => name));
+  return new Set(
+    listAttributes("xl/workbook.xml", "sheet").filter((one) => ids.has(one["r:id"])).map(({ name }) => name),
+  );
 }
 
 function createFormatter(language: string, is1904: boolean): CellFormatter {
@@ -49,31 +53,33 @@ function createFormatter(language: string, is1904: boolean): CellFormatter {
   };
 }
 
-function pageOf(sheet: Sheet, formatted: CellFormatter): Page {
-  const lastFilled = (row: CellValue[]) => row.reduce<number>((last, value, at) => value === null ? last : at, -1);
+function sheetToPage(sheet: Sheet, formatCell: CellFormatter): Page {
+  const findLastFilled = (row: CellValue[]) => row.reduce<number>((last, value, at) => value === null ? last : at, -1);
   // Some programs save formulas without results, and leave Excel to calculate them.
   const orFormula = (key: string) => {
     const formula = sheet.cells?.get(key)?.formula;
     return formula ? `=${formula}` : null;
   };
   const values = sheet.rows.map((line, row) => line.map((value, column) => value ?? orFormula(`${row},${column}`)));
-  const widths = values.map((row) => lastFilled(row) + 1);
+  const widths = values.map((row) => findLastFilled(row) + 1);
   const [width, height] = [Math.max(0, ...widths), widths.reduce((last, filled, at) => filled ? at + 1 : last, 0)];
   const columns = indexRange(Math.min(width, MAX_COLUMNS)).filter((at) => !sheet.columns?.[at]?.hidden);
   const maxRows = Math.min(MAX_ROWS, Math.floor(MAX_CELLS / (columns.length + 1)));
   const rows = indexRange(Math.min(height, maxRows)).filter((at) => !sheet.rowDefs?.get(at)?.hidden);
   const spans = getCellSpans(sheet, rows, columns);
-  const cellOf = (row: number, column: number): Branch[] => {
+  const convertCell = (row: number, column: number): Branch[] => {
     const [key, value] = [`${row},${column}`, values[row][column] ?? null];
     if (spans.get(key) === null) return [];
     const [style, isNumber] = [sheet.cells?.get(key)?.style, typeof value === "number" || value instanceof Date];
-    const text = formatted(value, style?.numFmt);
+    const text = formatCell(value, style?.numFmt);
     return [{ tag: "td", children: text ? [text] : [], align: isNumber ? "right" : undefined, ...spans.get(key) }];
   };
   const head = (text: string): Branch => ({ tag: "th", children: [text] });
   const line = (children: Branch[]): Branch => ({ tag: "tr", children });
   const letters = line([{ tag: "td", children: [] }, ...columns.map((at) => head(colToLetter(at)))]);
-  const lines = rows.map((row) => line([head(String(row + 1)), ...columns.flatMap((column) => cellOf(row, column))]));
+  const lines = rows.map((row) =>
+    line([head(String(row + 1)), ...columns.flatMap((column) => convertCell(row, column))])
+  );
   const children: Branch[] = [{ tag: "thead", children: [letters] }, { tag: "tbody", children: lines }];
   const isCut = width > MAX_COLUMNS || height > maxRows;
   return { name: sheet.name, trees: height ? [{ tag: "table", children }] : [], isCut };

@@ -12,7 +12,7 @@ interface Part {
   pathOf(id: string): string;
 }
 
-interface Show {
+interface Presentation {
   parts: Parts;
   equationMark: string;
   pictureAt: ImageLookup;
@@ -50,7 +50,7 @@ function isHidden({ children }: XmlElement): boolean {
   return ["1", "true"].includes(findChild(first, "cNvPr")?.attributes.hidden ?? "");
 }
 
-function toTrees(element: XmlElement | string, part: Part, show: Show): Tree[] {
+function toTrees(element: XmlElement | string, part: Part, show: Presentation): Tree[] {
   if (typeof element === "string") return [];
   const { name, attributes } = element;
   if (name === "t") return element.children.filter((child) => typeof child === "string");

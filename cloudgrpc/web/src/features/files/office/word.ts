@@ -13,10 +13,10 @@ const TAG_MAP = new Map(Object.entries({ h1: "h2", h2: "h3", h3: "h4", h4: "h5",
 const TEXT_PART_PATTERN = /^word\/(document\d*|footnotes|endnotes)\.xml$/;
 
 async function readWord(parts: Parts, { equationMark }: ReaderLocale, pictureAt: ImageLookup): Promise<Page[]> {
-  const parsed = (path: string) => parseXml(parts[path] ? new TextDecoder().decode(parts[path]) : "<none/>");
-  const rewritten = createRewriter(parsed("word/styles.xml"), parsed("word/numbering.xml"), equationMark);
+  const parsePart = (path: string) => parseXml(parts[path] ? new TextDecoder().decode(parts[path]) : "<none/>");
+  const rewrite = createRewriter(parsePart("word/styles.xml"), parsePart("word/numbering.xml"), equationMark);
   for (const path of Object.keys(parts).filter((path) => TEXT_PART_PATTERN.test(path))) {
-    parts[path] = new TextEncoder().encode(rewritten(parsed(path)));
+    parts[path] = new TextEncoder().encode(rewrite(parsePart(path)));
   }
   const { value } = await mammoth.convertToHtml({ arrayBuffer: zipParts(parts).buffer }, {
     styleMap: ["p[style-name='Title'] => h1:fresh"],

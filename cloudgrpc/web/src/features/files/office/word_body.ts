@@ -16,7 +16,7 @@ export function createRewriter(
   const [styleOf, count] = [indexById(styles, "style", "styleId"), createListCounter(numbering)];
 
   /** Return a property that's set directly, or otherwise inherited from a style or its base styles. */
-  function inherited(own: MaybeElement, styleId: string | undefined, ...path: string[]): MaybeElement {
+  function findInherited(own: MaybeElement, styleId: string | undefined, ...path: string[]): MaybeElement {
     for (let bases = 0; !findChild(own, ...path) && styleId && bases < MAX_STYLE_DEPTH; bases++) {
       own = styleOf.get(styleId);
       styleId = getValue(own, "basedOn");
@@ -25,14 +25,14 @@ export function createRewriter(
   }
 
   function isHidden(run: MaybeElement, paragraphStyle: string | undefined): boolean {
-    const vanish = inherited(run, getValue(run, "rPr", "rStyle"), "rPr", "vanish") ??
-      inherited(undefined, paragraphStyle, "rPr", "vanish");
+    const vanish = findInherited(run, getValue(run, "rPr", "rStyle"), "rPr", "vanish") ??
+      findInherited(undefined, paragraphStyle, "rPr", "vanish");
     return !!vanish && !["0", "false", "off"].includes(getValue(vanish) ?? "");
   }
 
-  function numberOf(paragraph: XmlElement, style: string | undefined): string {
+  function takeListNumber(paragraph: XmlElement, style: string | undefined): string {
     const [list, level = "0"] = ["numId", "ilvl"].map((name) =>
-      getValue(inherited(paragraph, style, "pPr", "numPr", name))
+      getValue(findInherited(paragraph, style, "pPr", "numPr", name))
     );
     const [number, properties] = [list && count(list, Number(level)), findChild(paragraph, "pPr")];
     if (!number || !properties) return "";
@@ -41,7 +41,7 @@ export function createRewriter(
     return `<w:bookmarkStart w:name="${NUMBER_PREFIX}${number}"/>`;
   }
 
-  function written(element: XmlElement | string, style?: string): string {
+  function serialise(element: XmlElement | string, style?: string): string {
     if (typeof element === "string") return escapeXml(element);
     const { tag, name, attributes, children } = element;
     if (name === "p") style = getValue(element, "pPr", "pStyle");
@@ -51,13 +51,13 @@ export function createRewriter(
       const isShown = findAll(element, "r").some((run) => !isHidden(run, style));
       return isShown ? `<w:r><w:t>${escapeXml(equationMark)}</w:t></w:r>` : "";
     }
-    const mark = name === "p" && !isHidden(findChild(element, "pPr"), style) ? numberOf(element, style) : "";
-    const content = mark + children.map((child) => written(child, style)).join("");
+    const mark = name === "p" && !isHidden(findChild(element, "pPr"), style) ? takeListNumber(element, style) : "";
+    const content = mark + children.map((child) => serialise(child, style)).join("");
     if (!tag || name === "fldSimple") return content;
     const stated = Object.entries(attributes).map(([key, value]) => ` ${key}="${escapeXml(value)}"`);
     return `<${tag}${stated.join("")}>${content}</${tag}>`;
   }
-  return written;
+  return serialise;
 }
 
 /**
@@ -75,14 +75,17 @@ function createListCounter(numbering: XmlElement): (list: string, level: number)
   return (list, level) => {
     const id = getValue(lists.get(list), "abstractNumId");
     if (id === undefined) return undefined;
-    const of = (parent: MaybeElement, name: string) => parent && indexById(parent, name, "ilvl").get(String(level));
-    const restart = begun.has(`${list} ${level}`) ? "" : getValue(of(lists.get(list), "lvlOverride"), "startOverride");
+    const findLevel = (parent: MaybeElement, name: string) =>
+      parent && indexById(parent, name, "ilvl").get(String(level));
+    const restart = begun.has(`${list} ${level}`)
+      ? ""
+      : getValue(findLevel(lists.get(list), "lvlOverride"), "startOverride");
     const numbers = (counts.get(id) ?? []).slice(0, level + 1);
-    const start = restart || (level in numbers ? "" : getValue(of(definitions.get(id), "lvl"), "start") ?? "1");
+    const start = restart || (level in numbers ? "" : getValue(findLevel(definitions.get(id), "lvl"), "start") ?? "1");
     numbers[level] = start ? Number(start) : numbers[level] + 1;
     counts.set(id, numbers);
     begun.add(`${list} ${level}`);
-    const format = getValue(of(definitions.get(id), "lvl"), "numFmt") ?? "";
+    const format = getValue(findLevel(definitions.get(id), "lvl"), "numFmt") ?? "";
     return `${numbers[level]}-${TYPES.get(format) ?? 1}`;
   };
 }

@@ -41,13 +41,13 @@ function DateForm({ entries, close }: { entries: Entry[]; close: () => void }): 
       close();
       await reportOutcome(outcome, t("Date changed."), (entry) => setDate(entry, entry.media?.takenAt));
     });
-  const typed = (fields: Record<string, string>) =>
+  const saveTypedDate = (fields: Record<string, string>) =>
     save(({ media }) => {
       if (!isShifting) return `${fields.day}T${media!.takenAt.slice(11)}`;
       return shiftDate(media!.takenAt, `${day}T${time}`, `${fields.day}T${fields.time || time}`);
     });
   return (
-    <form onSubmit={submitHandler(typed)}>
+    <form onSubmit={submitHandler(saveTypedDate)}>
       <header>
         <h2>{t("Change date")}</h2>
       </header>

@@ -35,7 +35,7 @@ export function Content({ entry, onPlayed }: { entry: Entry; onPlayed?: () => vo
   if (view === "video") return <Video entry={entry} isReadable={isReadable} onPlayed={onPlayed} />;
   if (failure || view === "none") return <NoPreview entry={entry} />;
   if (view === "picture") {
-    const unasked = (ask: () => void) =>
+    const renderLoadPrompt = (ask: () => void) =>
       !isOnline.value ? <LoadError error={connectionError()} retry={ask} /> : (
         <FilePlaceholder entry={entry}>
           <p>{t("No preview is available for this image.")}</p>
@@ -44,7 +44,7 @@ export function Content({ entry, onPlayed }: { entry: Entry; onPlayed?: () => vo
           </button>
         </FilePlaceholder>
       );
-    return <Picture entry={entry} unasked={unasked} onError={onError} />;
+    return <Picture entry={entry} unasked={renderLoadPrompt} onError={onError} />;
   }
   if (view === "audio") {
     return (

@@ -63,10 +63,10 @@ function convertList({ ordered, start, items }: Tokens.List): Branch {
 }
 
 function convertTable({ header, rows }: Tokens.Table): Branch {
-  const rowOf = (cells: Tokens.TableCell[]): Branch => ({ tag: "tr", children: cells.map(convertCell) });
+  const convertRow = (cells: Tokens.TableCell[]): Branch => ({ tag: "tr", children: cells.map(convertCell) });
   return {
     tag: "table",
-    children: [{ tag: "thead", children: [rowOf(header)] }, { tag: "tbody", children: rows.map(rowOf) }],
+    children: [{ tag: "thead", children: [convertRow(header)] }, { tag: "tbody", children: rows.map(convertRow) }],
   };
 }
 

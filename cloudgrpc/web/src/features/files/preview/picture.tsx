@@ -46,7 +46,7 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
   ].filter(Boolean) as Source[];
   if (!sources.length) return unasked(() => setAsked(true));
 
-  const ended = (source: Source, { naturalWidth: width, naturalHeight: height }: HTMLImageElement) => {
+  const handleLoadEnd = (source: Source, { naturalWidth: width, naturalHeight: height }: HTMLImageElement) => {
     setLoaded((last) => ({ ...last, [source]: width > 0 }));
     if (width && source !== "thumbnail") setNatural({ width, height });
     if (!width && source === "original" && !hasPreview) onError();
@@ -63,7 +63,7 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
       maxScale: getMaxScale(width, clientWidth),
     };
   };
-  const pointOf = ({ clientX, clientY }: MouseEvent): Point => {
+  const toStagePoint = ({ clientX, clientY }: MouseEvent): Point => {
     const { left, top, width, height } = stage.current!.getBoundingClientRect();
     return { x: clientX - left - width / 2, y: clientY - top - height / 2 };
   };
@@ -71,23 +71,23 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
     if (zoom.scale * factor > MAX_PREVIEW_SCALE && isBrowserSupported(entry)) setAsked(true);
     setZoom((last) => zoomBy(last, factor, at, sizes()));
   };
-  const down = (event: PointerEvent) => {
+  const handlePointerDown = (event: PointerEvent) => {
     if (event.button) return;
     stage.current!.setPointerCapture(event.pointerId);
-    fingers.set(event.pointerId, pointOf(event));
+    fingers.set(event.pointerId, toStagePoint(event));
   };
-  const move = (event: PointerEvent) => {
-    const [from, to] = [fingers.get(event.pointerId), pointOf(event)];
+  const handlePointerMove = (event: PointerEvent) => {
+    const [from, to] = [fingers.get(event.pointerId), toStagePoint(event)];
     if (!from) return;
     const other = [...fingers.values()].find((point) => point !== from);
     fingers.set(event.pointerId, to);
     if (other) enlarge(distance(to, other) / distance(from, other), other);
     else setZoom((last) => panBy(last, to.x - from.x, to.y - from.y, sizes()));
   };
-  const up = (event: PointerEvent) => fingers.delete(event.pointerId);
-  const wheel = (event: WheelEvent) => {
+  const handlePointerUp = (event: PointerEvent) => fingers.delete(event.pointerId);
+  const handleWheel = (event: WheelEvent) => {
     event.preventDefault();
-    enlarge(2 ** (-event.deltaY / 300), pointOf(event));
+    enlarge(2 ** (-event.deltaY / 300), toStagePoint(event));
   };
 
   const main = sources.findLast((source) => loaded[source]) ?? sources.at(-1);
@@ -98,12 +98,12 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
       <div
         ref={stage}
         class={`zoom ${zoom.scale > 1 ? "enlarged" : ""}`}
-        onPointerDown={down}
-        onPointerMove={move}
-        onPointerUp={up}
-        onPointerCancel={up}
-        onWheel={wheel}
-        onDblClick={(event) => zoom.scale > 1 ? setZoom(FIT) : enlarge(2.5, pointOf(event))}
+        onPointerDown={handlePointerDown}
+        onPointerMove={handlePointerMove}
+        onPointerUp={handlePointerUp}
+        onPointerCancel={handlePointerUp}
+        onWheel={handleWheel}
+        onDblClick={(event) => zoom.scale > 1 ? setZoom(FIT) : enlarge(2.5, toStagePoint(event))}
       >
         <div
           ref={frame}
@@ -121,8 +121,8 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
               src={urls[source]}
               alt={source === main ? entry.name : ""}
               draggable={false}
-              onLoad={(event) => ended(source, event.currentTarget)}
-              onError={(event) => ended(source, event.currentTarget)}
+              onLoad={(event) => handleLoadEnd(source, event.currentTarget)}
+              onError={(event) => handleLoadEnd(source, event.currentTarget)}
             />
           ))}
         </div>

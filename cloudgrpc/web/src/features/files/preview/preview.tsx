@@ -50,10 +50,10 @@ export function PreviewPage(): JSX.Element {
   const back = path || storageList || (entry ? pathTo(entry.parent.names, entry.parent.base) : "/");
   const older = Number(query.get("version"));
   const viewed = entry && (older && older !== entry.version ? { ...entry, version: older, motions: undefined } : entry);
-  const numberOf = (index: number) => months ? getPhotoIndex(months, files[index]) : index;
+  const getPosition = (index: number) => months ? getPhotoIndex(months, files[index]) : index;
   /** The photo timeline is only partly loaded, so the next entry in the list may not be the next photo. */
   const neighbour = (by: number) =>
-    at >= 0 && files[at + by] && numberOf(at + by) === numberOf(at) + by ? files[at + by] : undefined;
+    at >= 0 && files[at + by] && getPosition(at + by) === getPosition(at) + by ? files[at + by] : undefined;
   const show = (file?: Entry) => file && navigate(entryUrl(file, back), { replace: true });
   const [direction, setDirection] = useState(0);
   const step = (by: number) => {
@@ -136,7 +136,7 @@ export function PreviewPage(): JSX.Element {
           {isOfPhotos && entry?.media && <span>{formatTakenAt(entry.media)}</span>}
           <FileName name={entry?.name ?? t("Details")} />
         </h1>
-        {at >= 0 && <span class="quiet small only-big">{t("{n} of {all}", { n: numberOf(at) + 1, all })}</span>}
+        {at >= 0 && <span class="quiet small only-big">{t("{n} of {all}", { n: getPosition(at) + 1, all })}</span>}
         {viewed && (
           <>
             <Tools
@@ -255,14 +255,14 @@ async function fetchEntry(id: string): Promise<Entry> {
 
 function useKeys(viewed: Entry | undefined, keys: Record<string, () => unknown>): void {
   useLayoutEffect(() => {
-    const pressed = (event: KeyboardEvent) => {
+    const handleKeyDown = (event: KeyboardEvent) => {
       if (viewed) handlePrintKey(event, viewed);
       const hasOwnKeys = (event.target as Element).closest("dialog, [role=menu], input, video, audio");
       // arrow keys scroll the sheet
       if (event.key.startsWith("Arrow") && (event.target as Element).closest(".sheets article")) return;
       if (!hasOwnKeys && !event.altKey && !event.metaKey && !event.repeat) keys[event.key]?.();
     };
-    addEventListener("keydown", pressed);
-    return () => removeEventListener("keydown", pressed);
+    addEventListener("keydown", handleKeyDown);
+    return () => removeEventListener("keydown", handleKeyDown);
   });
 }

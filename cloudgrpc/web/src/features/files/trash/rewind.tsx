@@ -1,7 +1,7 @@
 /** Rewind a folder to an earlier point in time, after previewing the changes. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type Answers, call, isError } from "../../../lib/api.ts";
+import { call, isError, type Responses } from "../../../lib/api.ts";
 import { errorText, isGatewayError } from "../../../lib/errors.ts";
 import { localInput, shortDate, size } from "../../../lib/format.ts";
 import { msg, plural, t, translate } from "../../../lib/language.ts";
@@ -14,7 +14,7 @@ import { FieldError } from "../../../ui/parts.tsx";
 import { refresh } from "../browse/listing.ts";
 import { resultText } from "./rewind_result.ts";
 
-type Preview = Answers["HistoryService/PreviewRewind"];
+type Preview = Responses["HistoryService/PreviewRewind"];
 type Action = keyof typeof HEADINGS;
 
 interface Props {
@@ -239,9 +239,9 @@ function RewindFailure({ error, close }: { error: unknown; close: () => void }):
  * Return a label that says what the main button will do. Files being trashed take priority over files being restored.
  */
 function getSubmitLabel(preview: Preview | undefined): string {
-  const filesOf = (action: Action) => preview?.amounts?.[action]?.files ?? 0;
-  const trashed = filesOf("trashed");
-  const returns = filesOf("reverted") + filesOf("restored") + filesOf("moved") > 0;
+  const countFiles = (action: Action) => preview?.amounts?.[action]?.files ?? 0;
+  const trashed = countFiles("trashed");
+  const returns = countFiles("reverted") + countFiles("restored") + countFiles("moved") > 0;
   if (!trashed) return t("Rewind to this point");
   if (returns) return t(plural("Rewind and trash {n} file", "Rewind and trash {n} files"), { n: trashed });
   return t(plural("Move {n} file to trash", "Move {n} files to trash"), { n: trashed });

@@ -1,8 +1,8 @@
 /** Describe the result of a rewind, including anything it left unchanged. */
-import type { Answers } from "../../../lib/api.ts";
+import type { Responses } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 
-type Counts = Answers["HistoryService/PreviewRewind"]["counts"];
+type Counts = Responses["HistoryService/PreviewRewind"]["counts"];
 
 /** `counts` has the preview's number of files and folders per action. `failed` is the number of rejected changes. */
 export function resultText(counts: Counts, failed: number): string {

@@ -1,7 +1,7 @@
 /** The trash page, for restoring deleted files or deleting them permanently. */
 import type { JSX } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
-import { type Answers, call } from "../../../lib/api.ts";
+import { call, type Responses } from "../../../lib/api.ts";
 import { inBatches } from "../../../lib/batches.ts";
 import { sortByName } from "../../../lib/collation.ts";
 import { errorText } from "../../../lib/errors.ts";
@@ -23,7 +23,7 @@ import { pictureUrl } from "../entries.ts";
 import { restoreSince } from "./restore_since.ts";
 import { showRewind } from "./rewind.tsx";
 
-type TrashedEntry = NonNullable<Answers["HistoryService/ListTrash"]["entries"]>[number];
+type TrashedEntry = NonNullable<Responses["HistoryService/ListTrash"]["entries"]>[number];
 
 const PAGE = 200;
 const IDS_PER_PREVIEW = 1000;
@@ -77,7 +77,7 @@ export function TrashPage(): JSX.Element {
       toast(t("Freed up {size}.", { size: size(bytes) }));
     });
   };
-  const more = () => work.run(async () => trash.set(await loadNextPage(trash.data!)));
+  const showMore = () => work.run(async () => trash.set(await loadNextPage(trash.data!)));
   const readAll = async () => {
     let read = trash.data!;
     while (read.next) read = await loadNextPage(read);
@@ -119,7 +119,7 @@ export function TrashPage(): JSX.Element {
                     }`}
                 </p>
                 <Rows entries={entries} change={change} isWhole={!next} readAll={readAll} />
-                {next && <button type="button" class="button" onClick={more}>{t("Show more")}</button>}
+                {next && <button type="button" class="button" onClick={showMore}>{t("Show more")}</button>}
               </>
             )
             : (
@@ -212,8 +212,8 @@ function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
 
 /** Sort by day of deletion, newest first, then by name as in a folder. */
 function sortByDayAndName(entries: TrashedEntry[]): TrashedEntry[] {
-  const dayOf = ({ deletedAt = "" }: TrashedEntry) => new Date(deletedAt).setHours(0, 0, 0, 0);
-  return sortByName(entries, ({ name }) => name).sort((one, other) => dayOf(other) - dayOf(one));
+  const getDeletionDay = ({ deletedAt = "" }: TrashedEntry) => new Date(deletedAt).setHours(0, 0, 0, 0);
+  return sortByName(entries, ({ name }) => name).sort((one, other) => getDeletionDay(other) - getDeletionDay(one));
 }
 
 interface RowProps {

@@ -1,6 +1,6 @@
 /** Before an account is closed, show the folders that other people depend on, and offer to transfer them. */
 import type { JSX } from "preact";
-import { type Answers, call } from "../../../lib/api.ts";
+import { call, type Responses } from "../../../lib/api.ts";
 import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
@@ -10,7 +10,7 @@ import { KindIcon } from "../../../ui/parts.tsx";
 import { joinDetails } from "../views/summary.ts";
 import { TransferControl } from "./offering.tsx";
 
-type Dependencies = Answers["SharingService/ListFolderOffers"];
+type Dependencies = Responses["SharingService/ListFolderOffers"];
 
 function fetchDependencies(): Promise<Dependencies> {
   return call("SharingService/ListFolderOffers", { withDependentFolders: true });

@@ -1,6 +1,6 @@
 /** What a folder transfer will do. The owner and the recipient see the same lists before they agree to it. */
 import type { JSX } from "preact";
-import { type Answers, isError } from "../../../lib/api.ts";
+import { isError, type Responses } from "../../../lib/api.ts";
 import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { shortDate, size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
@@ -12,7 +12,7 @@ import { LongList } from "../views/long_list.tsx";
 import { Warning } from "../views/remove_person.tsx";
 import { describeState, joinDetails } from "../views/summary.ts";
 
-export type TransferPreview = Answers["SharingService/PreviewFolderTransfer"];
+export type TransferPreview = Responses["SharingService/PreviewFolderTransfer"];
 
 export function formatOwner({ ownerEmail: email, ownerName: fullName }: FolderOffer): string {
   return formatPerson({ email, fullName });

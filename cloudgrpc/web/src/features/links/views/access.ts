@@ -1,5 +1,5 @@
 /** Load who has access to an item, for the sharing dialogs. */
-import { type Answers, call, paginate } from "../../../lib/api.ts";
+import { call, paginate, type Responses } from "../../../lib/api.ts";
 import { sortByName } from "../../../lib/collation.ts";
 import { t } from "../../../lib/language.ts";
 import { type Loaded, useFresh } from "../../../lib/loading.ts";
@@ -8,7 +8,7 @@ import { serverNow } from "../../../lib/session.ts";
 import { confirmAction } from "../../../ui/dialogs.tsx";
 import { fetchAudience, isInvitation, type Shareable } from "../links.ts";
 
-export type Access = Answers["SharingService/GetAudience"] & {
+export type Access = Responses["SharingService/GetAudience"] & {
   /** The item's own shares, which can be changed here. */
   shares: ShareEntry[];
 };

@@ -17,7 +17,7 @@ import { useAccess } from "./access.ts";
 import { AccessList } from "./access_list.tsx";
 import { waitForSaves } from "./link.tsx";
 import { InvitationLinks, LinkPanel } from "./link_panels.tsx";
-import { type ItemLinks, useItemLinks, type Way } from "./item_links.ts";
+import { type ItemLinks, type SharingMethod, useItemLinks } from "./item_links.ts";
 import { InviteForm } from "./people.tsx";
 import { RequestPanel } from "./request_panel.tsx";
 
@@ -52,13 +52,13 @@ export async function share(file: Shareable): Promise<void> {
 function SharingOptions({ file, switchTo }: { file: Shareable; switchTo: (file: Shareable) => void }): JSX.Element {
   const access = useAccess(file);
   const links = useItemLinks(file, access.reload);
-  const [chosen, choose] = useState<Way>();
-  const first = useRef<Way | undefined>(undefined);
+  const [chosen, choose] = useState<SharingMethod>();
+  const first = useRef<SharingMethod | undefined>(undefined);
   // Show nothing until we know what's in use. Otherwise a quick tap could land on a button for the wrong way to share.
   if (!links.loaded.data) return <Shown of={links.loaded}>{() => null}</Shown>;
   if (!access.data) return <Shown of={access}>{() => null}</Shown>;
-  const ways = listWays(file, links);
-  first.current ??= chooseFirstWay(ways, links, access.data.shares);
+  const ways = listSharingMethods(file, links);
+  first.current ??= chooseFirstMethod(ways, links, access.data.shares);
   const way = ways.find((one) => one === (chosen ?? first.current)) ?? ways[0];
   const hasTabs = ways.length > 1;
   const editors = file.isFolder && file.fileId ? listEditors(access.data.audience?.grants) : [];
@@ -82,8 +82,8 @@ function SharingOptions({ file, switchTo }: { file: Shareable; switchTo: (file: 
 }
 
 /** Albums and selections can only be shared by link, and only a folder can receive files. */
-function listWays({ fileId, isFolder }: Shareable, { isEnabled, byWay }: ItemLinks): Way[] {
-  const ways: (Way | false)[] = [
+function listSharingMethods({ fileId, isFolder }: Shareable, { isEnabled, byWay }: ItemLinks): SharingMethod[] {
+  const ways: (SharingMethod | false)[] = [
     (isEnabled || byWay.link.length > 0 || !fileId) && "link",
     !!fileId && "people",
     !!isFolder && (isEnabled || byWay.request.length > 0) && "request",
@@ -96,14 +96,16 @@ function listWays({ fileId, isFolder }: Shareable, { isEnabled, byWay }: ItemLin
  * contains other people's files. A home server defaults to inviting people, as its links only work on the local
  * network.
  */
-function chooseFirstWay(ways: Way[], { byWay }: ItemLinks, shares: ShareEntry[]): Way {
+function chooseFirstMethod(ways: SharingMethod[], { byWay }: ItemLinks, shares: ShareEntry[]): SharingMethod {
   if (byWay.request.length) return "request";
   if (byWay.link.length) return "link";
   const prefersPeople = shares.length > 0 || byWay.people.length > 0 || startupData.isAtHome;
   return prefersPeople && ways.includes("people") ? "people" : ways[0];
 }
 
-function Tabs({ ways, current, choose }: { ways: Way[]; current: Way; choose: (way: Way) => void }): JSX.Element {
+function Tabs(
+  { ways, current, choose }: { ways: SharingMethod[]; current: SharingMethod; choose: (way: SharingMethod) => void },
+): JSX.Element {
   const moveWithArrows = ({ key, currentTarget }: TargetedKeyboardEvent<HTMLDivElement>) => {
     const step = { ArrowLeft: -1, ArrowRight: 1 }[key];
     if (!step) return;

@@ -7,12 +7,12 @@ import { changeMembers, MAX_IDS_PER_REQUEST } from "../album_items.ts";
 import { fetchLinks, isInvitation, type Links, previewSharing, type Shareable, type SharingPreview } from "../links.ts";
 
 /** A way to share: by public link, with people (including by invitation link), or with a file request. */
-export type Way = "link" | "people" | "request";
+export type SharingMethod = "link" | "people" | "request";
 
 export interface ItemLinks {
   loaded: Loaded<unknown>;
   /** Oldest first. */
-  byWay: Record<Way, LinkInfo[]>;
+  byWay: Record<SharingMethod, LinkInfo[]>;
   isEnabled: boolean;
   maxDays: number;
   preview: SharingPreview;
@@ -21,13 +21,13 @@ export interface ItemLinks {
   remove: (link: LinkInfo) => void;
 }
 
-type Known = Links & { preview: SharingPreview };
+type KnownLinks = Links & { preview: SharingPreview };
 
 /** `onChange` is called after a link has been created, changed or disabled. */
 export function useItemLinks(file: Shareable, onChange: () => unknown): ItemLinks {
   // The current links, for handlers that finish after a later render. On a slow connection, two links may be created at
   // the same time, and the second to finish mustn't drop the first from the list.
-  const latest = useRef<Known | undefined>(undefined);
+  const latest = useRef<KnownLinks | undefined>(undefined);
   const loaded = useFresh(async () => {
     const before = latest.current;
     // A selection's links can't be fetched again.
@@ -53,7 +53,7 @@ export function useItemLinks(file: Shareable, onChange: () => unknown): ItemLink
     return link;
   };
   const { links = [], enabled = false, maxDays = 0, preview = {} } = loaded.data ?? {};
-  const linksFor = (way: Way) => links.filter((link) => getWay(link, file) === way).reverse();
+  const linksFor = (way: SharingMethod) => links.filter((link) => getSharingMethod(link, file) === way).reverse();
   return {
     loaded: loaded as Loaded<unknown>,
     byWay: { link: linksFor("link"), people: linksFor("people"), request: linksFor("request") },
@@ -67,7 +67,7 @@ export function useItemLinks(file: Shareable, onChange: () => unknown): ItemLink
 }
 
 /** An album has no tab for file requests, so its upload-only links are listed with the others. */
-function getWay(link: LinkInfo, { isFolder }: Shareable): Way {
+function getSharingMethod(link: LinkInfo, { isFolder }: Shareable): SharingMethod {
   if (isInvitation(link)) return "people";
   return isFolder && link.access === "drop" ? "request" : "link";
 }

@@ -67,7 +67,7 @@ export function LinkEditor({ link, links, access, hasPhotos, copyIsMain, childre
     // A browser that blocks the clipboard API may still allow copying the selection.
     if (await copyLink(link) || document.execCommand("copy")) setOutcome((last) => ({ ...last, done: "copied" }));
   };
-  const end = async () => {
+  const disableLink = async () => {
     const question = {
       title: t("Disable this link?"),
       text: t(
@@ -102,7 +102,9 @@ export function LinkEditor({ link, links, access, hasPhotos, copyIsMain, childre
         </button>
       </div>
       {children}
-      {isInvitation(link) && <InvitationFields key={resets} link={link} maxDays={maxDays} save={save} end={end} />}
+      {isInvitation(link) && (
+        <InvitationFields key={resets} link={link} maxDays={maxDays} save={save} end={disableLink} />
+      )}
       {hasPhotos && ["read", "upload"].includes(link.access ?? "") && (
         <HideLocation
           key={resets}
@@ -113,7 +115,7 @@ export function LinkEditor({ link, links, access, hasPhotos, copyIsMain, childre
       {!isInvitation(link) && (
         <details>
           <summary>{t("Options")}</summary>
-          <LinkFields key={resets} link={link} maxDays={maxDays} save={save} end={end} />
+          <LinkFields key={resets} link={link} maxDays={maxDays} save={save} end={disableLink} />
         </details>
       )}
       <p class="hint">

@@ -1,7 +1,7 @@
 /** Invite people to a file or folder, and list those who have access. */
 import type { JSX, TargetedKeyboardEvent } from "preact";
 import { useState } from "preact/hooks";
-import { type Answers, call } from "../../../lib/api.ts";
+import { call, type Responses } from "../../../lib/api.ts";
 import { sortByName } from "../../../lib/collation.ts";
 import { formatList, shortDateTime } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
@@ -24,7 +24,7 @@ async function fetchHousehold(): Promise<HouseholdMember[]> {
   return sortByName(members, ({ fullName }) => fullName);
 }
 
-type Report = Answers["SharingService/ShareWithList"];
+type Report = Responses["SharingService/ShareWithList"];
 
 const MAX_LINES = 6;
 

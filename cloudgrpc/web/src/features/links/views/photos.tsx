@@ -82,7 +82,7 @@ async function readFolders() {
   const [all, { found = [] }] = await Promise.all([foldersIn(""), call("FileService/ListPhotos", { pageSize: 1 })]);
   // Leave out hidden folders so that locked photos can't be shared by accident.
   const folders = all.filter(({ isHidden }) => !isHidden);
-  const named = (wanted: string) => folders.find(({ name }) => name === wanted);
-  const suggested = named(DEFAULT_PHOTO_FOLDER) ?? named(splitPath(found[0]?.path)[0]);
+  const findFolder = (wanted: string) => folders.find(({ name }) => name === wanted);
+  const suggested = findFolder(DEFAULT_PHOTO_FOLDER) ?? findFolder(splitPath(found[0]?.path)[0]);
   return { folders, suggestedId: suggested?.id };
 }

@@ -1,6 +1,6 @@
 /** Remove a person from one item or from everything, and show the ways in that they'd otherwise keep. */
 import type { ComponentChildren, JSX } from "preact";
-import { type Answers, call, isError, type Requests } from "../../../lib/api.ts";
+import { call, isError, type Requests, type Responses } from "../../../lib/api.ts";
 import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { formatList } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
@@ -10,7 +10,7 @@ import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { getSharedName } from "./summary.ts";
 
-type Removal = Answers["SharingService/UnshareFile"];
+type Removal = Responses["SharingService/UnshareFile"];
 type RemovalRequest = Requests["SharingService/UnshareFile"];
 
 export interface RemovalOutcome {

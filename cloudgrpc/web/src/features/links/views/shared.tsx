@@ -1,6 +1,6 @@
 /** The Shared page: items shared with the user and by the user. */
 import type { JSX } from "preact";
-import { type Answers, call, paginate } from "../../../lib/api.ts";
+import { call, paginate, type Responses } from "../../../lib/api.ts";
 import { sortByName } from "../../../lib/collation.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { shortDate } from "../../../lib/format.ts";
@@ -27,8 +27,8 @@ import { describeKind, formatPermission, getSharedName, joinDetails, summariseLi
 import { ActionButton, block, FormerSharesAndBlocked, readConsent, Waiting } from "./consent.tsx";
 import { share } from "./dialog.tsx";
 
-type IncomingShare = NonNullable<Answers["FileService/GetSharedFiles"]["sharedFiles"]>[number];
-type OutgoingShare = NonNullable<Answers["SharingService/ListShares"]["shares"]>[number];
+type IncomingShare = NonNullable<Responses["FileService/GetSharedFiles"]["sharedFiles"]>[number];
+type OutgoingShare = NonNullable<Responses["SharingService/ListShares"]["shares"]>[number];
 
 const SHARED_BY_ME_PATH = "/shared?by=me";
 
@@ -192,15 +192,15 @@ interface SharedFile extends Shareable {
 
 function groupByFile(shares: OutgoingShare[], links: LinkInfo[]): SharedFile[] {
   const files = new Map<string, SharedFile>();
-  const fileOf = ({ fileId, albumId, isFolder, path }: OutgoingShare & { albumId?: string }, name: string) => {
+  const getOrAddFile = ({ fileId, albumId, isFolder, path }: OutgoingShare & { albumId?: string }, name: string) => {
     const id = fileId ?? albumId ?? "";
     const file = files.get(id) ??
       { id, fileId, albumId, name, isFolder, isTrashed: !path && !albumId, shares: [], links: [] };
     files.set(id, file);
     return file;
   };
-  for (const link of links) fileOf(link, link.name ?? "").links.push(link);
-  for (const share of shares) fileOf(share, getSharedName(share)).shares.push(share);
+  for (const link of links) getOrAddFile(link, link.name ?? "").links.push(link);
+  for (const share of shares) getOrAddFile(share, getSharedName(share)).shares.push(share);
   return sortByName([...files.values()], ({ name }) => name);
 }
 

@@ -26,12 +26,12 @@ export function InterruptedUploadsBanner(): JSX.Element | null {
 function ResumeDialog({ close }: { close: () => void }): JSX.Element {
   const n = interrupted.value.length;
   const names = topLevelNames(interrupted.value);
-  const closing = (run: () => unknown) => () => {
+  const closeThen = (run: () => unknown) => () => {
     close();
     run();
   };
   return (
-    <form onSubmit={submitHandler(closing(resumeInterrupted))}>
+    <form onSubmit={submitHandler(closeThen(resumeInterrupted))}>
       <header>
         <h2>{t(plural("{n} upload was interrupted", "{n} uploads were interrupted"), { n })}</h2>
         <IconButton icon="close" name={t("Close")} onClick={() => close()} />
@@ -58,7 +58,7 @@ function ResumeDialog({ close }: { close: () => void }): JSX.Element {
         </ul>
       </div>
       <footer>
-        <button type="button" class="button" onClick={closing(discardInterrupted)}>{t("Remove")}</button>
+        <button type="button" class="button" onClick={closeThen(discardInterrupted)}>{t("Remove")}</button>
         <button type="submit" class="button main">{t("Choose files")}</button>
       </footer>
     </form>

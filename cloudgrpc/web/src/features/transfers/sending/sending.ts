@@ -24,7 +24,7 @@ export async function sendUpload(upload: Upload, signal: AbortSignal): Promise<S
     upload.isReady = true;
   }
   const stored = await withTabLock(`upload ${upload.requestId}`, signal, async () => {
-    const byOtherTab = !rules && (await loadRecord(keyOf(upload)))?.stored;
+    const byOtherTab = !rules && (await loadRecord(getUploadKey(upload)))?.stored;
     if (byOtherTab) return byOtherTab;
     const copied = upload.mayBeKnown && await copyExistingContent(upload, parentId, signal);
     if (copied) return copied;
@@ -36,14 +36,14 @@ export async function sendUpload(upload: Upload, signal: AbortSignal): Promise<S
 }
 
 /** Return the key of an upload's saved record in this browser. */
-export function keyOf({ batch, fingerprint }: Upload): string {
+export function getUploadKey({ batch, fingerprint }: Upload): string {
   return [account.value?.userId, batch.target.folderId, fingerprint].join(" ");
 }
 
 export function toRecord(upload: Upload): UploadRecord {
   const { batch, file, path, name, fingerprint, requestId, expectedVersion, url, stored } = upload;
   return {
-    key: keyOf(upload),
+    key: getUploadKey(upload),
     userId: account.value?.userId ?? "",
     tab: TAB_ID,
     folderId: batch.target.folderId,

@@ -1,5 +1,5 @@
 /** Upload many tiny files in one request. A thousand separate requests take a minute, but grouped they take seconds. */
-import { type Answers, ApiError, readJson, send } from "../../../lib/api.ts";
+import { ApiError, readJson, type Responses, send } from "../../../lib/api.ts";
 import { loadMessages } from "../../../lib/language.ts";
 import { FileChangedError } from "../failures.ts";
 import { pace, speed } from "../list.ts";
@@ -48,7 +48,7 @@ export async function sendGroup(uploads: Upload[], signal: AbortSignal): Promise
     body: JSON.stringify({ files }),
     signal,
   });
-  const { outcomes = [] } = answer ? await readJson<Answers["FileService/UploadFiles"]>(answer) : {};
+  const { outcomes = [] } = answer ? await readJson<Responses["FileService/UploadFiles"]>(answer) : {};
   const bytes = uploads.reduce((sum, { file }) => sum + file.size, 0);
   speed.add(bytes);
   pace.add(bytes + uploads.length * FILE_COST);

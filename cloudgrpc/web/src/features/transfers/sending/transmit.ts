@@ -49,17 +49,17 @@ function sendWithProgress(
     const request = new XMLHttpRequest();
     const stop = () => request.abort();
     let timer = 0;
-    const expect = (ms: number) => {
+    const resetTimeout = (ms: number) => {
       clearTimeout(timer);
       timer = self.setTimeout(stop, ms);
     };
     request.open(method, url);
     for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
     request.upload.onprogress = ({ loaded }) => {
-      expect(STALL_TIMEOUT_MS);
+      resetTimeout(STALL_TIMEOUT_MS);
       onSent?.(loaded);
     };
-    request.upload.onload = () => expect(RESPONSE_TIMEOUT_MS);
+    request.upload.onload = () => resetTimeout(RESPONSE_TIMEOUT_MS);
     request.onload = () => {
       isOnline.value = true;
       resolve(toResponse(request));
@@ -70,7 +70,7 @@ function sendWithProgress(
       signal.removeEventListener("abort", stop);
     };
     signal.addEventListener("abort", stop);
-    expect(STALL_TIMEOUT_MS);
+    resetTimeout(STALL_TIMEOUT_MS);
     request.send(body);
   });
 }
