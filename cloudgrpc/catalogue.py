@@ -166,7 +166,7 @@ class Entry:
         return ""
 
     @classmethod
-    def hints_in(cls, places: Shown) -> list[str]:
+    def list_hints(cls, places: Shown) -> list[str]:
         """Return the hint templates shown in these interfaces.
 
         Hints mention commands, so the web app doesn't show them.

@@ -33,7 +33,7 @@ from cloudgrpc.system import executable, late_imports
 from cloudgrpc.system.invocation import Invocation
 from cloudgrpc.terminal import language, streams
 from cloudgrpc.terminal.flags import add_trust_flags, flags_among
-from cloudgrpc.terminal.home_paths import expand_flag_value, setting_path
+from cloudgrpc.terminal.home_paths import expand_flag_value, resolve_setting_path
 from cloudgrpc.terminal.language import translate, translate_advice
 from cloudgrpc.terminal.overview import OverviewHelp, format_groups
 from cloudgrpc.text import numbers
@@ -229,11 +229,11 @@ def parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
     if args.role in UTILITY_MODULES:
         # Shell completion and the man page are generated from these parsers.
         args.parser = parser
-        args.further = _subcommand_parsers()
+        args.further = _build_subcommand_parsers()
     # These subcommands open the database directly, without a gateway.
     if args.role == "admin" and args.words[:1] and args.words[0] in DATABASE_SUBCOMMANDS:
         args.module = DATABASE_SUBCOMMANDS[args.words[0]]
-        return build_database_parser(args.words[0], _common_flags()).parse_args(args.words[1:], args)
+        return build_database_parser(args.words[0], _build_common_parser()).parse_args(args.words[1:], args)
     if args.role == "node":
         args.host = _choose_node_host(parser, args)
     # This variable is only set in the node service that `setup` installs.
@@ -241,7 +241,7 @@ def parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
         args.module = "cloudgrpc.setup.node_service"
     if args.role == "pay" and args.words[:1] == ["sandbox"]:
         args.module = SANDBOX
-        return _sandbox_parser().parse_args(args.words[1:], args)
+        return _build_sandbox_parser().parse_args(args.words[1:], args)
     words = getattr(args, "words", [])
     flags, others = flags_among(words)
     # Move role flags that were typed after the subcommand, as in `shell ls --tls`, in front of it.
@@ -299,12 +299,13 @@ def _is_view_command(words: Sequence[str]) -> bool:
     return bool(words) and words[0] in VIEWS
 
 
-def _subcommand_parsers() -> dict[tuple[str, str], argparse.ArgumentParser]:
+def _build_subcommand_parsers() -> dict[tuple[str, str], argparse.ArgumentParser]:
     """Return the subcommand parsers that aren't part of their role's parser, keyed by (role, subcommand)."""
     database_parsers = {
-        ("admin", subcommand): build_database_parser(subcommand, _common_flags()) for subcommand in DATABASE_SUBCOMMANDS
+        ("admin", subcommand): build_database_parser(subcommand, _build_common_parser())
+        for subcommand in DATABASE_SUBCOMMANDS
     }
-    return {("pay", "sandbox"): _sandbox_parser(), **database_parsers}
+    return {("pay", "sandbox"): _build_sandbox_parser(), **database_parsers}
 
 
 def _exit_with_help(parser: argparse.ArgumentParser, role: str) -> NoReturn:
@@ -320,7 +321,7 @@ def _print_error(error: CloudError) -> int:
 
 def build_parser(*, only: str = "") -> argparse.ArgumentParser:
     """Build the command-line parser. If `only` is given, add just that role to speed up startup."""
-    common = _common_flags()
+    common = _build_common_parser()
     parser = argparse.ArgumentParser(
         prog="cloudgrpc",
         description=DESCRIPTION,
@@ -361,7 +362,7 @@ Add --help to any command for details.
 {EXIT_CODES}"""
 
 
-def _common_flags() -> argparse.ArgumentParser:
+def _build_common_parser() -> argparse.ArgumentParser:
     common = argparse.ArgumentParser(add_help=False)
     common.add_argument("--config", metavar="FILE", type=Path, help="settings file (default: ./config.toml)")
     common.add_argument("--data-dir", metavar="DIR", help="data folder (default: ./cloudgrpc-data)")
@@ -540,10 +541,10 @@ Add --email WHO after a command to sign in to that account first, if needed.
     pay.add_argument("words", metavar="COMMAND …", nargs=argparse.REMAINDER)
 
 
-def _sandbox_parser() -> argparse.ArgumentParser:
+def _build_sandbox_parser() -> argparse.ArgumentParser:
     sandbox = argparse.ArgumentParser(
         prog="cloudgrpc pay sandbox",
-        parents=[_common_flags()],
+        parents=[_build_common_parser()],
         description="Simulate Campay's HTTP API on this machine. No real payments are made.",
         epilog="example: cloudgrpc pay sandbox --port 50053 --webhook http://127.0.0.1:50054/webhooks/campay",
     )
@@ -598,7 +599,7 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
     from cloudgrpc import config
     from cloudgrpc.config import scopes
 
-    served_folder = deployment.served_folder()
+    served_folder = deployment.get_serve_folder()
     flags = _collect_setting_overrides(args, served_folder)
     path = vars(args).get("config") or (
         Path(os.environ["CLOUDGRPC_CONFIG"]) if os.environ.get("CLOUDGRPC_CONFIG") else None
@@ -618,11 +619,11 @@ def _collect_setting_overrides(args: argparse.Namespace, served_folder: Path | N
     flags: dict[Key, object] = {}
     options = vars(args)
     if served_folder or args.data_dir:
-        flags["data", "folder"] = str(served_folder) if served_folder else setting_path(args.data_dir)
+        flags["data", "folder"] = str(served_folder) if served_folder else resolve_setting_path(args.data_dir)
     if options.get("log_level"):
         flags["logging", "level"] = args.log_level
     if options.get("ca"):
-        flags["tls", "ca_file"] = setting_path(args.ca)
+        flags["tls", "ca_file"] = resolve_setting_path(args.ca)
     if args.role == "gateway":
         flags |= {("gateway", key): options[key] for key in ("host", "port") if options[key] is not None}
     if args.role == "node" and "," in (args.gateway or ""):

@@ -77,7 +77,7 @@ BY_HAND = Installation(InstallationKind.BY_HAND)
 
 def detect_installation() -> Installation:
     """Return the installation that this process belongs to."""
-    folder = served_folder()
+    folder = get_serve_folder()
     if is_container():
         # Under Kubernetes, we don't know how the admin reaches the pod, so commands are for a shell inside it.
         if "KUBERNETES_SERVICE_HOST" in os.environ:
@@ -100,7 +100,7 @@ def format_command(words: str, *values: object) -> str:
     return detect_installation().format_command(words, *values)
 
 
-def launch_command(*, is_for_any_folder: bool = False) -> str:
+def detect_launch_command(*, is_for_any_folder: bool = False) -> str:
     """Return the command that the user ran to start this program, for use in printed instructions."""
     started_as = Path(sys.argv[0])
     path = str(started_as.absolute()) if is_for_any_folder else sys.argv[0]
@@ -121,7 +121,7 @@ def is_container() -> bool:
     return bool(os.environ.get(CONTAINER_VARIABLE))
 
 
-def served_folder() -> Path | None:
+def get_serve_folder() -> Path | None:
     """Return the data folder of the `serve` installation that this process belongs to. It contains the settings too."""
     folder = os.environ.get(_FOLDER_VARIABLE)
     return Path(folder) if folder else None
@@ -133,10 +133,10 @@ def has_no_systemd() -> bool:
 
 
 def select_served_folder(data_dir: str | None, *, may_be_new: bool) -> None:
-    """Set `served_folder` if `serve` uses the given or default data folder, or is about to (`may_be_new`)."""
-    default = served_folder() or (CONTAINER_DATA if is_container() else DEFAULT_FOLDER)
+    """Set `get_serve_folder` if `serve` uses the given or default data folder, or is about to (`may_be_new`)."""
+    default = get_serve_folder() or (CONTAINER_DATA if is_container() else DEFAULT_FOLDER)
     folder = os.path.expanduser(data_dir or os.environ.get("CLOUDGRPC_DATA_FOLDER") or default)  # noqa: PTH111 - never raises
     if may_be_new or os.path.exists(Path(folder, STATE_FILE)):  # noqa: PTH110 - never raises
         os.environ[_FOLDER_VARIABLE] = os.path.realpath(folder)
         # The gateway writes commands too, but isn't started the way the admin starts the program.
-        os.environ.setdefault(_PROGRAM_VARIABLE, launch_command(is_for_any_folder=True))
+        os.environ.setdefault(_PROGRAM_VARIABLE, detect_launch_command(is_for_any_folder=True))

@@ -166,7 +166,7 @@ def render_metrics() -> str:
                 name, meaning, *labels = texts
                 factory = ast.unparse(call.func).lower()
                 name = name.removeprefix("cloudgrpc_") + ("_total" if "counter" in factory else "")
-                rows.add((f"`{name}`", "node" if factory == "_per_node" else ", ".join(labels), meaning))
+                rows.add((f"`{name}`", "node" if factory == "_build_node_gauge" else ", ".join(labels), meaning))
     return _format_table(("name", "labels", "meaning"), sorted(rows))
 
 
@@ -311,12 +311,12 @@ def render_rpcs() -> str:
 
 
 def _rpc_table(service: str, declarations: str) -> str:
-    from cloudgrpc.network.rpc_rules import rules
+    from cloudgrpc.network.rpc_rules import load_rules
     from cloudgrpc.pb.cloud_storage_pb2 import Rule
 
     rows = []
     for comment, name in re.findall(r"((?:  //.*\n)*)  rpc (\w+)", declarations):
-        rule = rules()[f"{service}/{name}"]
+        rule = load_rules()[f"{service}/{name}"]
         condition = f" (the next role with `{rule.next_role_with}`)" if rule.next_role_with else ""
         description = re.sub(r"^ *Added(: |, )", "", comment.replace("  //", "")).strip()
         callers = Rule.Callers.Name(rule.callers) + condition

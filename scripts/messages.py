@@ -113,7 +113,7 @@ def entry_translations(base: type[Entry], code: str, shown_in: Shown) -> dict[st
         if entry.counted_by:
             texts["words"] = [form + more for form in translations.forms(entry.singular_words)]
             texts["counted_by"] = entry.counted_by
-        if hints := entry.hints_in(shown_in):
+        if hints := entry.list_hints(shown_in):
             texts["hint"] = " ".join(map(translations.text, hints))
         by_code[entry_code] = texts
     return by_code
@@ -155,7 +155,7 @@ def _extract_from_entry(entry: type[Entry]) -> Iterator[MessageOccurrence]:
             yield MessageOccurrence(template, path, CUSTOMERS)
         else:
             yield source(template, path, audience)
-    for hint in filter(_has_text, entry.hints_in(entry.shown_in)):
+    for hint in filter(_has_text, entry.list_hints(entry.shown_in)):
         yield source(hint, path, ADMINS)
 
 

@@ -22,7 +22,7 @@ from cloudgrpc.core.nodes.problems import NodeProblem
 from cloudgrpc.core.payments.reasons import PaymentFailureReason, PaymentReviewReason
 from cloudgrpc.core.photos import media
 from cloudgrpc.core.photos.media import MOTION_PHOTO_EXTENSIONS
-from cloudgrpc.network.rpc_rules import method_name, rules
+from cloudgrpc.network.rpc_rules import load_rules, method_name
 from cloudgrpc.pb import cloud_storage_pb2
 
 if TYPE_CHECKING:
@@ -110,7 +110,7 @@ def _fact_type(kind: Any) -> str:
 
 
 def _is_read_only(method: MethodDescriptor) -> bool:
-    rule = rules()[method_name(method)]
+    rule = load_rules()[method_name(method)]
     return rule.effect == cloud_storage_pb2.Rule.READS and not rule.next_role_with
 
 

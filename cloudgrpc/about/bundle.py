@@ -31,7 +31,7 @@ class BuildInfo(Struct, frozen=True):
     licences: list[Licence]
 
 
-def bundle() -> BuildInfo:
+def load_build_info() -> BuildInfo:
     """Return the information recorded for this build or, in a checkout, its current state."""
     if FILE.is_file():
         return msgspec.json.decode(FILE.read_bytes(), type=BuildInfo)

@@ -87,8 +87,8 @@ class CommandNode:
     def walk(self) -> Iterator[CommandNode]:
         """Yield this subcommand and all subcommands below it."""
         yield self
-        for word in self.words:
-            yield from word.walk()
+        for node in self.words:
+            yield from node.walk()
 
 
 def build_tree(
@@ -181,7 +181,7 @@ def _get_completion_values(action: argparse.Action) -> CompletionValues:
         return CompletionValues(choices=hint)
     # The argument is the name of a `cloudgrpc shell` command.
     if hint is CompletionKind.COMMAND:
-        return CompletionValues(choices=tuple(named.name for named in iter_role_subcommands("shell")))
+        return CompletionValues(choices=tuple(subcommand.name for subcommand in iter_role_subcommands("shell")))
     return CompletionValues(_guess_kind(action) if hint is None else LOCAL_COMPLETIONS.get(hint, NOTHING))
 
 

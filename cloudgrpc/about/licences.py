@@ -75,8 +75,11 @@ class Licence(Struct, frozen=True):
 
 def gather() -> list[Licence]:
     """Return the licences for CloudGrpc, Python, required packages, their C libraries and web app libraries."""
-    licences = [_own_licence(), _python_licence()]
-    licences += sorted((_package_licence(package) for package in packages()), key=lambda each: each.name.lower())
+    licences = [_read_own_licence(), _read_python_licence()]
+    licences += sorted(
+        (_read_package_licence(package) for package in find_runtime_packages()),
+        key=lambda licence: licence.name.lower(),
+    )
     licences += [Licence(name, "", licence, _read_text(TEXTS / f"{name}.txt")) for name, licence in LIBRARIES.items()]
     licences += [Licence(name, "", licence, _read_text(TEXTS / f"{name}.txt")) for name, licence in DATA.items()]
     licences += [Licence(name, "", licence, _read_text(TEXTS / f"{name}.txt")) for name, licence in SCRIPTS.items()]
@@ -88,7 +91,7 @@ def gather() -> list[Licence]:
 
 def collect_web_app_licences() -> str:
     """Return the full licences for the web app and its bundled libraries as a single text."""
-    parts = [f"CloudGrpc (MIT)\n\n{_own_licence().text}"]
+    parts = [f"CloudGrpc (MIT)\n\n{_read_own_licence().text}"]
     parts += [f"{name} ({licence})\n\n{_read_text(TEXTS / f'{name}.txt')}" for name, licence in sorted(SCRIPTS.items())]
     return f"\n\n{'=' * 72}\n".join(parts)
 
@@ -104,7 +107,7 @@ def without_x265(licences: list[Licence]) -> list[Licence]:
     return remaining
 
 
-def packages() -> Iterator[metadata.Distribution]:
+def find_runtime_packages() -> Iterator[metadata.Distribution]:
     """Yield all packages that the program needs at run time, and PyInstaller if it is installed.
 
     PyInstaller is included because every executable contains its bootloader.
@@ -140,18 +143,18 @@ def _parse_requirement_names(requirements: Iterable[str]) -> list[str]:
     return [match[0] for requirement in required if (match := PACKAGE_NAME_PATTERN.match(requirement))]
 
 
-def _package_licence(package: metadata.Distribution) -> Licence:
+def _read_package_licence(package: metadata.Distribution) -> Licence:
     # Match the whole path, not just the file name, to also find the texts in the `licenses` folder that are named after
     # bundled libraries.
     texts = [
         file for file in package.files or [] if LICENCE_FILE_PATTERN.search(str(file)) and ".dist-info" in file.parts[0]
     ]
     paths = [Path(str(package.locate_file(file))) for file in texts] or TEXTS.glob(f"{package.name}.txt")
-    short_name = STRICTER_LICENCES.get(package.name) or _short_name(package.metadata)
+    short_name = STRICTER_LICENCES.get(package.name) or _get_short_name(package.metadata)
     return Licence(package.name, package.version, short_name, "\n\n".join(map(_read_text, paths)))
 
 
-def _short_name(fields: metadata.PackageMetadata) -> str:
+def _get_short_name(fields: metadata.PackageMetadata) -> str:
     """Return the short name of a package's licence, from the first metadata field that has one."""
     classifiers = [
         value.rpartition(":: ")[2] for value in fields.get_all("Classifier") or [] if value.startswith("License ::")
@@ -164,14 +167,14 @@ def _short_name(fields: metadata.PackageMetadata) -> str:
     return next((value for value in candidates if value and "\n" not in value), "see licence text")
 
 
-def _own_licence() -> Licence:
+def _read_own_licence() -> Licence:
     text = CHECKOUT / "LICENSE"
     if not text.is_file():
-        return _package_licence(metadata.distribution("cloudgrpc"))
+        return _read_package_licence(metadata.distribution("cloudgrpc"))
     return Licence("cloudgrpc", cloudgrpc.__version__, "MIT", _read_text(text))
 
 
-def _python_licence() -> Licence:
+def _read_python_licence() -> Licence:
     """Return Python's licence from the standard library or Debian's documentation, falling back to a link."""
     version = ".".join(map(str, sys.version_info[:3]))
     # The standard library's folder.

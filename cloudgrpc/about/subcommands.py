@@ -40,7 +40,7 @@ def iter_role_subcommands(role: str) -> Iterator[Subcommand]:
     a dummy gateway address that it never connects to.
     """
     if role == "admin":
-        yield from _admin_subcommands()
+        yield from _list_admin_subcommands()
     elif role == "certs":
         yield from iter_subcommands(certs_role.build_parser())
     elif role == "secrets":
@@ -64,7 +64,7 @@ def iter_subcommands(parser: argparse.ArgumentParser) -> Iterator[Subcommand]:
                 yield Subcommand(name, first_sentence(descriptions.get(name)), choice)
 
 
-def _admin_subcommands() -> Iterator[Subcommand]:
+def _list_admin_subcommands() -> Iterator[Subcommand]:
     for name, module in SUBCOMMANDS.items():
         parser = importlib.import_module(module).build_parser(name)
         yield Subcommand(name, first_sentence(parser.description), parser)

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.about.bundle import BuildInfo, bundle
+from cloudgrpc.about.bundle import BuildInfo, load_build_info
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta import db, schema_steps
 from cloudgrpc.meta.backups import inspection
@@ -41,8 +41,8 @@ RULE = "=" * 79
 
 
 def run(load: Callable[[], Config], args: argparse.Namespace) -> None:
-    """Print the version, components and schemas, or the licences. `bundle` provides the build information."""
-    build = bundle()
+    """Print the version, components and schemas, or the licences. `load_build_info` provides the build information."""
+    build = load_build_info()
     if args.licences:
         _print_licences(build.licences, is_json=args.json)
         return
@@ -68,7 +68,7 @@ def _collect_versions(build: BuildInfo) -> dict[str, object]:
         "place": sys.executable if is_frozen else str(Path(__file__).parents[1]),
         "python": platform.python_version(),
         "platform": platform.platform(),
-        "engines": inspection.engine_versions()
+        "engines": inspection.get_engine_versions()
         | {
             "OpenSSL": backend.openssl_version_text().removeprefix("OpenSSL "),
             "Python's OpenSSL": ssl.OPENSSL_VERSION.removeprefix("OpenSSL "),

@@ -54,7 +54,7 @@ class ActivityMonitor:
     async def check(self) -> None:
         """Compare the database with the last sample. The cluster counts as active if its database is unavailable."""
         try:
-            sample = await self._db.read(activity.sample)
+            sample = await self._db.read(activity.take_sample)
         except DatabaseUnavailable:
             self.wake()
             return

@@ -16,7 +16,7 @@ from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, ClockUnconfir
 from cloudgrpc.core.payments.payment_states import SECOND_US, SLOW_POLL_US
 from cloudgrpc.meta.clock import checks, confirmed_time
 from cloudgrpc.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
-from cloudgrpc.system.machine_clocks import MachineClocks, clock_id
+from cloudgrpc.system.machine_clocks import MachineClocks, read_clock_id
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
@@ -34,7 +34,7 @@ class ClockMonitor:
     def __init__(self, database: Database, config: Config, clocks: MachineClocks) -> None:
         self._db = database
         self._clocks = clocks
-        self._moments = TimestampRepair(_max_deadline_spans(config))
+        self._repair = TimestampRepair(_compute_max_deadline_spans(config))
         self._lock = asyncio.Lock()
         # The monotonic time at which the last check started.
         self._checked_us: int | None = None
@@ -51,7 +51,7 @@ class ClockMonitor:
 
     def shares_clock(self, node_id: str) -> bool:
         """Return whether the node's reports show that it runs on this machine, possibly in another container."""
-        return self._clock_ids.get(node_id) == clock_id()
+        return self._clock_ids.get(node_id) == read_clock_id()
 
     def record_node_time(self, node_id: str, node_clock_id: str, at: int) -> None:
         """Record the time reported by a node, unless the node shares this machine's clock.
@@ -60,7 +60,7 @@ class ClockMonitor:
         clock, and is "" if the node doesn't report one.
         """
         self._clock_ids[node_id] = node_clock_id
-        if node_clock_id not in ("", clock_id()):
+        if node_clock_id not in ("", read_clock_id()):
             self._heard[node_id] = node_clock_id, at, self._clocks.monotonic()
 
     def record_device_time(self, at: int) -> None:
@@ -72,7 +72,7 @@ class ClockMonitor:
         async with self._lock:
             began_us = self._clocks.monotonic()
             read = partial(self._read_clocks, self._clocks.wall())
-            reading, verdict = await self._db.run(checks.check, read, self._moments)
+            reading, verdict = await self._db.run(checks.check, read, self._repair)
             self._checked_us = began_us
             self._off_us = reading.gateway_off_us
             self._has_own_clock |= bool(self._off_us)
@@ -82,10 +82,10 @@ class ClockMonitor:
         if verdict.confirmed_by:
             log.info("time confirmed by %s", verdict.confirmed_by)
 
-    async def confirm(self, operator: AdminIdentity, shown_at: int) -> None:
+    async def confirm(self, admin: AdminIdentity, shown_at: int) -> None:
         """Accept an admin's confirmation that the time `shown_at` is correct. Raises: ClockDiffers."""
         await self.check()
-        await self._db.run(checks.confirm, shown_at, operator.name, self._moments)
+        await self._db.run(checks.confirm, shown_at, admin.name, self._repair)
 
     async def get_warnings(self) -> list[AdminWarning]:
         state = await self._db.read(confirmed_time.get_state)
@@ -125,7 +125,7 @@ class ClockMonitor:
         return dict(by_clock.values())
 
 
-def _max_deadline_spans(config: Config) -> MaxDurations:
+def _compute_max_deadline_spans(config: Config) -> MaxDurations:
     """Return how far in the future each kind of stored deadline can be, so that later ones can be corrected."""
     poll_s = max(config.payments.look_s, config.campay.timeout_s * TIMEOUTS_PER_COLLECTION)
     return MaxDurations(

@@ -64,14 +64,18 @@ class MaintenanceTask:
     wanted: asyncio.Event = field(default_factory=asyncio.Event)
 
 
-def periodic(step: Step, interval_s: float | None = None, *, begins_with_pause: bool = False) -> MaintenanceTask:
+def make_periodic_task(
+    step: Step, interval_s: float | None = None, *, begins_with_pause: bool = False
+) -> MaintenanceTask:
     """Return a task that runs on every gateway, regardless of the cluster's state."""
     return MaintenanceTask(
         step, lease=None, is_pausable=False, interval_s=interval_s, begins_with_pause=begins_with_pause, may_sleep=False
     )
 
 
-def workers(name: str, steps: Sequence[Step], interval_s: float, *kinds: JobKind) -> dict[str, MaintenanceTask]:
+def make_worker_tasks(
+    name: str, steps: Sequence[Step], interval_s: float, *kinds: JobKind
+) -> dict[str, MaintenanceTask]:
     """Return a numbered task for each queue worker. Jobs have their own leases, so all gateways take part."""
     return {
         f"{name} {number}": MaintenanceTask(step, lease=None, is_pausable=False, interval_s=interval_s, jobs=kinds)
@@ -95,7 +99,7 @@ class MaintenanceScheduler:
         round_s: float,
         paused: Callable[[], Awaitable[bool]],
     ) -> None:
-        self._tasks = {"activity": periodic(self._wake_tasks, activity.interval_s), **tasks}
+        self._tasks = {"activity": make_periodic_task(self._wake_tasks, activity.interval_s), **tasks}
         self._activity = activity
         self._leases = leases
         self._recorder = recorder
@@ -179,16 +183,16 @@ class MaintenanceScheduler:
                 if task.lease is None or await self._leases.holds(task.lease):
                     has_more = await self._run_and_record(name, task)
         except CloudError as error:
-            if self._note_failure(name, error.code):
+            if self._record_failure(name, error.code):
                 log.warning("maintenance (%s): %s", name, error)
         except Exception as error:
-            if self._note_failure(name, type(error).__name__):
+            if self._record_failure(name, type(error).__name__):
                 log.exception("maintenance (%s): run failed; will retry", name)
         else:
             self._failures.pop(name, None)
         return has_more
 
-    def _note_failure(self, name: str, code: str) -> bool:
+    def _record_failure(self, name: str, code: str) -> bool:
         """Remember that a task has failed, and return whether to log the error."""
         last_code, logged_s = self._failures.get(name, (None, 0.0))
         should_log = code != last_code or clock.monotonic() - logged_s >= LOG_INTERVAL_S
@@ -211,7 +215,7 @@ class MaintenanceScheduler:
         return has_more
 
 
-async def _wait_for(wanted: asyncio.Event, seconds: float) -> None:
+async def _wait_for(requested: asyncio.Event, seconds: float) -> None:
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(seconds):
-            await wanted.wait()
+            await requested.wait()

@@ -120,27 +120,27 @@ class AdminClient:
         return self._gateway.call(self._admin.ReclaimSpace, request, RECLAIM_TIMEOUT_S)
 
     def events(
-        self, kinds: EventSelection, start: EventStreamStart, stop_at_end: bool = False
+        self, selection: EventSelection, start: EventStreamStart, stop_at_end: bool = False
     ) -> Iterator[pb.SystemEvent]:
         """Yield past events in order, then wait for new ones unless `stop_at_end` is set."""
         request = pb.StreamEventsRequest(
             admin_key=self._key,
             after_id=start.after_id,
             since=start.since,
-            types=kinds.types,
-            user=kinds.user,
+            types=selection.types,
+            user=selection.user,
             stop_at_end=stop_at_end,
         )
         return self._gateway.stream(self._admin.StreamSystemEvents, request)
 
-    def last_events(self, kinds: EventSelection, limit: int) -> list[pb.SystemEvent]:
+    def list_recent_events(self, selection: EventSelection, limit: int) -> list[pb.SystemEvent]:
         """Return the latest `limit` events that match the filter, oldest first."""
         latest_id = self.status().last_event_id
         window = limit
         while True:
             # The ID range includes events that don't match the filter, so widen it until there are enough matches.
             after_id = max(0, latest_id - window)
-            events = deque(self.events(kinds, EventStreamStart(after_id), stop_at_end=True), limit)
+            events = deque(self.events(selection, EventStreamStart(after_id), stop_at_end=True), limit)
             if len(events) >= limit or not after_id:
                 return list(events)
             window *= 8
@@ -172,7 +172,7 @@ class AdminClient:
         )
         return (reply.data for reply in self._gateway.stream(self._admin.BackupMetadata, request))
 
-    def node_backups(self, *, make_first: bool = False, compare_files: bool = False) -> pb.ListNodeBackupsResponse:
+    def list_node_backups(self, *, make_first: bool = False, compare_files: bool = False) -> pb.ListNodeBackupsResponse:
         request = pb.ListNodeBackupsRequest(admin_key=self._key, make_first=make_first, compare_files=compare_files)
         return self._gateway.call(self._admin.ListNodeBackups, request, RESTORE_TIMEOUT_S)
 
@@ -220,7 +220,7 @@ class AdminClient:
             errors.append(fault)
             raise
 
-    def restored_access(
+    def review_restored_access(
         self, user: str = "", *, with_accounts: bool, action: str = "", page_size: int = 0, page_token: str = ""
     ) -> pb.ReviewRestoredAccessResponse:
         """Return a page of the links and shares that a restore brought back, along with their counts.
@@ -238,10 +238,10 @@ class AdminClient:
         )
         return self._gateway.call(self._admin.ReviewRestoredAccess, request, COUNT_TIMEOUT_S)
 
-    def all_restored_access(self, user: str, *, with_accounts: bool) -> Iterator[pb.RestoredAccess]:
+    def list_restored_access(self, user: str, *, with_accounts: bool) -> Iterator[pb.RestoredAccess]:
         token = ""
         while True:
-            page = self.restored_access(user, with_accounts=with_accounts, page_token=token)
+            page = self.review_restored_access(user, with_accounts=with_accounts, page_token=token)
             yield from page.entries
             if not (token := page.next_page_token):
                 return
@@ -263,11 +263,11 @@ class AdminClient:
 
     def users(self, search: str = "", limit: int = 0) -> Iterator[pb.UserInfo]:
         """Yield up to `limit` accounts (0 for all) whose email address or name contains `search`."""
-        return islice(self._users(search, min(limit or PAGE, PAGE)), limit or None)
+        return islice(self._iter_users(search, min(limit or PAGE, PAGE)), limit or None)
 
-    def _users(self, search: str, page_size: int) -> Iterator[pb.UserInfo]:
+    def _iter_users(self, search: str, page_size: int) -> Iterator[pb.UserInfo]:
         request = pb.ListUsersRequest(admin_key=self._key, search=search, page_size=page_size)
-        for reply in paging.pages(self._gateway, self._admin.ListAllUsers, request):
+        for reply in paging.iter_pages(self._gateway, self._admin.ListAllUsers, request):
             yield from reply.users
 
     def user(self, who: str) -> pb.UserDetailsResponse:
@@ -299,9 +299,9 @@ class AdminClient:
     # Nodes
 
     def nodes(self) -> list[pb.NodeInfo]:
-        return list(self.node_listing().nodes)
+        return list(self.get_node_listing().nodes)
 
-    def node_listing(self, *, probe: bool = False) -> pb.ListNodesResponse:
+    def get_node_listing(self, *, probe: bool = False) -> pb.ListNodesResponse:
         request = pb.ListNodesRequest(admin_key=self._key, probe=probe)
         return self._gateway.call(self._admin.ListAllNodes, request, VIEW_TIMEOUT_S)
 
@@ -343,28 +343,30 @@ class AdminClient:
 
     # Payments
 
-    def payments(self, wanted: PaymentFilter, limit: int = 0) -> Iterator[pb.PaymentRecord]:
+    def payments(self, payment_filter: PaymentFilter, limit: int = 0) -> Iterator[pb.PaymentRecord]:
         """Yield up to `limit` payments (0 for all), newest first."""
-        return islice(self._payments(wanted, min(limit or PAGE, PAGE)), limit or None)
+        return islice(self._iter_payments(payment_filter, min(limit or PAGE, PAGE)), limit or None)
 
-    def _payments(self, wanted: PaymentFilter, page_size: int) -> Iterator[pb.PaymentRecord]:
+    def _iter_payments(self, payment_filter: PaymentFilter, page_size: int) -> Iterator[pb.PaymentRecord]:
         request = pb.ListPaymentsRequest(
             admin_key=self._key,
-            status=wanted.status,
-            user=wanted.user,
-            since=wanted.since,
-            until=wanted.until,
-            only_attention=wanted.only_attention,
-            payment_id=wanted.id_begins,
-            reference=wanted.reference,
+            status=payment_filter.status,
+            user=payment_filter.user,
+            since=payment_filter.since,
+            until=payment_filter.until,
+            only_attention=payment_filter.only_attention,
+            payment_id=payment_filter.id_begins,
+            reference=payment_filter.reference,
             page_size=page_size,
         )
-        for reply in paging.pages(self._gateway, self._admin.ListPayments, request):
+        for reply in paging.iter_pages(self._gateway, self._admin.ListPayments, request):
             yield from reply.payments
 
-    def payment_totals(self, wanted: PaymentFilter) -> pb.PaymentTotalsResponse:
+    def get_payment_totals(self, payment_filter: PaymentFilter) -> pb.PaymentTotalsResponse:
         """Return payment totals across all statuses. Only the filter's user and time range apply."""
-        request = pb.PaymentTotalsRequest(admin_key=self._key, user=wanted.user, since=wanted.since, until=wanted.until)
+        request = pb.PaymentTotalsRequest(
+            admin_key=self._key, user=payment_filter.user, since=payment_filter.since, until=payment_filter.until
+        )
         # Use a long timeout, because the gateway fetches the balance from Campay.
         return self._gateway.call(self._admin.GetPaymentTotals, request, CAMPAY_TIMEOUT_S)
 
@@ -391,10 +393,10 @@ class AdminClient:
         request = pb.RefundPaymentRequest(admin_key=self._key, payment_id=payment_id, reason=reason)
         return self._gateway.call(self._admin.RefundPayment, request)
 
-    def claims(self) -> list[pb.PaymentClaim]:
+    def list_claims(self) -> list[pb.PaymentClaim]:
         return list(self._gateway.call(self._admin.ListClaims, pb.ListClaimsRequest(admin_key=self._key)).claims)
 
-    def unclaimed_orders(self) -> list[pb.PaymentClaim]:
+    def list_unclaimed_orders(self) -> list[pb.PaymentClaim]:
         reply = self._gateway.call(self._admin.ListClaims, pb.ListClaimsRequest(admin_key=self._key))
         return list(reply.unclaimed_orders)
 
@@ -444,7 +446,7 @@ class AdminClient:
         request = pb.ListTransactionsRequest(admin_key=self._key, search=search)
         return self._gateway.call(self._admin.ListTransactions, request)
 
-    def forwarder(self) -> pb.Forwarder:
+    def get_forwarder(self) -> pb.Forwarder:
         return self._gateway.call(self._admin.GetForwarder, pb.GetForwarderRequest(admin_key=self._key)).forwarder
 
     def set_forwarder(self, request: pb.SetForwarderRequest) -> str:
@@ -477,11 +479,11 @@ class AdminClient:
         request = pb.AddAdminKeyRequest(admin_key=self._key, name=name, role=role)
         return self._gateway.call(self._admin.AddAdminKey, request).key
 
-    def admin_keys(self) -> list[pb.AdminKeyInfo]:
+    def list_admin_keys(self) -> list[pb.AdminKeyInfo]:
         request = pb.ListAdminKeysRequest(admin_key=self._key)
         return list(self._gateway.call(self._admin.ListAdminKeys, request).keys)
 
-    def master_keys(self) -> list[pb.MasterKeyInfo]:
+    def list_master_keys(self) -> list[pb.MasterKeyInfo]:
         """List the master keys, starting with the active key. Only their IDs are returned, not their values."""
         request = pb.ListMasterKeysRequest(admin_key=self._key)
         return list(self._gateway.call(self._admin.ListMasterKeys, request, COUNT_TIMEOUT_S).keys)
@@ -522,9 +524,9 @@ class AdminClient:
         request = pb.InviteUsersRequest(admin_key=self._key, emails=emails, notify=notify)
         return self._gateway.call(self._admin.InviteUsers, request, COUNT_TIMEOUT_S)
 
-    def invitations(self) -> Iterator[pb.InvitationInfo]:
+    def list_invitations(self) -> Iterator[pb.InvitationInfo]:
         request = pb.ListInvitationsRequest(admin_key=self._key)
-        for page in paging.pages(self._gateway, self._admin.ListInvitations, request, VIEW_TIMEOUT_S):
+        for page in paging.iter_pages(self._gateway, self._admin.ListInvitations, request, VIEW_TIMEOUT_S):
             yield from page.invitations
 
     def revoke_invitation(self, email: str) -> None:
@@ -539,14 +541,14 @@ class AdminClient:
 
     def vouchers(self) -> Iterator[pb.VoucherInfo]:
         request = pb.ListVouchersRequest(admin_key=self._key)
-        for page in paging.pages(self._gateway, self._admin.ListVouchers, request, VIEW_TIMEOUT_S):
+        for page in paging.iter_pages(self._gateway, self._admin.ListVouchers, request, VIEW_TIMEOUT_S):
             yield from page.vouchers
 
     def revoke_voucher(self, voucher_id: str) -> None:
         request = pb.RevokeVoucherRequest(admin_key=self._key, voucher_id=voucher_id)
         self._gateway.call(self._admin.RevokeVoucher, request, VIEW_TIMEOUT_S)
 
-    def shop_report(self) -> pb.ShopReportResponse:
+    def get_shop_report(self) -> pb.ShopReportResponse:
         return self._gateway.call(self._admin.GetShopReport, pb.ShopReportRequest(admin_key=self._key), COUNT_TIMEOUT_S)
 
     def site(self, *, with_countries: bool = False) -> pb.SiteResponse:
@@ -578,14 +580,14 @@ class AdminClient:
 
     def links(self, user: str = "", link: str = "") -> Iterator[pb.LinkInfo]:
         request = pb.ListAllLinksRequest(admin_key=self._key, user=user, link=link)
-        for page in paging.pages(self._gateway, self._admin.ListAllLinks, request, VIEW_TIMEOUT_S):
+        for page in paging.iter_pages(self._gateway, self._admin.ListAllLinks, request, VIEW_TIMEOUT_S):
             yield from page.links
 
     def disable_links(self, user: str, link: str) -> int:
         request = pb.EndLinksRequest(admin_key=self._key, user=user, link=link)
         return self._gateway.call(self._admin.EndLinks, request, COUNT_TIMEOUT_S).ended
 
-    def reports(self, user: str) -> pb.ListReportsResponse:
+    def list_reports(self, user: str) -> pb.ListReportsResponse:
         request = pb.ListReportsRequest(admin_key=self._key, user=user)
         return self._gateway.call(self._admin.ListReports, request, VIEW_TIMEOUT_S)
 
@@ -603,7 +605,7 @@ class AdminClient:
         request = pb.BeginImportRequest(admin_key=self._key, user=user, folder_name=folder_name, server_proof=proof)
         return self._gateway.call(self._admin.BeginImport, request, VIEW_TIMEOUT_S).session_token
 
-    def user_keys(self, user: str) -> list[pb.AccessKeyInfo]:
+    def list_user_keys(self, user: str) -> list[pb.AccessKeyInfo]:
         request = pb.ListUserKeysRequest(admin_key=self._key, user=user)
         return list(self._gateway.call(self._admin.ListUserKeys, request, VIEW_TIMEOUT_S).keys)
 

@@ -22,7 +22,7 @@ TRANSIENT_ERRORS = (Unavailable, TooSlow, Internal)
 
 def follow(
     client: AdminClient,
-    kinds: EventSelection,
+    selection: EventSelection,
     start: EventStreamStart,
     on_connection_change: Callable[[CloudError | None], object],
     pause: Callable[[float], object] = time.sleep,
@@ -42,7 +42,7 @@ def follow(
                 client.status()
                 is_lost = False
                 on_connection_change(None)
-            for event in client.events(kinds, start):
+            for event in client.events(selection, start):
                 start = EventStreamStart(event.event_id)
                 yield event
             error: CloudError = GatewayUnreachable(address=client.address)

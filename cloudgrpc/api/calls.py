@@ -17,7 +17,7 @@ from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
 from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo
 from cloudgrpc.errors import CloudError, ImportSessionLimited, Internal, NotOffered
-from cloudgrpc.network.rpc_rules import method_name, needs_next_role, rules
+from cloudgrpc.network.rpc_rules import load_rules, method_name, needs_next_role
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system import clock
 
@@ -82,7 +82,7 @@ NEXT_ROLE = {AdminRole.VIEW: AdminRole.OPERATE, AdminRole.OPERATE: AdminRole.OWN
 def is_write(method: str) -> bool:
     """Return whether this method is rejected when the server or the access key is read-only."""
     # Health checks and admin console sign-in don't have a rule.
-    rule = rules().get(method.removeprefix(PREFIX))
+    rule = load_rules().get(method.removeprefix(PREFIX))
     return rule is not None and rule.effect == pb.Rule.WRITES
 
 
@@ -106,7 +106,7 @@ class CredentialGuard:
         self._admins = admins
 
     def wrap_servicers(self, *servicers: object) -> list[GuardedRpc]:
-        """Return the servicers' RPCs, wrapped in access checks. Raises: as `rules`.
+        """Return the servicers' RPCs, wrapped in access checks. Raises: as `load_rules`.
 
         Each servicer's class must have the same name as its service.
         """
@@ -118,17 +118,17 @@ class CredentialGuard:
 
     def _wrap_handler(self, method: MethodDescriptor, serve: Callable[..., Any]) -> Callable[..., Any]:
         """Wrap an RPC handler so that it runs after the access check and receives the authenticated caller."""
-        rule = rules()[method_name(method)]
+        rule = load_rules()[method_name(method)]
 
-        async def answer(request: object, *more: object) -> object:
+        async def handle_unary(request: object, *more: object) -> object:
             return await serve(request, await self._authenticate(method, rule, request), *more)
 
-        async def stream(request: object, *more: object) -> AsyncIterator[object]:
+        async def handle_stream(request: object, *more: object) -> AsyncIterator[object]:
             async with aclosing(serve(request, await self._authenticate(method, rule, request), *more)) as responses:
                 async for response in responses:
                     yield response
 
-        return stream if inspect.isasyncgenfunction(serve) else answer
+        return handle_stream if inspect.isasyncgenfunction(serve) else handle_unary
 
     async def _authenticate(
         self, method: MethodDescriptor, rule: pb.Rule, request: Any
@@ -174,12 +174,12 @@ def _get_session_token(request: Any) -> str:
     return str((request if hasattr(request, "session_token") else request.metadata).session_token)
 
 
-def count(meters: ProcessMetrics, method: str, started: float, status: str) -> None:
+def count(metrics: ProcessMetrics, method: str, started: float, status: str) -> None:
     """Record metrics for a finished request.
 
     `started` comes from `clock.monotonic`, and `status` is the name of a gRPC status code.
     """
-    meters.count_request(method.removeprefix("/"), status, clock.monotonic() - started)
+    metrics.count_request(method.removeprefix("/"), status, clock.monotonic() - started)
 
 
 def report_error(method: str, error: Exception, on_error: OnError) -> CloudError:
@@ -205,9 +205,9 @@ class RequestRunner:
 
     def __init__(
         self,
-        meters: ProcessMetrics,
+        metrics: ProcessMetrics,
         limiter: PeerLimiter,
-        overload: AdmissionControl,
+        admission_control: AdmissionControl,
         restore_mode: RestoreMode,
         on_error: OnError,
         *,
@@ -216,24 +216,24 @@ class RequestRunner:
     ) -> None:
         self._wait_for_first_check = wait_for_first_check
         self._adapt_advice = adapt_advice
-        self._meters = meters
+        self._metrics = metrics
         self._limiter = limiter
-        self._overload = overload
+        self._admission_control = admission_control
         self._restore_mode = restore_mode
         self._on_error = on_error
 
-    async def admit(self, method: str, visitor: PeerInfo) -> None:
+    async def admit(self, method: str, peer: PeerInfo) -> None:
         """Record who is making this request, and count it against their IP address's rate limit.
 
         NodeService requests aren't counted. Raises: TooManyCalls, Overloaded, DriveRestored, DriveMoving.
         """
-        VISITOR.set(visitor)
-        if visitor.host and not method.startswith(NODE_SERVICE):
-            self._limiter.take(visitor)
+        VISITOR.set(peer)
+        if peer.host and not method.startswith(NODE_SERVICE):
+            self._limiter.take(peer)
         if method.startswith(DEFERRABLE_SERVICES):
             # When the gateway is overloaded, these requests are queued or rejected.
-            await self._overload.admit(visitor.host)
-        rule = rules().get(method.removeprefix(PREFIX))
+            await self._admission_control.admit(peer.host)
+        rule = load_rules().get(method.removeprefix(PREFIX))
         is_reading = rule is None or rule.effect == pb.Rule.READS
         # Wait for the startup check, which compares the database with the nodes. Node requests don't wait, because the
         # check needs the nodes to connect. Nor do admin reads, so that admins can see its progress.
@@ -245,12 +245,12 @@ class RequestRunner:
         if is_write(method):
             await self._restore_mode.check()
 
-    async def run(self, method: str, visitor: PeerInfo, work: Callable[[], Awaitable[None]]) -> None:
+    async def run(self, method: str, peer: PeerInfo, work: Callable[[], Awaitable[None]]) -> None:
         """Run `work` as a request to `method`. Raises: CloudError for every failure, ready to send to the client."""
         started = clock.monotonic()
         status = "CANCELLED"
         try:
-            await self.admit(method, visitor)
+            await self.admit(method, peer)
             await work()
             status = "OK"
         except Exception as error:
@@ -261,4 +261,4 @@ class RequestRunner:
                 raise
             raise failure from error
         finally:
-            count(self._meters, method, started, status)
+            count(self._metrics, method, started, status)

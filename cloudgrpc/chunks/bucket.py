@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.errors import LocalFile, StoreUnusable, UsageWrong
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterator
@@ -111,7 +111,7 @@ class Bucket:
 
 def _create_client(url: str, settings: Store) -> ObjectStore:
     _check_settings(url, settings)
-    options = _provider_options(url, settings)
+    options = _build_provider_options(url, settings)
     from obstore.exceptions import BaseError
     from obstore.store import from_url
 
@@ -125,7 +125,9 @@ def _create_client(url: str, settings: Store) -> ObjectStore:
         "max_retries": 100,
     }
     try:
-        client: ObjectStore = from_url(url, client_options=_http_options(settings), retry_config=retries, **options)
+        client: ObjectStore = from_url(
+            url, client_options=_build_http_options(settings), retry_config=retries, **options
+        )
     except (BaseError, ValueError):
         # Hide obstore's error message, which may include the secret.
         raise StoreUnusable(url=url, reason="the credentials or ca_file are incomplete or malformed") from None
@@ -143,7 +145,7 @@ def _check_settings(url: str, settings: Store) -> None:
         raise StoreUnusable(url=url, reason="key_id must contain only ASCII characters, with no spaces")
 
 
-def _provider_options(url: str, settings: Store) -> dict[str, Any]:
+def _build_provider_options(url: str, settings: Store) -> dict[str, Any]:
     """Map the settings to the provider's option names. Raises: StoreUnusable if credentials are missing."""
     names = {
         "s3": {"endpoint": "endpoint", "region": "region", "key_id": "access_key_id", "secret": "secret_access_key"},
@@ -158,7 +160,7 @@ def _provider_options(url: str, settings: Store) -> dict[str, Any]:
     return options | {"disable_bulk_delete": True} if url.startswith("s3") else options
 
 
-def _http_options(settings: Store) -> ClientConfig:
+def _build_http_options(settings: Store) -> ClientConfig:
     options: ClientConfig = {
         "allow_http": settings.endpoint.startswith("http://"),
         "timeout": timedelta(seconds=settings.timeout_s),
@@ -167,7 +169,7 @@ def _http_options(settings: Store) -> ClientConfig:
         try:
             options["root_certificate"] = Path(settings.ca_file).expanduser().read_bytes()
         except OSError as error:
-            raise LocalFile(path=settings.ca_file, reason=system_reason(error)) from error
+            raise LocalFile(path=settings.ca_file, reason=describe_os_error(error)) from error
     return options
 
 

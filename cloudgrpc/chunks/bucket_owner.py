@@ -45,30 +45,30 @@ class BucketOwner:
 
         Raises: StoreMismatch if the prefix doesn't have that ID.
         """
-        record = await _read(bucket)
-        if record is None and not instance_id:
+        identity = await _read(bucket)
+        if identity is None and not instance_id:
             await _require_empty(bucket)
             await bucket.create(IDENTITY_KEY, msgspec.json.encode(BucketIdentity(node_id, secrets.token_hex(16))))
             # Read the record back, because another node may have created it first.
-            record = await _read_existing(bucket)
-        if record is not None and record.node_id != node_id:
-            raise StoreForeign(url=bucket.url, owner=f"node {record.node_id}")
-        if record is None or instance_id not in {"", record.instance_id}:
+            identity = await _read_existing(bucket)
+        if identity is not None and identity.node_id != node_id:
+            raise StoreForeign(url=bucket.url, owner=f"node {identity.node_id}")
+        if identity is None or instance_id not in {"", identity.instance_id}:
             raise StoreMismatch(node_id=node_id, reason=f"{bucket.url} isn't the object store it used before")
-        return cls(bucket, record)
+        return cls(bucket, identity)
 
     async def adopt(self, cluster_id: str) -> None:
         """Assign the prefix to a cluster and to this process.
 
         Raises: NodeForeign, in which case nothing has changed.
         """
-        record = await self.check()
-        if record.cluster_id not in {None, cluster_id}:
-            raise NodeForeign(node_id=record.node_id, theirs=record.cluster_id, ours=cluster_id)
+        identity = await self.check()
+        if identity.cluster_id not in {None, cluster_id}:
+            raise NodeForeign(node_id=identity.node_id, theirs=identity.cluster_id, ours=cluster_id)
         if not self._has_taken_over:
-            record = BucketIdentity(record.node_id, record.instance_id, cluster_id, self._process)
-            await self._bucket.write(IDENTITY_KEY, msgspec.json.encode(record))
-            self.identity = record
+            identity = BucketIdentity(identity.node_id, identity.instance_id, cluster_id, self._process)
+            await self._bucket.write(IDENTITY_KEY, msgspec.json.encode(identity))
+            self.identity = identity
             self._has_taken_over = True
 
     async def check(self) -> BucketIdentity:
@@ -76,14 +76,14 @@ class BucketOwner:
         # Read `_has_taken_over` first. If `adopt` finishes during the read below, the record may still name the
         # previous process, which would look as if we had been replaced.
         had_taken_over = self._has_taken_over
-        record = await _read_existing(self._bucket)
-        if record.instance_id != self.identity.instance_id:
-            raise StoreForeign(url=self._bucket.url, owner=f"another node named {record.node_id}")
-        if had_taken_over and record.process != self._process:
+        identity = await _read_existing(self._bucket)
+        if identity.instance_id != self.identity.instance_id:
+            raise StoreForeign(url=self._bucket.url, owner=f"another node named {identity.node_id}")
+        if had_taken_over and identity.process != self._process:
             raise StoreForeign(
-                url=self._bucket.url, owner=f"a newer process running {record.node_id} ({record.process})"
+                url=self._bucket.url, owner=f"a newer process running {identity.node_id} ({identity.process})"
             )
-        return record
+        return identity
 
 
 async def _read(bucket: Bucket) -> BucketIdentity | None:
@@ -95,10 +95,10 @@ async def _read(bucket: Bucket) -> BucketIdentity | None:
 
 
 async def _read_existing(bucket: Bucket) -> BucketIdentity:
-    record = await _read(bucket)
-    if record is None:
+    identity = await _read(bucket)
+    if identity is None:
         raise BucketError(f"the bucket or its {IDENTITY_KEY} no longer exists")
-    return record
+    return identity
 
 
 async def _require_empty(bucket: Bucket) -> None:

@@ -184,7 +184,7 @@ class BucketStore:
         chunks.
         """
         if self._outage:
-            raise self._unavailable_error(self._outage)
+            raise self._build_unavailable_error(self._outage)
         problem: problems.NodeProblem | None = None
         if self.used_bytes >= self.capacity_bytes:
             problem = problems.CapacityReached(used_bytes=self.used_bytes, capacity_bytes=self.capacity_bytes)
@@ -348,9 +348,9 @@ class BucketStore:
         except (BucketError, StoreForeign) as error:
             if not self._outage:
                 log.warning("%s: %s", self.path, error)
-            raise self._unavailable_error(str(error)) from error
+            raise self._build_unavailable_error(str(error)) from error
 
-    def _unavailable_error(self, reason: str) -> NodeUnavailable:
+    def _build_unavailable_error(self, reason: str) -> NodeUnavailable:
         return NodeUnavailable(node_id=self.name, reason=f"its object store failed: {reason.rstrip('.')}")
 
 
@@ -363,14 +363,14 @@ async def _run_concurrently(
     """
     slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
 
-    async def outcome(item: Item) -> Answer | CloudError:
+    async def run_item(item: Item) -> Answer | CloudError:
         async with slots:
             try:
                 return await work(item)
             except CloudError as error:
                 return error
 
-    tasks = [asyncio.create_task(outcome(item)) for item in items]
+    tasks = [asyncio.create_task(run_item(item)) for item in items]
     try:
         return await asyncio.gather(*tasks)
     finally:

@@ -159,10 +159,10 @@ class ChunkCache:
     def trim(self) -> None:
         """Evict chunks until the cache is within its size limit and the disk's reserved space is free."""
         written_bytes = self._total_bytes() - self._unwritten_bytes
-        allowed_by_disk_bytes = written_bytes + _free_bytes(self._folder) - self._reserve_bytes
+        allowed_by_disk_bytes = written_bytes + _read_free_bytes(self._folder) - self._reserve_bytes
         limit_bytes = max(0, min(self._max_bytes, allowed_by_disk_bytes))
         while self._total_bytes() > limit_bytes:
-            self.discard(self._next_to_evict(limit_bytes))
+            self.discard(self._find_next_to_evict(limit_bytes))
 
     async def load(self) -> None:
         """Index the chunks left on disk by an earlier process, as older than everything already cached."""
@@ -178,7 +178,7 @@ class ChunkCache:
     def _total_bytes(self) -> int:
         return sum(self._used_bytes.values())
 
-    def _next_to_evict(self, limit_bytes: int) -> str:
+    def _find_next_to_evict(self, limit_bytes: int) -> str:
         """Return the least recently used chunk of the lowest priority that exceeds its protected share.
 
         If the current account dominates that priority, choose one of its own chunks, so that one account can't flush
@@ -255,7 +255,7 @@ def _read(path: Path, counted_bytes: int) -> bytes:
         return file.read(min(counted_bytes, 2 * CHUNK_BYTES))
 
 
-def _free_bytes(folder: Path) -> int:
+def _read_free_bytes(folder: Path) -> int:
     """Return the free space on the disk that contains the folder, or will once the folder is created."""
     for path in (folder, *folder.parents):
         with suppress(OSError):

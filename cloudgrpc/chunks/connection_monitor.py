@@ -76,7 +76,7 @@ class ConnectionMonitor:
         self, host: str, port: int, ping: Callable[[], Coroutine[None, None, bool]], carriers: Peers = tuple
     ) -> None:
         self.inward = TransferLane()
-        self.outward = TransferLane()
+        self.outbound = TransferLane()
         self._counters = TcpCounters(host, port, carriers)
         self._ping = ping
         # Used as an ordered set, oldest request first.
@@ -85,17 +85,17 @@ class ConnectionMonitor:
         self._pinging: asyncio.Task[None] | None = None
 
     @contextlib.asynccontextmanager
-    async def limit(self, load: PayloadRoute, silence_s: float) -> AsyncIterator[None]:
+    async def limit(self, route: PayloadRoute, silence_s: float) -> AsyncIterator[None]:
         """Apply an inactivity timeout to a request. Raises: TimeoutError after `silence_s` without progress."""
         async with asyncio.timeout(silence_s) as limit:
-            call = _MonitoredRequest(load, silence_s, limit, asyncio.get_running_loop().time())
-            self._calls[call] = None
+            request = _MonitoredRequest(route, silence_s, limit, asyncio.get_running_loop().time())
+            self._calls[request] = None
             if self._watching is None or self._watching.done():
                 self._watching = asyncio.create_task(self._watch())
             try:
                 yield
             finally:
-                del self._calls[call]
+                del self._calls[request]
 
     async def close(self) -> None:
         tasks = [task for task in (self._watching, self._pinging) if task]
@@ -118,8 +118,8 @@ class ConnectionMonitor:
             moved = await asyncio.to_thread(self._counters.moved)
             if moved:
                 self._record_progress(moved, now())
-            unmeasured = [call for call in self._calls if moved is None or call.load is PayloadRoute.ELSEWHERE]
-            is_due = any((call.limit.when() or 0) - now() < call.silence_s * 2 / 3 for call in unmeasured)
+            unmeasured = [request for request in self._calls if moved is None or request.load is PayloadRoute.ELSEWHERE]
+            is_due = any((request.limit.when() or 0) - now() < request.silence_s * 2 / 3 for request in unmeasured)
             if is_due and (self._pinging is None or self._pinging.done()):
                 self._pinging = asyncio.create_task(self._extend_if_responsive(unmeasured))
 
@@ -127,18 +127,18 @@ class ConnectionMonitor:
         """Count the bytes received and sent towards the lane speeds and the progress of all running requests."""
         # Ignore a direction in which no running request has a payload. Bytes moving that way don't prove that the node
         # is working, because its operating system acknowledges requests even if the process is frozen.
-        loads = {call.load for call in self._calls}
-        for direction, lane in ((PayloadRoute.INWARD, self.inward), (PayloadRoute.OUTWARD, self.outward)):
-            length = moved[direction] if direction in loads else 0
+        routes = {request.load for request in self._calls}
+        for direction, lane in ((PayloadRoute.INWARD, self.inward), (PayloadRoute.OUTWARD, self.outbound)):
+            length = moved[direction] if direction in routes else 0
             if length:
                 if length >= MIN_PROGRESS_BYTES / 4:
                     lane.record_progress(length)
-                for call in self._calls:
-                    call.record_progress(direction, length, moment)
+                for request in self._calls:
+                    request.record_progress(direction, length, moment)
 
-    async def _extend_if_responsive(self, calls: list[_MonitoredRequest]) -> None:
+    async def _extend_if_responsive(self, requests: list[_MonitoredRequest]) -> None:
         if await self._ping():
             now = asyncio.get_running_loop().time()
-            for call in calls:
-                if call in self._calls and now - call.began_at < MAX_PING_EXTENSION_S:
-                    call.extend(now)
+            for request in requests:
+                if request in self._calls and now - request.began_at < MAX_PING_EXTENSION_S:
+                    request.extend(now)

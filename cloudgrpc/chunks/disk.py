@@ -39,7 +39,7 @@ from cloudgrpc.chunks.read_only import ReadOnlyTracker
 from cloudgrpc.chunks.tombstones import Tombstones
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused, CloudError, DiskFailed, DiskFull, InvalidField
 from cloudgrpc.system.clock import monotonic
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -169,7 +169,7 @@ class DiskStore:
 
         Raises: ChunkMissing, ChunkCorrupt, DiskFailed.
         """
-        path = self._folder.name_of(check_id(chunk_id))
+        path = self._folder.chunk_path_str(check_id(chunk_id))
         try:
             if os.stat(path).st_size != HEADER.size + length:  # noqa: PTH116 - see `name_of`
                 raise ChunkCorrupt(chunk_id=chunk_id)
@@ -210,7 +210,7 @@ class DiskStore:
     async def page(self, after: str, limit: int) -> list[str]:
         """Return up to `limit` chunk IDs that sort after `after`, in order."""
         check_page_token(after)
-        return await self._run_in_thread(lambda: self._page(after, limit))
+        return await self._run_in_thread(lambda: self._list_page(after, limit))
 
     async def adopt(self, cluster_id: str) -> None:
         """Assign this store to a cluster. Raises: NodeForeign if it belongs to another cluster; DiskFailed."""
@@ -218,11 +218,11 @@ class DiskStore:
 
     async def usage(self) -> DiskUsage:
         """Return the usage to report in a heartbeat, and start a test write if one is due."""
-        return await self._run_in_thread(self._usage)
+        return await self._run_in_thread(self._read_usage)
 
     async def free_space(self) -> FreeSpace:
         """Return the disk's free space and the number of chunks in quarantine. Raises: DiskFailed."""
-        return await self._run_in_thread(self._free_space)
+        return await self._run_in_thread(self._read_free_space)
 
     def close(self) -> None:
         """Wait for pending work to finish, then unlock the folder for other processes."""
@@ -385,7 +385,7 @@ class DiskStore:
         self._read_only.record_space_freed()
         return True
 
-    def _page(self, after: str, limit: int) -> list[str]:
+    def _list_page(self, after: str, limit: int) -> list[str]:
         """Return up to `limit` chunk IDs after `after`, in order. There is one subfolder per ID prefix."""
         ids: list[str] = []
         with self._translate_errors():
@@ -423,14 +423,14 @@ class DiskStore:
         with self._translate_errors():
             self._folder.adopt(cluster_id)
 
-    def _usage(self) -> DiskUsage:
+    def _read_usage(self) -> DiskUsage:
         if test_write := self._read_only.prepare_write_test():
             # Don't wait for the test write, so that heartbeats continue even if the disk hangs.
             self._threads.submit(test_write)
         problem = self._read_only.find_problem(self.used_bytes, self.capacity_bytes)
         return DiskUsage(self.used_bytes, self.chunk_count, problem)
 
-    def _free_space(self) -> FreeSpace:
+    def _read_free_space(self) -> FreeSpace:
         with self._translate_errors():
             quarantined = sum(1 for _ in self._folder.quarantine.iterdir())
             return FreeSpace(self._disk.free_bytes(self._folder.path), quarantined)
@@ -480,7 +480,7 @@ class DiskStore:
         log.error("%s: %s", self._folder.path, error)
         if error.errno in FULL_ERRNOS:
             return DiskFull(node_id=self.name)
-        return DiskFailed(node_id=self.name, reason=system_reason(error))
+        return DiskFailed(node_id=self.name, reason=describe_os_error(error))
 
 
 def verify_chunk(chunk_id: str, head: bytes, data: bytes | memoryview) -> ChunkData:

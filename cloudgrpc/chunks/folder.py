@@ -23,7 +23,7 @@ from msgspec import Struct
 from cloudgrpc.chunks.durable_io import NewFile, write_durably
 from cloudgrpc.errors import FolderForeign, FolderInUse, LocalFile, NodeForeign
 from cloudgrpc.system import locks
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -86,7 +86,7 @@ class NodeFolder:
                 os.close(lock)
                 raise
         except OSError as error:
-            raise LocalFile(path=path, reason=system_reason(error)) from error
+            raise LocalFile(path=path, reason=describe_os_error(error)) from error
         return folder
 
     def adopt(self, cluster_id: str) -> None:
@@ -103,7 +103,7 @@ class NodeFolder:
     def chunk_path(self, chunk_id: str) -> Path:
         return self.path.joinpath(chunk_id[:2], chunk_id)
 
-    def name_of(self, chunk_id: str) -> str:
+    def chunk_path_str(self, chunk_id: str) -> str:
         """Return a chunk's path as a string, to avoid building a Path for every chunk that a client reads."""
         return f"{self.path}/{chunk_id[:2]}/{chunk_id}"
 

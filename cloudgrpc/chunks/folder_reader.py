@@ -15,7 +15,7 @@ from cloudgrpc.chunks.base import CHUNK_ID, check_id
 from cloudgrpc.chunks.disk import HEADER, verify_chunk
 from cloudgrpc.chunks.folder import PREFIXES, StoreIdentity
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, DiskFailed
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -49,7 +49,7 @@ class FolderReader:
         except FileNotFoundError:
             raise ChunkMissing(chunk_id=chunk_id) from None
         except OSError as error:
-            raise DiskFailed(node_id=self.name, reason=system_reason(error)) from error
+            raise DiskFailed(node_id=self.name, reason=describe_os_error(error)) from error
         return verify_chunk(chunk_id, content[: HEADER.size], memoryview(content)[HEADER.size :])
 
     async def get(self, chunk_id: str) -> ChunkData:

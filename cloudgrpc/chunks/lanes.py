@@ -75,7 +75,7 @@ class TransferLane:
         """Record that a transfer took much longer than expected."""
         self._lagged_at = clock.monotonic()
 
-    def expected_s(self, length: int = 0) -> float:
+    def estimate_duration_s(self, length: int = 0) -> float:
         """Estimate the seconds until a new transfer of `length` bytes would finish.
 
         While the speed is unknown, ignore `length` and return the time for the transfers ahead of it at
@@ -87,15 +87,15 @@ class TransferLane:
     def start(self, length: int, work: Callable[[], Awaitable[Answer]]) -> asyncio.Task[Answer]:
         """Run a transfer in a new task, like `run`.
 
-        The transfer counts towards `expected_s` immediately, so the next transfer can avoid this lane.
+        The transfer counts towards `estimate_duration_s` immediately, so the next transfer can avoid this lane.
         """
         self._queued_bytes += length
 
-        def ended(_: object) -> None:
+        def on_done(_: object) -> None:
             self._queued_bytes -= length
 
         task = asyncio.create_task(self._run_queued(length, work))
-        task.add_done_callback(ended)
+        task.add_done_callback(on_done)
         return task
 
     async def run(self, length: int, work: Callable[[], Awaitable[Answer]]) -> Answer:

@@ -44,19 +44,19 @@ class ReadOnlyTracker:
         self._disk = disk
         self._reserve_bytes = reserve_bytes
         self._clock = clock
-        self._trouble: WriteFailure | None = None
+        self._failure: WriteFailure | None = None
         self._is_testing_write = False
 
     def record_failure(self, error: OSError) -> None:
-        self._trouble = WriteFailure(self._clock(), error.errno in FULL_ERRNOS, error.strerror or str(error))
+        self._failure = WriteFailure(self._clock(), error.errno in FULL_ERRNOS, error.strerror or str(error))
 
     def record_no_space(self, length: int) -> None:
         """Record that a chunk of `length` bytes was rejected for lack of space."""
-        self._trouble = WriteFailure(self._clock(), is_disk_full=True, refused_bytes=length)
+        self._failure = WriteFailure(self._clock(), is_disk_full=True, refused_bytes=length)
 
     def record_space_freed(self) -> None:
-        if self._trouble is not None and self._trouble.is_disk_full:
-            self._trouble = None
+        if self._failure is not None and self._failure.is_disk_full:
+            self._failure = None
 
     def find_problem(self, used_bytes: int, capacity_bytes: int) -> problems.NodeProblem | None:
         """Return the reason the disk can't accept new chunks, or None if it can."""
@@ -85,7 +85,7 @@ class ReadOnlyTracker:
 
         The function may block for a long time on a failing disk.
         """
-        failure = self._trouble
+        failure = self._failure
         if (
             failure is None
             or failure.is_disk_full
@@ -105,7 +105,7 @@ class ReadOnlyTracker:
         except OSError as error:
             self.record_failure(error)
         else:
-            self._trouble = None
+            self._failure = None
             log.info("%s is writable again", self._folder.path)
         finally:
             self._is_testing_write = False
@@ -115,7 +115,7 @@ class ReadOnlyTracker:
 
         An out-of-space failure expires after `MIN_READ_ONLY_S`. Any other failure lasts until a test write succeeds.
         """
-        failure = self._trouble
+        failure = self._failure
         if failure is None:
             return None
         age_s = self._clock() - failure.at

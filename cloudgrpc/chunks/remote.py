@@ -122,7 +122,7 @@ class RemoteStore:
             # by 215 MiB instead of 175 MiB.
             chunk.wire, chunk.data = pack_store_request(chunk.chunk_id, [chunk.data], chunk.checksum)
         if len(chunk.wire) > MAX_BATCHED_BYTES:
-            await self._send_chunks(lambda calls: calls.store, chunk.wire)
+            await self._send_chunks(lambda rpcs: rpcs.store, chunk.wire)
         else:
             await self._batcher.put(chunk.wire)
         return (self.name,)
@@ -135,7 +135,7 @@ class RemoteStore:
 
     async def fetch(self, chunk_id: str) -> ChunkData:
         """Return a chunk like `get`, but unverified. The caller must check the data against the checksum."""
-        packed = await self._call(lambda calls: calls.retrieve, pb.RetrieveChunkRequest(chunk_id=check_id(chunk_id)))
+        packed = await self._call(lambda rpcs: rpcs.retrieve, pb.RetrieveChunkRequest(chunk_id=check_id(chunk_id)))
         data, rest = split_data(packed)
         return ChunkData(chunk_id, data, pb.RetrieveChunkResponse.FromString(rest).checksum)
 
@@ -146,9 +146,9 @@ class RemoteStore:
         """
         request = pb.RetrieveChunksRequest(chunk_ids=map(check_id, chunk_ids))
 
-        def select_rpc(calls: _NodeRpcs) -> Any:
+        def select_rpc(rpcs: _NodeRpcs) -> Any:
             # On a slow connection, use a separate channel so that small chunks don't wait behind large ones.
-            return (self._small_chunk_channel.calls if self.line.inward.is_slow else calls).stub.RetrieveChunks
+            return (self._small_chunk_channel.calls if self.line.inward.is_slow else rpcs).stub.RetrieveChunks
 
         try:
             response = await self._call(select_rpc, request, report_health=lambda _: None)
@@ -161,7 +161,7 @@ class RemoteStore:
                 self._report_health(error)
             raise
         if len(response.chunks) != len(chunk_ids):
-            raise self._unavailable("it didn't return a result for every chunk")
+            raise self._build_unavailable_error("it didn't return a result for every chunk")
         outcomes: list[ChunkData | CloudError] = []
         for chunk_id, result in zip(chunk_ids, response.chunks, strict=True):
             failure = _error_from_outcome(result.outcome)
@@ -183,7 +183,7 @@ class RemoteStore:
         for start in range(0, len(chunk_ids), IDS_PER_DELETE):
             batch = pb.DeleteChunksRequest(chunk_ids=chunk_ids[start : start + IDS_PER_DELETE])
             failed_ids += (
-                await self._call(lambda calls: calls.stub.DeleteChunks, batch, route=PayloadRoute.OUTWARD)
+                await self._call(lambda rpcs: rpcs.stub.DeleteChunks, batch, route=PayloadRoute.OUTWARD)
             ).failed_chunk_ids
         return failed_ids
 
@@ -192,7 +192,7 @@ class RemoteStore:
         ids: list[str] = []
         while len(ids) < limit:
             request = pb.ListChunksRequest(page_size=min(limit - len(ids), IDS_PER_PAGE), page_token=after)
-            response = await self._call(lambda calls: calls.stub.ListChunks, request)
+            response = await self._call(lambda rpcs: rpcs.stub.ListChunks, request)
             ids += response.chunk_ids
             after = response.next_page_token
             if not after:
@@ -213,29 +213,30 @@ class RemoteStore:
         )
         # An error reported by this node may be the source's fault, so don't count it against this node.
         await self._call(
-            lambda calls: calls.stub.CopyChunk,
+            lambda rpcs: rpcs.stub.CopyChunk,
             request,
             route=PayloadRoute.ELSEWHERE,
             report_health=lambda failure: self._report_health(None if failure and failure.is_told else failure),
         )
 
-    async def verify(self, claims: Sequence[ExpectedChunk]) -> VerificationResult:
+    async def verify(self, expected_chunks: Sequence[ExpectedChunk]) -> VerificationResult:
         """Ask this node to read up to 1000 chunks and verify their checksums.
 
         Raises: NodeUnavailable if no results were received.
         """
         request = pb.VerifyChunksRequest(
-            chunks=[pb.ChunkClaim(chunk_id=check_id(claim.chunk_id), checksum=claim.checksum) for claim in claims]
+            chunks=[
+                pb.ChunkClaim(chunk_id=check_id(expected_chunk.chunk_id), checksum=expected_chunk.checksum)
+                for expected_chunk in expected_chunks
+            ]
         )
         # The node sends nothing until it has read every chunk, so extend the timeout by the slowest allowed read.
-        read_s = sum(claim.length for claim in claims) / MIN_READ_BYTES_S
+        read_s = sum(expected_chunk.length for expected_chunk in expected_chunks) / MIN_READ_BYTES_S
         timeout_multiplier = 1 + math.ceil(read_s / self._timeout_s)
-        response = await self._call(
-            lambda calls: calls.stub.VerifyChunks, request, timeout_multiplier=timeout_multiplier
-        )
+        response = await self._call(lambda rpcs: rpcs.stub.VerifyChunks, request, timeout_multiplier=timeout_multiplier)
         outcomes = [_error_from_outcome(outcome) for outcome in response.outcomes]
-        if len(outcomes) != len(claims):
-            raise self._unavailable("it didn't return a result for every chunk")
+        if len(outcomes) != len(expected_chunks):
+            raise self._build_unavailable_error("it didn't return a result for every chunk")
         return VerificationResult(outcomes, response.bytes_read)
 
     async def direct_access(self) -> DirectAccess | None:
@@ -245,14 +246,14 @@ class RemoteStore:
         """
         request = pb.GetDirectAccessRequest()
         # Don't report failures: an older node that doesn't have this RPC isn't unhealthy.
-        response = await self._call(lambda calls: calls.stub.GetDirectAccess, request, report_health=lambda _: None)
+        response = await self._call(lambda rpcs: rpcs.stub.GetDirectAccess, request, report_health=lambda _: None)
         is_offered = 0 < response.port <= 65535 and response.keys
         return DirectAccess(response.host, response.port, response.keys[:2], response.clock_ms) if is_offered else None
 
     async def upkeep_limits(self) -> MaintenanceLimits:
         """Return this node's current limits for repair and scrubbing. Raises: same as `direct_access`."""
         request = pb.GetUpkeepLimitsRequest()
-        response = await self._call(lambda calls: calls.stub.GetUpkeepLimits, request, report_health=lambda _: None)
+        response = await self._call(lambda rpcs: rpcs.stub.GetUpkeepLimits, request, report_health=lambda _: None)
         return MaintenanceLimits(response.paused, max(0.0, response.repair_mib_s), max(0.0, response.scrub_mib_s))
 
     async def _put_batch(self, packed: Sequence[bytes]) -> list[CloudError | None]:
@@ -262,7 +263,7 @@ class RemoteStore:
         """
         # A successful request isn't reported as a whole, because each chunk's result is reported below.
         response = await self._send_chunks(
-            lambda calls: calls.store_many,
+            lambda rpcs: rpcs.store_many,
             pack_store_requests(packed),
             report_health=lambda failure: failure and self._report_health(failure),
         )
@@ -289,7 +290,7 @@ class RemoteStore:
         self, select_rpc: Callable[[_NodeRpcs], Any], message: bytes, report_health: HealthCallback | None = None
     ) -> Any:
         """Send a message containing chunks when its turn comes in the node's upload queue."""
-        return await self.line.outward.run(
+        return await self.line.outbound.run(
             len(message),
             lambda: self._call(select_rpc, message, report_health=report_health, route=PayloadRoute.OUTWARD),
         )
@@ -312,7 +313,7 @@ class RemoteStore:
         Raises: the node's error; NodeUnavailable.
         """
         if self._closed:
-            raise self._unavailable("the connection was closed")
+            raise self._build_unavailable_error("the connection was closed")
         report_health = report_health or self._report_health
         try:
             async with self.line.limit(route, self._timeout_s * timeout_multiplier):
@@ -326,7 +327,7 @@ class RemoteStore:
             # Closing a channel cancels its requests. The caller mustn't mistake that for being cancelled itself.
             task = asyncio.current_task()
             if self._closed and not (task and task.cancelling()):
-                raise self._unavailable("the connection was closed") from error
+                raise self._build_unavailable_error("the connection was closed") from error
             raise
         report_health(None)
         return response
@@ -356,14 +357,14 @@ class RemoteStore:
         A failure without a CloudGrpc error code didn't come from the node itself.
         """
         if isinstance(failure, TimeoutError):
-            return self._unavailable(f"no response within {timeout_s:g} s")
+            return self._build_unavailable_error(f"no response within {timeout_s:g} s")
         if _is_from_node(failure):
             return rpc.error_of(failure, self.name)
         if reason := await self._channel.diagnose_failure(failure):
-            return self._unavailable(str(reason))
-        return self._unavailable(f"{failure.code().name}: {failure.details() or 'no reason given'}")
+            return self._build_unavailable_error(str(reason))
+        return self._build_unavailable_error(f"{failure.code().name}: {failure.details() or 'no reason given'}")
 
-    def _unavailable(self, reason: str) -> NodeUnavailable:
+    def _build_unavailable_error(self, reason: str) -> NodeUnavailable:
         return NodeUnavailable(node_id=self.name, reason=reason.rstrip("."))
 
 

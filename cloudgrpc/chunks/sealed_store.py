@@ -44,7 +44,7 @@ def build_chunk(
     return ChunkData.from_parts(chunk_id, [ciphertext])
 
 
-def saved_bytes(cipher: ContentCipher | None, chunk: ChunkData, length: int) -> int:
+def compute_saved_bytes(cipher: ContentCipher | None, chunk: ChunkData, length: int) -> int:
     """Return how many bytes `build_chunk` saved by compressing content of the given length."""
     return length + TAG_BYTES - len(chunk.data) if cipher else 0
 

@@ -16,7 +16,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.files.paths import loose_key
+from cloudgrpc.core.files.paths import make_loose_key
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -87,8 +87,8 @@ def matcher(pattern: str) -> Callable[[str], bool]:
 
     Matching is case-sensitive, but ignores differences in Unicode normalisation, space characters and direction marks.
     """
-    match = re.compile(fnmatch.translate(loose_key(pattern))).match
-    return lambda name: match(loose_key(name)) is not None
+    match = re.compile(fnmatch.translate(make_loose_key(pattern))).match
+    return lambda name: match(make_loose_key(name)) is not None
 
 
 def literal_start(pattern: str) -> str:

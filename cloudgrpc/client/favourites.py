@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import paging
-from cloudgrpc.client.search import PAGE, place_of
+from cloudgrpc.client.search import PAGE, to_remote_place
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.text.collation import path_key
@@ -19,10 +19,13 @@ def list_favourites(session: Session) -> list[RemotePlace]:
     """Return the user's favourites sorted by path, including those in shared items."""
     request = pb.ListFavouritesRequest(session_token=session.token, page_size=PAGE)
     entries = (
-        entry for page in paging.pages(session, session.gateway.files.ListFavourites, request) for entry in page.found
+        entry
+        for page in paging.iter_pages(session, session.gateway.files.ListFavourites, request)
+        for entry in page.found
     )
     return sorted(
-        (place_of(entry, entry.path, entry.permission) for entry in entries), key=lambda place: path_key(place.path)
+        (to_remote_place(entry, entry.path, entry.permission) for entry in entries),
+        key=lambda place: path_key(place.path),
     )
 
 

@@ -18,20 +18,20 @@ if TYPE_CHECKING:
 EVENTS_PER_PAGE = 1000
 
 
-def event_pages(session: Session, wanted: int, folder_id: str = "") -> Iterator[list[pb.HistoryEntry]]:
+def iter_event_pages(session: Session, wanted: int, folder_id: str = "") -> Iterator[list[pb.HistoryEntry]]:
     """Yield pages of the user's events, or of a folder's changes, up to `wanted` in total (0 for all)."""
     request = pb.ListHistoryRequest(
         session_token=session.token, page_size=min(wanted or EVENTS_PER_PAGE, EVENTS_PER_PAGE), folder_id=folder_id
     )
     return paging.limit_items(
-        (page.entries for page in paging.pages(session, session.gateway.history.ListHistory, request)), wanted
+        (page.entries for page in paging.iter_pages(session, session.gateway.history.ListHistory, request)), wanted
     )
 
 
 def list_versions(session: Session, file: RemotePlace) -> Iterator[pb.VersionEntry]:
     """Yield the versions of a file, newest first."""
     request = pb.ListVersionsRequest(session_token=session.token, file_id=file.entry_id)
-    for page in paging.pages(session, session.gateway.history.ListVersions, request):
+    for page in paging.iter_pages(session, session.gateway.history.ListVersions, request):
         yield from page.versions
 
 
@@ -59,10 +59,10 @@ def delete_previous_versions(
     return session.call(session.gateway.history.DeleteOlderVersions, request, TREE_TIMEOUT_S)
 
 
-def trash_pages(session: Session, size: int = 0) -> Iterator[Sequence[pb.TrashEntry]]:
+def iter_trash_pages(session: Session, size: int = 0) -> Iterator[Sequence[pb.TrashEntry]]:
     """Yield pages of items in the trash, newest first. If `size` is 0, the gateway chooses the page size."""
     request = pb.ListTrashRequest(session_token=session.token, page_size=size)
-    for page in paging.pages(session, session.gateway.history.ListTrash, request):
+    for page in paging.iter_pages(session, session.gateway.history.ListTrash, request):
         yield page.entries
 
 

@@ -46,12 +46,12 @@ class NodeConnectivity:
         # The time until which each node is skipped.
         self._left_out: dict[tuple[str, str, int], float] = {}
         self._lock = threading.Lock()
-        self._explored = threading.Event()
+        self._probed = threading.Event()
         self._known_until = -math.inf
 
     @property
     def is_worth_trying(self) -> bool:
-        is_known = self._explored.is_set() and time.monotonic() < self._known_until
+        is_known = self._probed.is_set() and time.monotonic() < self._known_until
         return self._is_enabled and (not is_known or self.share > 0)
 
     @property
@@ -74,10 +74,10 @@ class NodeConnectivity:
         with self._lock:
             if time.monotonic() >= self._known_until:
                 self._known_until = time.monotonic() + PROBE_TTL_S
-                self._explored.clear()
+                self._probed.clear()
                 threading.Thread(target=self._list_and_probe, args=(token,), daemon=True).start()
         if wait:
-            self._explored.wait()
+            self._probed.wait()
 
     def is_usable(self, node: pb.DirectNode) -> bool:
         return self._is_allowed(node) and self._left_out.get(_key(node), -math.inf) <= time.monotonic()
@@ -106,7 +106,7 @@ class NodeConnectivity:
             # Either the gateway is too old, or the transfer itself will report the error.
             self._known_until = time.monotonic() + SKIP_S
         finally:
-            self._explored.set()
+            self._probed.set()
 
     def _probe_all(self, listed: pb.ListDirectNodesResponse) -> None:
         """Try to connect to all listed nodes in parallel, and wait briefly for the results.
@@ -115,9 +115,9 @@ class NodeConnectivity:
         `listed.authorities` contains the CA certificates used to verify nodes, and is empty without TLS.
         """
         if listed.authorities:
-            from cloudgrpc.network.chunk_http import client_context
+            from cloudgrpc.network.chunk_http import create_client_context
 
-            self._context = client_context(listed.authorities)
+            self._context = create_client_context(listed.authorities)
         nodes = [node for node in listed.nodes if self._is_allowed(node)]
         for node in nodes:
             if node not in self._listed.nodes or not self.is_usable(node):

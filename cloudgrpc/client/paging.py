@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-def pages(
+def iter_pages(
     caller: Gateway | Session,
     method: grpc.UnaryUnaryMultiCallable[Request, Reply],
     request: Request,

@@ -36,7 +36,8 @@ class PaymentClient:
             session_token=self._session.token, limit=min(wanted or PAGE, PAGE), shows_currency=True
         )
         return paging.limit_items(
-            (page.payments for page in paging.pages(self._session, self._service.GetPaymentHistory, request)), wanted
+            (page.payments for page in paging.iter_pages(self._session, self._service.GetPaymentHistory, request)),
+            wanted,
         )
 
     def all(self) -> Iterator[pb.PaymentRecord]:
@@ -62,7 +63,7 @@ class PaymentClient:
             raise PaymentUnknown.with_message("You don't have any pending payments.")
         return pending
 
-    def newest_unused_gift(self) -> pb.PaymentRecord:
+    def find_newest_unused_gift(self) -> pb.PaymentRecord:
         """Return the newest paid gift that hasn't been redeemed. Raises: PaymentUnknown if there is none."""
         for payment in self.all():
             if payment.is_gift and payment.status == PaymentState.COMPLETED and not payment.is_gift_used:
@@ -91,7 +92,7 @@ class PaymentClient:
         )
         return self._session.call(self._service.ClaimPayment, request).payment
 
-    def gift_voucher(self, payment_id: str) -> pb.IssueGiftVoucherResponse:
+    def issue_gift_voucher(self, payment_id: str) -> pb.IssueGiftVoucherResponse:
         """Return the code and the link of a paid gift. Raises: PaymentUnknown, NoGiftToSend, VoucherUsed."""
         request = pb.IssueGiftVoucherRequest(session_token=self._session.token, payment_id=payment_id)
         return self._session.call(self._service.IssueGiftVoucher, request)

@@ -22,7 +22,7 @@ from cloudgrpc.client.address import (
 )
 from cloudgrpc.client.shared_with_me import Share, Shares, shared_with_me
 from cloudgrpc.core.files.paged_lists import ListingPassTracker
-from cloudgrpc.core.files.paths import check_name, loose_key, name_key
+from cloudgrpc.core.files.paths import check_name, make_loose_key, name_key
 from cloudgrpc.errors import InvalidField, Missing, Overloaded, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.text.collation import sort_key
@@ -208,7 +208,7 @@ class Places:
         Raises: Missing, FolderBusy.
         """
         if folder.is_shared_list:
-            yield [place for place in self._shared_children(folder) if _has_prefix(place.name, prefix)]
+            yield [place for place in self._list_shared_children(folder) if _has_prefix(place.name, prefix)]
             return
         request = _list_request(prefix, size, with_trash=with_trash, with_checksums=with_checksums, briefly=briefly)
         request.session_token = self.session.token
@@ -222,7 +222,7 @@ class Places:
             for page in self._replies(request, ahead=ahead):
                 renames.append(page.rename_count)
                 # Filter here too, because older gateways ignore the prefix and send all entries.
-                entries = members_of(folder, page)
+                entries = build_children(folder, page)
                 yield [place for place in entries if _has_prefix(place.name, prefix) and passes.is_new(place.entry_id)]
             if passes.is_complete(renames[0], renames[-1]):
                 return
@@ -263,7 +263,7 @@ class Places:
         if address == ROOT:
             return ROOT_PLACE
         if address.is_shared_list:
-            return self._shared_list(address)
+            return self._find_shared_list(address)
         if not address.is_shared:
             return self._resolve(address, "", address.names)
         share = self._find_share(address)
@@ -285,7 +285,7 @@ class Places:
         # For a share, the gateway's path starts with the shared folder, which may have a different name in this user's
         # list.
         top, *below = address_of(reply.path).names
-        shares = self._shared_by(reply.owner_email).values()
+        shares = self._find_shares_by_owner(reply.owner_email).values()
         name = next((share.name for share in shares if share.entry.share_token == reply.share_token), top)
         address = Address((reply.owner_email, name, *below), is_shared=True)
         return replace(_to_place(reply, str(address)), name=address.name)
@@ -365,20 +365,20 @@ class Places:
         matches = (place for place in self.children(folder, get_literal_prefix(name)) if is_match(place.name))
         return sorted(matches, key=natural_key)
 
-    def _shared_list(self, address: Address) -> RemotePlace:
+    def _find_shared_list(self, address: Address) -> RemotePlace:
         """Look up `shared:` or `shared:OWNER`. Raises: Missing if the owner shares nothing with this user."""
-        if address != SHARED_LIST and not self._shared_by(address.name):
+        if address != SHARED_LIST and not self._find_shares_by_owner(address.name):
             raise Missing(what=str(address))
         return RemotePlace(str(address), address.name, str(address), permission="read")
 
-    def _shared_children(self, listing: RemotePlace) -> Iterator[RemotePlace]:
+    def _list_shared_children(self, listing: RemotePlace) -> Iterator[RemotePlace]:
         address = address_of(listing.path)
         if address == SHARED_LIST:
             for owner in sorted(self._load_shares(), key=sort_key):
-                yield self._shared_list(address.child(owner))
+                yield self._find_shared_list(address.child(owner))
             return
-        shares = self._shared_by(address.name).values()
-        yield from sorted((_shared_place(address.child(share.name), share) for share in shares), key=natural_key)
+        shares = self._find_shares_by_owner(address.name).values()
+        yield from sorted((_build_shared_place(address.child(share.name), share) for share in shares), key=natural_key)
 
     def _find_share(self, address: Address) -> Share:
         """Return the share that contains the address `shared:OWNER/NAME/...`.
@@ -388,14 +388,14 @@ class Places:
         Raises: Missing.
         """
         owner, top, *_ = address.names
-        shares = self._shared_by(owner)
-        similar = [share for name, share in shares.items() if loose_key(name) == loose_key(top)]
+        shares = self._find_shares_by_owner(owner)
+        similar = [share for name, share in shares.items() if make_loose_key(name) == make_loose_key(top)]
         share = similar[0] if self.matches_loosely and len(similar) == 1 else shares.get(name_key(top))
         if share is None:
             raise Missing(what=str(address))
         return share
 
-    def _shared_by(self, owner: str) -> dict[str, Share]:
+    def _find_shares_by_owner(self, owner: str) -> dict[str, Share]:
         """Return one owner's shares: the accepted ones or, if there are none, the pending ones.
 
         Pending shares are only fetched if necessary, because anyone can send the user more of them.
@@ -413,10 +413,10 @@ def natural_key(place: RemotePlace) -> tuple[bool, str]:
     return not place.is_folder, sort_key(place.name)
 
 
-def members_of(folder: RemotePlace, page: pb.ListFilesResponse) -> list[RemotePlace]:
+def build_children(folder: RemotePlace, page: pb.ListFilesResponse) -> list[RemotePlace]:
     return [
-        *(_child_folder(folder, entry) for entry in page.folders),
-        *(_child_file(folder, entry) for entry in page.files),
+        *(_build_child_folder(folder, entry) for entry in page.folders),
+        *(_build_child_file(folder, entry) for entry in page.files),
     ]
 
 
@@ -470,7 +470,7 @@ def _with_stored_spelling(address: Address, stored_path: str, count: int) -> Add
     """
     names = list(address.names)
     for back, stored in enumerate(address_of(stored_path).names[::-1][:count], 1):
-        if name_key(stored) != name_key(names[-back]) and loose_key(stored) == loose_key(names[-back]):
+        if name_key(stored) != name_key(names[-back]) and make_loose_key(stored) == make_loose_key(names[-back]):
             names[-back] = stored
     return Address(tuple(names), address.is_shared)
 
@@ -494,17 +494,17 @@ def _to_place(reply: pb.ResolvePathResponse, path: str) -> RemotePlace:
     )
 
 
-def _child_file(folder: RemotePlace, entry: pb.FileEntry) -> RemotePlace:
+def _build_child_file(folder: RemotePlace, entry: pb.FileEntry) -> RemotePlace:
     path = f"{folder.path.rstrip('/')}/{entry.filename}"
     return RemotePlace(entry.file_id, entry.filename, path, entry, permission=folder.permission)
 
 
-def _child_folder(folder: RemotePlace, entry: pb.FolderEntry) -> RemotePlace:
+def _build_child_folder(folder: RemotePlace, entry: pb.FolderEntry) -> RemotePlace:
     path = f"{folder.path.rstrip('/')}/{entry.folder_name}"
     return RemotePlace(entry.folder_id, entry.folder_name, path, folder=entry, permission=folder.permission)
 
 
-def _shared_place(address: Address, share: Share) -> RemotePlace:
+def _build_shared_place(address: Address, share: Share) -> RemotePlace:
     """Build a `RemotePlace` from the list of shares, which has fewer details than a folder listing."""
     entry = share.entry
     path = str(address)

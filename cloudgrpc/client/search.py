@@ -76,7 +76,7 @@ def _iter_pages(
         session_token=session.token, folder_id=folder.entry_id, page_size=PAGE, in_contents=in_contents
     )
     request.MergeFrom(criteria)
-    for page in paging.pages(session, session.gateway.files.SearchFiles, request):
+    for page in paging.iter_pages(session, session.gateway.files.SearchFiles, request):
         # An older gateway would ignore these criteria, and list files that the user didn't ask for.
         if (request.words or request.category or request.older_than) and not page.supports_words:
             raise NotOffered(method="searching by words, category or end date")
@@ -85,11 +85,11 @@ def _iter_pages(
 
 def _locate(found: pb.FoundEntry, folder: RemotePlace) -> RemotePlace:
     if found.share_entry_id:
-        return place_of(found, found.path, found.permission)
-    return place_of(found, path_from(folder.path, found.path), folder.permission)
+        return to_remote_place(found, found.path, found.permission)
+    return to_remote_place(found, path_from(folder.path, found.path), folder.permission)
 
 
-def place_of(found: pb.FoundEntry, path: str, permission: str) -> RemotePlace:
+def to_remote_place(found: pb.FoundEntry, path: str, permission: str) -> RemotePlace:
     if found.HasField("file"):
         file = found.file
         return RemotePlace(file.file_id, file.filename, path, file, permission=permission)

@@ -20,7 +20,7 @@ import msgspec
 
 from cloudgrpc import __version__
 from cloudgrpc.client.node_reach import NodeConnectivity
-from cloudgrpc.core.accounts.clients import shell_name
+from cloudgrpc.core.accounts.clients import format_shell_name
 from cloudgrpc.errors import CallTooSlow, GatewayUnreachable, LocalFile, Missing, NotOffered, SessionEnded, Unavailable
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -46,7 +46,7 @@ TREE_TIMEOUT_S = 600.0
 # which is 20 s by default.
 MAIL_TIMEOUT_S = 60.0
 
-KEEPALIVE = rpc.client_keepalive()
+KEEPALIVE = rpc.build_client_keepalive()
 # Without this option, every download message is handed from one thread to another.
 ONE_THREAD = [("SingleThreadedUnaryStream", 1)]
 # How much data a gateway may send before the client reads it. `rpc.CHANNEL_OPTIONS` sets the same option to 1 MiB and
@@ -95,7 +95,7 @@ class Gateway:
         self._tls = tls
         self._on_first_response: Callable[[], object] | None = on_first_response
         self._way_out = way_out
-        self._failover = _failover_channel(address, tls) if "," in address else None
+        self._failover = _open_failover_channel(address, tls) if "," in address else None
         self._channel = cast("grpc.Channel", self._failover) if self._failover else _open_channel(address, tls)
         # Metadata identifying the program and computer, shown in the list of sessions.
         self._introduction = ((rpc.CLIENT_KEY, client_words(socket.gethostname())),)
@@ -173,7 +173,7 @@ class Gateway:
         """
         future = method.future(request, timeout=CALL_TIMEOUT_S, metadata=self._introduction)
 
-        def reply() -> Reply:
+        def wait_for_response() -> Reply:
             try:
                 return future.result()
             except grpc.RpcError as failure:
@@ -183,7 +183,7 @@ class Gateway:
                     return self.call(method, request)
                 raise error from failure
 
-        return reply
+        return wait_for_response
 
     def is_serving(self, timeout_s: float) -> bool | None:
         """Return whether the gateway reports being fully operational, or None if the server isn't a gateway.
@@ -270,10 +270,10 @@ def _open_channel(address: str, tls: rpc.Tls | None) -> grpc.Channel:
     return grpc.secure_channel(address, rpc.channel_credentials(tls), options=options)
 
 
-def _failover_channel(addresses: str, tls: rpc.Tls | None) -> FailoverChannel:
+def _open_failover_channel(addresses: str, tls: rpc.Tls | None) -> FailoverChannel:
     from cloudgrpc.network.failover_channel import FailoverChannel
 
-    return FailoverChannel({address: _open_channel(address, tls) for address in rpc.addresses(addresses)})
+    return FailoverChannel({address: _open_channel(address, tls) for address in rpc.split_addresses(addresses)})
 
 
 class Session:
@@ -350,7 +350,7 @@ class SessionStore:
         except (FileNotFoundError, UnicodeDecodeError):
             return ""
         except OSError as error:
-            raise _local_file_error(error, self._last) from error
+            raise _to_local_file_error(error, self._last) from error
         return address if address.isprintable() and address.rpartition(":")[2].isdecimal() else ""
 
     def remember_last(self, address: str) -> None:
@@ -360,14 +360,14 @@ class SessionStore:
 
     def device_token(self, address: str) -> str:
         """Return the token that identifies this device to a gateway, or "". It's kept after signing out."""
-        return self._device_tokens().get(_key(address), "")
+        return self._read_device_tokens().get(_key(address), "")
 
     def remember_device(self, address: str, token: str) -> None:
         """Save the device token for a gateway, if possible. Signing in also works without it."""
         with suppress(LocalFile), self._edit_sign_ins():
-            write_private(self._devices, [msgspec.json.encode(self._device_tokens() | {_key(address): token})])
+            write_private(self._devices, [msgspec.json.encode(self._read_device_tokens() | {_key(address): token})])
 
-    def _device_tokens(self) -> dict[str, str]:
+    def _read_device_tokens(self) -> dict[str, str]:
         try:
             return msgspec.json.decode(self._devices.read_bytes(), type=dict[str, str])
         except (OSError, msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
@@ -389,7 +389,7 @@ class SessionStore:
             # Sessions can't be recovered from a corrupt file. Treat it as signed out; the next sign-in replaces it.
             return {}
         except OSError as error:
-            raise _local_file_error(error, self._file) from error
+            raise _to_local_file_error(error, self._file) from error
 
     @contextmanager
     def _edit_sign_ins(self) -> Iterator[dict[str, SignIn]]:
@@ -402,12 +402,12 @@ class SessionStore:
                 yield entries
                 write_private(self._file, [msgspec.json.format(msgspec.json.encode(entries))])
         except OSError as error:
-            raise _local_file_error(error, self.folder) from error
+            raise _to_local_file_error(error, self.folder) from error
 
 
 def client_words(host: str) -> str:
     """Return the client description for the gateway, limited to printable ASCII as gRPC metadata requires."""
-    text = shell_name(__version__, host)
+    text = format_shell_name(__version__, host)
     return "".join(char for char in text if " " <= char <= "~").strip()
 
 
@@ -415,6 +415,6 @@ def _key(address: str) -> str:
     return address.strip().lower()
 
 
-def _local_file_error(error: OSError, path: Path) -> LocalFile:
+def _to_local_file_error(error: OSError, path: Path) -> LocalFile:
     """Convert an OSError to a LocalFile error."""
     return LocalFile(path=error.filename or path, reason=error.strerror or error)

@@ -23,5 +23,5 @@ def shared_by_me(session: Session, entry_id: str = "") -> Iterator[pb.ShareEntry
     Raises: Missing, OwnerOnly.
     """
     request = pb.ListSharesRequest(session_token=session.token, file_id=entry_id, page_size=PAGE)
-    for page in paging.pages(session, session.gateway.sharing.ListShares, request):
+    for page in paging.iter_pages(session, session.gateway.sharing.ListShares, request):
         yield from page.shares

@@ -44,16 +44,16 @@ def by_owner(entries: Iterable[pb.SharedFileEntry]) -> Shares:
     grouped: Shares = {}
     for entry in sorted(entries, key=lambda entry: (entry.shared_at, entry.share_token)):
         shares = grouped.setdefault(entry.shared_by_email, {})
-        name = entry.share_name or _unique_name(entry.filename, shares)
+        name = entry.share_name or _make_unique_name(entry.filename, shares)
         shares[name_key(name)] = Share(name, entry)
     return grouped
 
 
-def _unique_name(name: str, taken: Container[str]) -> str:
+def _make_unique_name(name: str, taken: Container[str]) -> str:
     return find_free_name(name, lambda candidate: name_key(candidate) in taken) if name_key(name) in taken else name
 
 
 def _fetch_entries(session: Session, consent: str) -> Iterator[pb.SharedFileEntry]:
     request = pb.GetSharedFilesRequest(session_token=session.token, page_size=PAGE, consent=consent)
-    for page in paging.pages(session, session.gateway.files.GetSharedFiles, request):
+    for page in paging.iter_pages(session, session.gateway.files.GetSharedFiles, request):
         yield from page.shared_files

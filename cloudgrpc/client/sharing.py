@@ -163,5 +163,5 @@ def disable_link(session: Session, link_id: str) -> None:
 
 def list_links(session: Session) -> Iterator[pb.LinkInfo]:
     request = pb.ListLinksRequest(session_token=session.token)
-    for page in paging.pages(session, session.gateway.sharing.ListLinks, request):
+    for page in paging.iter_pages(session, session.gateway.sharing.ListLinks, request):
         yield from page.links

@@ -10,11 +10,11 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 
-def storage_info(session: Session) -> pb.StorageInfoResponse:
+def get_storage_info(session: Session) -> pb.StorageInfoResponse:
     return session.call(session.gateway.storage.GetStorageInfo, pb.StorageInfoRequest(session_token=session.token))
 
 
-def storage_usage(session: Session) -> pb.StorageUsageResponse:
+def get_storage_usage(session: Session) -> pb.StorageUsageResponse:
     return session.call(session.gateway.storage.GetStorageUsage, pb.StorageUsageRequest(session_token=session.token))
 
 

@@ -48,10 +48,10 @@ class KnownGateways:
         A gateway that is known to use TLS keeps using it, whether it's given on its own or in any list of addresses.
         """
         known = self._read()
-        named = set(rpc.addresses(_key(address)))
+        named = set(rpc.split_addresses(_key(address)))
         if _key(address) in known:
             return address
-        return next((entry for entry in known if named.intersection(rpc.addresses(entry))), address)
+        return next((entry for entry in known if named.intersection(rpc.split_addresses(entry))), address)
 
     def remember(self, address: str, roots: str) -> None:
         self._set(address, roots)
@@ -100,7 +100,7 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
     Raises: SettingsWrong, LocalFile; PlaintextCall if a plaintext connection to another machine isn't allowed.
     """
     known = KnownGateways(config_folder())
-    roots = _ca_from_flags(config, wants_system=wants_system)
+    roots = _read_ca_from_flags(config, wants_system=wants_system)
     if roots is None and address == config.gateway_address:
         # Prefer the local CAs to the saved ones, which may be out of date.
         roots = _read_local_ca(config, address)
@@ -131,7 +131,7 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
     )
 
 
-def _ca_from_flags(config: Config, *, wants_system: bool) -> str | None:
+def _read_ca_from_flags(config: Config, *, wants_system: bool) -> str | None:
     """Return the CA certificates selected by --ca or --tls, or None if neither flag was given."""
     if wants_system:
         return ""

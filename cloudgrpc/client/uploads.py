@@ -23,7 +23,7 @@ def unfinished_uploads(session: Session, *, whole_drive: bool = False) -> Iterat
     With `whole_drive`, also include all other uploads that count against the user's quota.
     """
     request = pb.ListUploadsRequest(session_token=session.token, page_size=PAGE, whole_drive=whole_drive)
-    for page in paging.pages(session, session.gateway.uploads.ListUploads, request):
+    for page in paging.iter_pages(session, session.gateway.uploads.ListUploads, request):
         yield from page.uploads
 
 

@@ -51,9 +51,9 @@ def parse(text: str, environment: Mapping[str, str], names: SettingNames) -> tup
         # In Docker env files, a name without a value passes that variable through from the environment.
         if binding.key and binding.value is None and binding.key in environment:
             continue
-        error = _skipped_setting_error(binding, names.pattern)
+        error = _find_skipped_setting_error(binding, names.pattern)
         if not error and binding.key and names.pattern.fullmatch(binding.key):
-            error = _truncated_value_error(binding, names) or _undefined_variable_error(
+            error = _find_truncated_value_error(binding, names) or _find_undefined_variable_error(
                 binding, known, is_secret=binding.key in names.secrets
             )
         if error:
@@ -81,7 +81,7 @@ def _raw_value(binding: Binding) -> str:
     return binding.original.string.partition("=")[2].rstrip()
 
 
-def _skipped_setting_error(binding: Binding, setting_name: re.Pattern[str]) -> str:
+def _find_skipped_setting_error(binding: Binding, setting_name: re.Pattern[str]) -> str:
     """Return an error message if a setting in the binding's lines would be ignored, otherwise ""."""
     visible = "".join(char for char in binding.original.string if unicodedata.category(char) != "Cf")
     lines = ["" if _COMMENT.match(raw_line) else raw_line for raw_line in visible.strip().split("\n")]
@@ -100,7 +100,7 @@ def _skipped_setting_error(binding: Binding, setting_name: re.Pattern[str]) -> s
     return ""
 
 
-def _truncated_value_error(binding: Binding, names: SettingNames) -> str:
+def _find_truncated_value_error(binding: Binding, names: SettingNames) -> str:
     """Return an error message if a comment or escape sequence would swallow part of the value, or ""."""
     raw_value = _raw_value(binding)
     is_secret = binding.key in names.secrets
@@ -126,7 +126,7 @@ def _truncated_value_error(binding: Binding, names: SettingNames) -> str:
     return ""
 
 
-def _undefined_variable_error(binding: Binding, known: Container[str], *, is_secret: bool) -> str:
+def _find_undefined_variable_error(binding: Binding, known: Container[str], *, is_secret: bool) -> str:
     """Return an error message if an undefined `${...}` would be dropped, unless it looks optional."""
     for match in _VARIABLE.finditer(binding.value or ""):
         if match["name"] in known or match["default"] is not None:

@@ -247,11 +247,11 @@ def _parse_toml(text: str) -> dict[str, Any]:
     import tomllib
 
     try:
-        return tomllib.loads(text, parse_float=numbers.float_or_text)
+        return tomllib.loads(text, parse_float=numbers.parse_float_or_text)
     except tomllib.TOMLDecodeError as error:
         position = re.search(r"line (\d+), column (\d+)", str(error))
         line = text.split("\n")[int(position[1]) - 1] if position else ""
-        if numbers.ambiguity_reason(line.partition("=")[2].partition("#")[0]):
+        if numbers.describe_ambiguity(line.partition("=")[2].partition("#")[0]):
             raise ValueError(
                 f"{error}: use a format like 2000 or 1.5 for numbers, and put any other text in quotes"
             ) from error
@@ -410,7 +410,7 @@ def _convert(value: object, hint: Any) -> Any:
         return msgspec.json.decode(value, type=hint)
     if hint == PublicUrl and value and not ((url := parse_server_url(value)) and url.scheme):
         raise msgspec.ValidationError("invalid URL")
-    ambiguity = numbers.ambiguity_reason(value)
+    ambiguity = numbers.describe_ambiguity(value)
     if ambiguity and (get_args(hint) or (hint,))[0] in (int, float):
         raise ValueError(ambiguity)
     return msgspec.convert(value, hint, strict=False)

@@ -107,7 +107,7 @@ class Gateway(Struct, frozen=True, forbid_unknown_fields=True):
         """The addresses this machine's proxy uses to reach each gateway process."""
         return [f"127.0.0.{number}" for number in range(1, self.processes + 1)]
 
-    def own_host(self, host: str) -> str:
+    def get_listen_host(self, host: str) -> str:
         """Return the address this gateway process listens on, given the configured `host`.
 
         Additional processes use the same ports on other loopback addresses.

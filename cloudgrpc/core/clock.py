@@ -45,7 +45,7 @@ class ClockState:
         """Return `now`, or the time of the last check if the clock may have jumped since."""
         return now if now <= self.seen_at + TOLERANCE_US else self.seen_at
 
-    def confirmed(self) -> ClockState:
+    def as_confirmed(self) -> ClockState:
         return replace(self, ahead_us=0, is_confirmed=True)
 
 
@@ -96,7 +96,7 @@ def evaluate_reading(before: ClockState, reading: ClockReading) -> ClockVerdict:
         finding=finding or before.finding,
     )
     confirmed_by = "" if state.is_confirmed else _find_confirmation(state.ahead_us, jump_us, reading)
-    return ClockVerdict(state.confirmed() if confirmed_by else state, jump_us, finding, confirmed_by)
+    return ClockVerdict(state.as_confirmed() if confirmed_by else state, jump_us, finding, confirmed_by)
 
 
 def find_jump(seen_at: int, now: int, elapsed_us: int | None = None) -> tuple[int, str]:

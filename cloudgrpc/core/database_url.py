@@ -36,31 +36,31 @@ def parse(url: str, flag: str = "--to") -> DatabaseAddress:
         parts = urlsplit(trim(url))
         port = parts.port
     except ValueError as error:
-        raise _usage_error(flag, str(error)) from error
+        raise _make_usage_error(flag, str(error)) from error
     if parts.scheme not in SCHEMES:
-        raise _usage_error(
+        raise _make_usage_error(
             flag, TranslatableText("must start with postgresql://, as in postgresql://USER@HOST:PORT/NAME")
         )
     options = dict(parse_qsl(parts.query, keep_blank_values=True))
     if unknown := sorted(set(options) - {"host", "port", "sslmode"}):
         # The gateway will connect using its settings file, which has no fields for other options.
-        raise _usage_error(
+        raise _make_usage_error(
             flag, f"{unknown[0]} isn't supported; set other libpq options with environment variables, such as PGSSLCERT"
         )
     if "sslmode" in options and options["sslmode"] not in SSLMODES:
-        raise _usage_error(flag, f"sslmode must be one of {', '.join(SSLMODES)}")
+        raise _make_usage_error(flag, f"sslmode must be one of {', '.join(SSLMODES)}")
     if parts.fragment:
-        raise _usage_error(flag, "contains #, which must be encoded as %23")
+        raise _make_usage_error(flag, "contains #, which must be encoded as %23")
     host = options.get("host") or parts.hostname or ""
     name = unquote(parts.path.removeprefix("/"))
     if not host:
-        raise _usage_error(flag, "is missing a host; for a Unix socket, add ?host=/its/folder")
+        raise _make_usage_error(flag, "is missing a host; for a Unix socket, add ?host=/its/folder")
     if not name or "/" in name:
-        raise _usage_error(flag, "must end with the database name, as in postgresql://USER@HOST:PORT/NAME")
+        raise _make_usage_error(flag, "must end with the database name, as in postgresql://USER@HOST:PORT/NAME")
     if "port" in options and not (
         options["port"].isascii() and options["port"].isdigit() and 0 < int(options["port"]) < 1 << 16
     ):
-        raise _usage_error(flag, "has an invalid port")
+        raise _make_usage_error(flag, "has an invalid port")
     port = int(options["port"]) if "port" in options else port
     return DatabaseAddress(
         host,
@@ -72,5 +72,5 @@ def parse(url: str, flag: str = "--to") -> DatabaseAddress:
     )
 
 
-def _usage_error(flag: str, reason: str) -> UsageWrong:
+def _make_usage_error(flag: str, reason: str) -> UsageWrong:
     return UsageWrong(reason=format_setting_error(flag, reason))

@@ -10,7 +10,7 @@ from typing import ClassVar
 from cloudgrpc.catalogue import Entry, Shown
 from cloudgrpc.config import DEFAULT_CURRENCY
 from cloudgrpc.core.files.link_policy import ACCESS
-from cloudgrpc.core.units import FORMATS, format_minute, unix_ms
+from cloudgrpc.core.units import FORMATS, format_minute, parse_unix_ms
 from cloudgrpc.errors import (
     CATALOGUE,
     AdminRoleTooLow,
@@ -35,7 +35,7 @@ PERMISSION_LABELS = {"read": "for viewing", "write": "for viewing and editing"}
 
 class ClusterEvent(Entry):
     formats: ClassVar = FORMATS | {
-        "time": lambda text: format_minute(unix_ms(text) * 1000),
+        "time": lambda text: format_minute(parse_unix_ms(text) * 1000),
         "list": ", ".join,
         "access": ACCESS.__getitem__,
         "allowed": PERMISSION_LABELS.__getitem__,

@@ -4,7 +4,7 @@ An attempt that doesn't finish its job has one of three outcomes:
 
 | outcome   | example                                 | next attempt                     | job is given up      |
 |-----------|-----------------------------------------|----------------------------------|----------------------|
-| postponed | a node is offline, so nothing was read  | after `postponement_us`          | never                |
+| postponed | a node is offline, so nothing was read  | after `compute_postponement_us`  | never                |
 | failed    | a node disconnected during the download | after the job kind's backoff     | never                |
 | fault     | the gateway died, or a chunk is lost    | the same, or set by the caller   | after `max_faults`   |
 
@@ -56,7 +56,7 @@ class JobKind:
     max_faults: int | None = None
     lease_us: int = MAX_LEASE_US
 
-    def delay_us(self, failed_attempts: int) -> int:
+    def compute_delay_us(self, failed_attempts: int) -> int:
         """Return the delay before the next attempt, given the number of failed attempts so far."""
         backoff = Backoff(self.first_delay_us / SECOND_US, MAX_DELAY_US / SECOND_US, self.growth)
         return round(backoff.delay_s(failed_attempts) * SECOND_US)
@@ -109,7 +109,7 @@ DATABASE_KINDS = (REWIND, MASS_CHANGE, CONTINUATION, COPY)
 KINDS = {kind.name: kind for kind in (*DOWNLOADING_KINDS, SIDECAR, EMAIL, SMS, *DATABASE_KINDS, DELETION)}
 
 
-def postponement_us(age_us: int) -> int:
+def compute_postponement_us(age_us: int) -> int:
     """Return how long to postpone a job. Within the limits, the delay equals the job's age, so the age doubles each
     time.
     """

@@ -51,24 +51,24 @@ def format_percent(part: float, whole: float) -> str:
     return f"{min(99, max(1, round(part / whole * 100)))}%"
 
 
-def rfc3339(micros: int | None) -> str:
+def format_rfc3339(micros: int | None) -> str:
     """Format microseconds since 1970 as a protocol timestamp in UTC. None becomes ""."""
     if micros is None:
         return ""
     minutes, millis = divmod(int(micros) // 1000, 60_000)
     # Adding 100,000 pads with leading zeros three times as fast as a format specifier.
     digits = str(100_000 + millis)
-    return f"{_minute_text(minutes)}:{digits[1:3]}.{digits[3:]}Z"
+    return f"{_format_minute(minutes)}:{digits[1:3]}.{digits[3:]}Z"
 
 
 # Caching helps because most files in a large folder were stored within the same few minutes.
 @functools.lru_cache(1024)
-def _minute_text(minutes: int) -> str:
+def _format_minute(minutes: int) -> str:
     # Add to the epoch, because Windows can't convert timestamps before 1970.
     return (EPOCH + timedelta(minutes=minutes)).isoformat()[:16]
 
 
-def unix_ms(text: str) -> int:
+def parse_unix_ms(text: str) -> int:
     """Parse a protocol timestamp as milliseconds since 1970. Raises: ValueError if the text is invalid."""
     return round(datetime.fromisoformat(text).timestamp() * 1000)
 

@@ -17,7 +17,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.system.memory import usable_bytes
+from cloudgrpc.system.memory import read_usable_bytes
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -74,12 +74,12 @@ _BLOCKED_SYSCALLS = {
 
 def can_hide_files() -> bool:
     """Return whether this system can hide files from a process."""
-    return _landlock_version() > 0
+    return _get_landlock_version() > 0
 
 
-def memory_limit_bytes() -> int:
+def get_memory_limit_bytes() -> int:
     """Return the memory limit for one decoder, based on a third of the machine's or container's memory."""
-    return min(max(usable_bytes() // 3 >> 20, MIN_MEMORY_MIB), MAX_MEMORY_MIB) << 20
+    return min(max(read_usable_bytes() // 3 >> 20, MIN_MEMORY_MIB), MAX_MEMORY_MIB) << 20
 
 
 def confine(readable: Iterable[str], writable: str) -> None:
@@ -89,7 +89,7 @@ def confine(readable: Iterable[str], writable: str) -> None:
     write inside the `writable` folder. Protections this system doesn't support are skipped. Raises: OSError.
     """
     os.nice(NICENESS)
-    _set_rlimit(resource.RLIMIT_DATA, memory_limit_bytes())
+    _set_rlimit(resource.RLIMIT_DATA, get_memory_limit_bytes())
     _set_rlimit(resource.RLIMIT_CORE, 0)
     if sys.platform != "linux":
         return
@@ -130,7 +130,7 @@ def _set_rlimit(which: int, limit: int) -> None:
         resource.setrlimit(which, (limit, limit))
 
 
-def _landlock_version() -> int:
+def _get_landlock_version() -> int:
     try:
         return _call_libc("syscall", _CREATE_RULESET, 0, 0, 1) if sys.platform == "linux" else 0
     except OSError:
@@ -144,7 +144,7 @@ def _hide_files(readable: Iterable[str], writable: str) -> None:
     granted on folders.
     """
     # A bitmask of all the access rights this Landlock version can restrict.
-    handled = (1 << {1: 13, 2: 14}.get(_landlock_version(), 15)) - 1
+    handled = (1 << {1: 13, 2: 14}.get(_get_landlock_version(), 15)) - 1
     ruleset = _call_libc("syscall", _CREATE_RULESET, struct.pack("=Q", handled), 8, 0)
     rules = dict.fromkeys(readable, _EXECUTE | _READ_FILE | _READ_DIR)
     rules[os.devnull] = _READ_FILE | _WRITE_FILE

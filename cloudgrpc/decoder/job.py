@@ -53,8 +53,8 @@ _REQUEST_DECODER = msgspec.json.Decoder(AnyRequest)
 
 def warm_up() -> None:
     """Fill the standard library's caches in the worker, so that each child doesn't spend milliseconds on them."""
-    _code_folders([])
-    confinement.memory_limit_bytes()
+    _list_code_folders([])
+    confinement.get_memory_limit_bytes()
 
 
 def serve(connection: socket.socket, scratch: str) -> None:
@@ -67,11 +67,11 @@ def serve(connection: socket.socket, scratch: str) -> None:
     """
     os.chdir(scratch)
     installed = {kind: programs.find(kind) for kind in programs.REQUIRED_BY_FORMAT}
-    readable = _code_folders([path for paths in installed.values() for path in paths])
+    readable = _list_code_folders([path for paths in installed.values() for path in paths])
     readable.append(str(towns.TABLE_PATH))
     tesseract = programs.find_tesseract() if os.environ.get(OCR_VARIABLE) else None
     if tesseract:
-        readable += [*_code_folders([tesseract.path]), *tesseract.data_folders]
+        readable += [*_list_code_folders([tesseract.path]), *tesseract.data_folders]
         confinement.lower_session_priority()
     disk = os.environ.get(DISK_VARIABLE)
     file = tempfile.TemporaryFile(dir=disk) if disk else _create_temp_file(scratch)  # noqa: SIM115 - closed below
@@ -112,7 +112,7 @@ def serve(connection: socket.socket, scratch: str) -> None:
             )
 
 
-def _code_folders(paths: list[str]) -> list[str]:
+def _list_code_folders(paths: list[str]) -> list[str]:
     """Return the paths containing the code of Python and the given programs.
 
     A whole prefix such as /opt is too broad, because it may also contain keys.
@@ -178,7 +178,7 @@ def _render_previews(file: BinaryIO, request: Request, installed: dict[str, list
     so only a HEIC's embedded thumbnail is tried. EXIF orientations 5 and 7 are the mirrored quarter turns.
     """
     try:
-        source = sources.heic(file, is_wary=True) if request.is_wary else sources.read(file, installed)
+        source = sources.decode_heic(file, is_wary=True) if request.is_wary else sources.read(file, installed)
         if request.longest_side:
             source.image.thumbnail((request.longest_side, request.longest_side))
         thumbnail, preview = rendering.render(source, request.thumbnail_bytes, request.preview_bytes)
@@ -195,7 +195,7 @@ def _add_metadata(file: BinaryIO, request: Request, result: DecodeResult) -> Dec
     moov = tags.read_moov(file)
     result.taken = tuple(tags.read_dates(file, request.parts, list(result.taken)))
     embedded_moov = tags.read_moov(io.BytesIO(motion_photos.read_video(file)))
-    result.duration_ms = result.duration_ms or tags.duration_ms(embedded_moov or moov)
+    result.duration_ms = result.duration_ms or tags.read_duration_ms(embedded_moov or moov)
     result.is_motion = tags.is_live_photo_video(moov)
     if request.with_location:
         result.location = locations.read_location(file, request.parts).location

@@ -27,7 +27,7 @@ def read_video(file: BinaryIO) -> bytes:
     file.seek(0)
     data = file.read(MAX_CONVERTED_BYTES)
     # The signature follows the box's length. A match in the first box is the HEIC itself.
-    starts = [offset - 4 for offset in tags.places(data, b"ftyp") if offset > 4]
+    starts = [offset - 4 for offset in tags.find_offsets(data, b"ftyp") if offset > 4]
     start, length = max(
         ((start, _measure_video(data, start)) for start in starts), key=lambda span: span[1], default=(0, 0)
     )

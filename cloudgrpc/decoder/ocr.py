@@ -62,8 +62,8 @@ def _read_as_block(page: Image.Image, tesseract: str, *, expected_words: int) ->
     best = _recognise(page, tesseract, SINGLE_BLOCK)
     for turn, enough_words in RETRIES.items():
         if best.sure_words < max(enough_words, expected_words):
-            turned = _recognise(page.rotate(turn, expand=True), tesseract, SINGLE_BLOCK)
-            best = max(best, turned, key=lambda reading: reading.sure_words)
+            rotated = _recognise(page.rotate(turn, expand=True), tesseract, SINGLE_BLOCK)
+            best = max(best, rotated, key=lambda reading: reading.sure_words)
     return best
 
 

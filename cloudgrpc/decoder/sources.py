@@ -117,7 +117,7 @@ def read(file: BinaryIO, installed: dict[str, list[str]]) -> DecodedPicture:
     decoded.
     """
 
-    def programs(kind: str) -> list[str]:
+    def require_programs(kind: str) -> list[str]:
         if not installed[kind]:
             raise ProgramMissing(kind)
         return installed[kind]
@@ -130,9 +130,9 @@ def read(file: BinaryIO, installed: dict[str, list[str]]) -> DecodedPicture:
     if re.match(rb"....ftyp(avi[fs]|m[is]f1.{0,48}avif|crx )", head, re.DOTALL):
         return _read_image_or_embedded(file)
     if re.match(rb"....ftyp(he[iv].|m[is]f1)", head, re.DOTALL):
-        return heic(file)
+        return decode_heic(file)
     if _detect_container(head):
-        return _read_video_frame(file, head, *programs("video"))
+        return _read_video_frame(file, head, *require_programs("video"))
     return _read_image_or_embedded(file)
 
 
@@ -153,7 +153,7 @@ def _read_embedded_jpeg(file: BinaryIO) -> DecodedPicture:
     data = file.read(EMBEDDED_SEARCH_BYTES)
     candidates = []
     orientation = 0
-    for offset in filter(None, tags.places(data, b"\xff\xd8\xff")):
+    for offset in filter(None, tags.find_offsets(data, b"\xff\xd8\xff")):
         with contextlib.suppress(Exception):
             candidates.append((math.prod(Image.open(io.BytesIO(data[offset:]), formats=["JPEG"]).size), offset))
     with contextlib.suppress(Exception):
@@ -202,7 +202,7 @@ def _read_exif(image: Image.Image) -> tuple[int, tuple[str, ...]]:
     return orientation, taken
 
 
-def heic(file: BinaryIO, *, is_wary: bool = False) -> DecodedPicture:
+def decode_heic(file: BinaryIO, *, is_wary: bool = False) -> DecodedPicture:
     """Decode a HEIC photo, falling back to an embedded thumbnail. libheif rotates both upright.
 
     If `is_wary` is set, decoding this file has crashed before, so only the thumbnails are tried. The result always
@@ -253,14 +253,14 @@ def probe(file: BinaryIO, ffprobe: str, head: bytes, key: str = "") -> Video:
     return Video(
         options=options,
         seconds=float(info["format"].get("duration", 0)),
-        size=_display_size(video_stream),
+        size=_get_display_size(video_stream),
         is_hdr=video_stream.get("color_transfer") in HDR_TRANSFERS,
-        colour_repair=_colour_repair_filter(video_stream),
+        colour_repair=_build_colour_repair_filter(video_stream),
         sound_track=_find_audio_track(streams),
     )
 
 
-def _colour_repair_filter(stream: dict[str, Any]) -> str:
+def _build_colour_repair_filter(stream: dict[str, Any]) -> str:
     """Return a bitstream filter that changes reserved H.264 or HEVC colour tags to BT.709, or "" if not needed.
 
     A video filter such as `setparams` would be too late, because ffmpeg checks the tags before running video filters.
@@ -308,7 +308,7 @@ def _read_video_frame(file: BinaryIO, head: bytes, ffprobe: str, ffmpeg: str) ->
     raise EOFError
 
 
-def _display_size(stream: dict[str, Any]) -> tuple[int, int]:
+def _get_display_size(stream: dict[str, Any]) -> tuple[int, int]:
     numerator, _, denominator = stream.get("sample_aspect_ratio", "1:1").partition(":")
     width = round(stream["width"] * ((int(numerator) or 1) / (int(denominator) or 1)))
     height = stream["height"]

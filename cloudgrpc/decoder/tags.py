@@ -85,7 +85,7 @@ def read_dates(file: BinaryIO, parts: list[tuple[int, int]], decoded: list[str])
     # Any reader may fail on a corrupt tag. That mustn't discard the dates already found.
     candidates: list[str] = []
     with contextlib.suppress(Exception):
-        candidates.extend(_dates_in_moov(read_moov(file)))
+        candidates.extend(_read_moov_dates(read_moov(file)))
 
     for offset, length in parts:
         data = read_part(file, offset, length)
@@ -93,10 +93,10 @@ def read_dates(file: BinaryIO, parts: list[tuple[int, int]], decoded: list[str])
         if b"%PDF-" in data[:64]:
             return []
         with contextlib.suppress(Exception):
-            candidates.extend(_dates_in_image(data))
+            candidates.extend(_read_image_dates(data))
         if offset == 0:
             with contextlib.suppress(Exception):
-                candidates.extend(_dates_in_video_header(data))
+                candidates.extend(_read_video_header_dates(data))
 
     matches = [re.match(_DATE, text, re.ASCII) for text in (*candidates, *decoded)]
     distinct = dict.fromkeys(match[0] for match in matches if match)
@@ -130,7 +130,7 @@ def read_moov(file: BinaryIO) -> bytes:
     return b""
 
 
-def duration_ms(moov: bytes) -> int:
+def read_duration_ms(moov: bytes) -> int:
     """Return the video's duration from its `moov` box, or 0 if the box doesn't specify one."""
     header = _parse_movie_header(moov)
     if not header.ticks_per_second:
@@ -140,10 +140,10 @@ def duration_ms(moov: bytes) -> int:
 
 def is_live_photo_video(moov: bytes) -> bool:
     """Return whether this `moov` box belongs to the video part of an iPhone Live Photo."""
-    return b"com.apple.quicktime.content.identifier" in moov and duration_ms(moov) <= MAX_LIVE_PHOTO_MS
+    return b"com.apple.quicktime.content.identifier" in moov and read_duration_ms(moov) <= MAX_LIVE_PHOTO_MS
 
 
-def places(data: bytes, signature: bytes) -> Iterator[int]:
+def find_offsets(data: bytes, signature: bytes) -> Iterator[int]:
     """Yield up to `MAX_MATCHES` offsets at which `signature` occurs in `data`."""
     start = 0
     for _ in range(MAX_MATCHES):
@@ -157,19 +157,19 @@ def places(data: bytes, signature: bytes) -> Iterator[int]:
 def read_exif_dates(exif: Image.Exif) -> ExifDates:
     tags = {**exif, **exif.get_ifd(ExifTags.IFD.Exif)}
 
-    def text_of(tag: int) -> str:
+    def get_text(tag: int) -> str:
         value = tags.get(tag)
         return value if isinstance(value, str) else ""
 
     return ExifDates(
-        taken=text_of(ExifTags.Base.DateTimeOriginal),
-        digitized=text_of(ExifTags.Base.DateTimeDigitized),
-        gps=_gps_time(exif),
-        changed=text_of(ExifTags.Base.DateTime),
+        taken=get_text(ExifTags.Base.DateTimeOriginal),
+        digitized=get_text(ExifTags.Base.DateTimeDigitized),
+        gps=_read_gps_time(exif),
+        changed=get_text(ExifTags.Base.DateTime),
     )
 
 
-def _gps_time(exif: Image.Exif) -> str:
+def _read_gps_time(exif: Image.Exif) -> str:
     """Return the time of the GPS fix in UTC, or "" if it's missing or corrupt."""
     with contextlib.suppress(Exception):
         gps = exif.get_ifd(ExifTags.IFD.GPSInfo)
@@ -179,7 +179,7 @@ def _gps_time(exif: Image.Exif) -> str:
     return ""
 
 
-def _dates_in_image(data: bytes) -> list[str]:
+def _read_image_dates(data: bytes) -> list[str]:
     """Return the dates in EXIF, XMP and IPTC metadata, with capture dates first."""
     exifs = []
     for block in carve_exif(data):
@@ -188,19 +188,19 @@ def _dates_in_image(data: bytes) -> list[str]:
     xmp = carve_xmp(data)
     return [
         *(exif.taken for exif in exifs),
-        *_date_in_xmp(xmp, "exif:DateTimeOriginal"),
-        *_date_in_xmp(xmp, "photoshop:DateCreated"),
-        *_date_in_iptc(data[:HEAD_BYTES]),
+        *_read_xmp_date(xmp, "exif:DateTimeOriginal"),
+        *_read_xmp_date(xmp, "photoshop:DateCreated"),
+        *_read_iptc_date(data[:HEAD_BYTES]),
         *(exif.digitized for exif in exifs),
         # Older programs call the namespace "xap" instead of "xmp".
-        *_date_in_xmp(xmp, "x[am][mp]:CreateDate"),
+        *_read_xmp_date(xmp, "x[am][mp]:CreateDate"),
         *(exif.gps for exif in exifs),
         *(exif.changed for exif in exifs),
     ]
 
 
 def carve_exif(data: bytes) -> list[Image.Exif]:
-    offsets = sorted(offset for signature in _TIFF_STARTS for offset in places(data, signature))
+    offsets = sorted(offset for signature in _TIFF_STARTS for offset in find_offsets(data, signature))
     exifs = []
     for offset in offsets:
         # A match at offset 0 means the file itself is a TIFF, like most raw photos, so its tags can be anywhere in it.
@@ -216,19 +216,19 @@ def carve_exif(data: bytes) -> list[Image.Exif]:
 def carve_xmp(data: bytes) -> str:
     """Return the concatenated text of all XMP packets."""
     packets = []
-    for offset in places(data, b"<rdf:RDF"):
+    for offset in find_offsets(data, b"<rdf:RDF"):
         packet, _, _ = data[offset : offset + HEAD_BYTES].partition(b"</rdf:RDF")
         packets.append(packet)
     return b"".join(packets).decode("latin-1")
 
 
-def _date_in_xmp(xmp: str, name_pattern: str) -> list[str]:
+def _read_xmp_date(xmp: str, name_pattern: str) -> list[str]:
     """Return a list with the property's first date, if any. XMP properties can be attributes or elements."""
     match = re.search(rf"""{name_pattern}(?:\s*=\s*["']|>)\s*({_DATE})""", xmp)
     return [match[1]] if match else []
 
 
-def _date_in_iptc(head: bytes) -> list[str]:
+def _read_iptc_date(head: bytes) -> list[str]:
     """Return a list with the IPTC "Date Created" (2:55), if any, combined with "Time Created" (2:60)."""
     day = re.search(rb"\x1c\x02\x37\0\x08(\d{4})(\d\d)(\d\d)", head)
     if not day:
@@ -240,7 +240,7 @@ def _date_in_iptc(head: bytes) -> list[str]:
     return [text.decode()]
 
 
-def _dates_in_moov(moov: bytes) -> Iterator[str]:
+def _read_moov_dates(moov: bytes) -> Iterator[str]:
     """Yield the dates that phones write as text (local time), then the movie header's date (UTC)."""
     for text in re.findall(rb"(?:data\0\0\0\x01|\xa9day)....(\d{4}-\d\d-\d\dT[-+:.Z0-9]{8,20})", moov, re.DOTALL):
         yield text.decode()
@@ -260,7 +260,7 @@ def _parse_movie_header(moov: bytes) -> _MovieHeader:
         return _MovieHeader()
 
 
-def _dates_in_video_header(data: bytes) -> Iterator[str]:
+def _read_video_header_dates(data: bytes) -> Iterator[str]:
     """Yield the date of a video without a `moov` box: Matroska, AVI, or AVCHD from camcorders."""
     head = data[:HEAD_BYTES]
     if head.startswith(_MATROSKA_START):

@@ -72,7 +72,11 @@ def _iter_towns_near(table: TownTable, latitude: float, longitude: float) -> Ite
     # A flat map is accurate enough over these distances. The minimum only applies at the poles.
     narrowing = max(math.cos(math.radians(latitude)), 0.01)
     reach = MAX_COUNTRY_KM / KM_PER_DEGREE
-    cells = {get_cell(row, column) for row in _span(latitude, reach) for column in _span(longitude, reach / narrowing)}
+    cells = {
+        get_cell(row, column)
+        for row in _get_cell_range(latitude, reach)
+        for column in _get_cell_range(longitude, reach / narrowing)
+    }
     for cell in cells & table.cells.keys():
         for line in zlib.decompress(table.cells[cell]).decode().split("\n"):
             north, east, thousands, country, names = line.split(" ", 4)
@@ -83,5 +87,5 @@ def _iter_towns_near(table: TownTable, latitude: float, longitude: float) -> Ite
                 yield _Town(distance_km, radius_km, country, names)
 
 
-def _span(centre: float, reach: float) -> range:
+def _get_cell_range(centre: float, reach: float) -> range:
     return range(math.floor(centre - reach), math.floor(centre + reach) + 1)

@@ -33,7 +33,7 @@ AES_BLOCK_BYTES = 16
 
 def to_jpeg(source: rendering.DecodedPicture) -> BinaryIO:
     """Convert an image to JPEG, keeping only the capture time, orientation and colour profile as metadata."""
-    exif = _safe_exif(source)
+    exif = _build_safe_exif(source)
     colour_profile = source.image.info.get("icc_profile")
 
     # `reduce` divides both sides by an integer, which divides the pixel count by its square.
@@ -47,7 +47,7 @@ def to_jpeg(source: rendering.DecodedPicture) -> BinaryIO:
     return result
 
 
-def _safe_exif(source: rendering.DecodedPicture) -> Image.Exif:
+def _build_safe_exif(source: rendering.DecodedPicture) -> Image.Exif:
     exif = Image.Exif()
     original_tags = source.image.getexif().get_ifd(ExifTags.IFD.Exif)
     if taken := original_tags.get(ExifTags.Base.DateTimeOriginal):
@@ -73,8 +73,8 @@ def transcode_video(stream: BinaryIO, file: BinaryIO, request: Conversion, ffpro
         descriptors.append(memory_file)
         target = f"/dev/fd/{memory_file}"
 
-    output_options = _output_options(request.max_bytes, original.sound_track)
-    for input_options, filters in original.attempts(_output_size(original.size)):
+    output_options = _build_output_options(request.max_bytes, original.sound_track)
+    for input_options, filters in original.attempts(_compute_output_size(original.size)):
         file.seek(0)
         command = [ffmpeg, *input_options, "-vf", f"{filters},setsar=1", *output_options, target]
         status = subprocess.call(command, pass_fds=descriptors)  # noqa: S603 - no word comes from the file
@@ -86,14 +86,14 @@ def transcode_video(stream: BinaryIO, file: BinaryIO, request: Conversion, ffpro
     raise EOFError
 
 
-def _output_size(original_size: tuple[int, int]) -> tuple[int, int]:
+def _compute_output_size(original_size: tuple[int, int]) -> tuple[int, int]:
     """Scale a size down to the output's pixel limit, with both sides even as yuv420p requires."""
     factor = min(1, math.sqrt(bounds.MAX_PIXELS / math.prod(original_size)))
     width, height = (max(2, round(side * factor / 2) * 2) for side in original_size)
     return width, height
 
 
-def _output_options(max_bytes: int, sound_track: int | None) -> list[str]:
+def _build_output_options(max_bytes: int, sound_track: int | None) -> list[str]:
     sound = "" if sound_track is None else f"-map 0:a:{sound_track}"
     groups = [
         # Keep the first video stream and one audio track (if any can be decoded), and drop all metadata.

@@ -50,10 +50,10 @@ class TextCollector:
         self._aside_depth = 0
 
     def start(self, tag: str, _attributes: dict[str, str]) -> None:
-        self._cross_tag(tag, step=1)
+        self._handle_tag(tag, step=1)
 
     def end(self, tag: str) -> None:
-        self._cross_tag(tag, step=-1)
+        self._handle_tag(tag, step=-1)
 
     def add_characters(self, characters: str) -> None:
         if self._text_depth and not self._skipped_depth:
@@ -65,7 +65,7 @@ class TextCollector:
         self._pieces.clear()
         return text
 
-    def _cross_tag(self, tag: str, step: int) -> None:
+    def _handle_tag(self, tag: str, step: int) -> None:
         name = strip_prefix(tag)
         if self._skipped_depth or name in self._markup.skipped or tag in self._markup.skipped:
             self._skipped_depth += step

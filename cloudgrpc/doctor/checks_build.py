@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.doctor.findings import note, ok
+from cloudgrpc.doctor.findings import make_note, make_ok
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -53,12 +53,12 @@ def check_build(record: Path = MANIFEST_PATH) -> Iterator[DoctorFinding]:
     )
     if names:
         message = tr("outdated: the system has newer versions of {names}", names=", ".join(names))
-        yield note("build", message, advice)
+        yield make_note("build", message, advice)
     elif libraries and time.time() - newest_s > MAX_AGE_S:
         message = tr("outdated: the bundled libraries are over a year old")
-        yield note("build", message, advice)
+        yield make_note("build", message, advice)
     else:
-        yield ok("build", tr("no newer libraries found on this system"))
+        yield make_ok("build", tr("no newer libraries found on this system"))
 
 
 def _has_update(library: BundledLibrary) -> bool:

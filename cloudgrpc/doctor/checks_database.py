@@ -11,7 +11,7 @@ from cloudgrpc.core.encryption.sealing import Keyring
 from cloudgrpc.core.monitoring.admin_warnings import DatabaseExposed
 from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor.checks_machine import check_clock_skew
-from cloudgrpc.doctor.findings import DoctorFinding, failed, note, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, from_error, make_note, make_ok, make_problem
 from cloudgrpc.errors import (
     CloudError,
     DatabaseUnavailable,
@@ -24,7 +24,7 @@ from cloudgrpc.meta import connection, db, schema_steps
 from cloudgrpc.meta.backups import inspection
 from cloudgrpc.servers import postgres_diagnosis, unmoved_sqlite
 from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
-from cloudgrpc.trust.secrets import existing_master_keys
+from cloudgrpc.trust.secrets import load_existing_master_keys
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -47,12 +47,14 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
     try:
         yield from _check_postgres(config, label) if config.database.host else _check_sqlite(config, label)
     except SqliteTooOld as error:
-        yield failed(CHECK, error)
+        yield from_error(CHECK, error)
     except DatabaseUnavailable as error:
         advice = (
-            translate_advice(PostgresUnreachable(reason=error.reason)) if config.database.host else _sqlite_advice()
+            translate_advice(PostgresUnreachable(reason=error.reason))
+            if config.database.host
+            else _format_sqlite_advice()
         )
-        yield wrong(CHECK, f"{label}: {error.facts['reason']}", advice)
+        yield make_problem(CHECK, f"{label}: {error.facts['reason']}", advice)
 
 
 def _describe_database(config: Config) -> str:
@@ -64,7 +66,7 @@ def _describe_database(config: Config) -> str:
     return tr("SQLite database at {path}", path=path)
 
 
-def _sqlite_advice() -> str:
+def _format_sqlite_advice() -> str:
     return tr(
         "If you use `serve` or the container, run `{cloudgrpc:serve --recover}`. Otherwise, stop the gateway, move "
         "the database somewhere else and start the gateway again. Then restore the backup from the nodes by running: "
@@ -81,12 +83,16 @@ def _check_sqlite(config: Config, label: str) -> Iterator[DoctorFinding]:
     db.check_sqlite()
     path = config.data_folder / db.SQLITE_FILE
     if not path.exists():
-        yield note(CHECK, tr("{place} doesn't exist yet; the gateway will create it when it first starts", place=label))
+        yield make_note(
+            CHECK, tr("{place} doesn't exist yet; the gateway will create it when it first starts", place=label)
+        )
         return
     info = inspection.inspect_sqlite(path, INTEGRITY_TIMEOUT_S)
     if info.faults:
         faults = "; ".join(info.faults)
-        yield wrong(CHECK, tr("{place} is damaged: {faults}", place=label, faults=faults), _sqlite_advice())
+        yield make_problem(
+            CHECK, tr("{place} is damaged: {faults}", place=label, faults=faults), _format_sqlite_advice()
+        )
         return
     if info.faults is None:
         message = tr(
@@ -109,10 +115,10 @@ def _check_schema(words: str, steps: list[str]) -> DoctorFinding:
     """
     known = schema_steps.list_names()
     if unknown := sorted({*steps} - {*known}):
-        return failed(CHECK, SchemaNewer(steps=", ".join(unknown)))
+        return from_error(CHECK, SchemaNewer(steps=", ".join(unknown)))
     pending = [migration for migration in known if migration not in steps]
     if not steps:
-        return note(
+        return make_note(
             CHECK,
             # Translators: {finding} is a complete statement, such as "... is intact".
             tr(
@@ -122,7 +128,7 @@ def _check_schema(words: str, steps: list[str]) -> DoctorFinding:
         )
     if pending:
         missing = ", ".join(pending)
-        return note(
+        return make_note(
             CHECK,
             # Translators: {finding} is a complete statement, such as "... is intact".
             tr(
@@ -135,7 +141,7 @@ def _check_schema(words: str, steps: list[str]) -> DoctorFinding:
             tr("Back up the database first."),
         )
     # Translators: {finding} is a complete statement, such as "... is intact".
-    return ok(CHECK, tr("{finding}; schema is up to date ({migration})", finding=words, migration=steps[-1]))
+    return make_ok(CHECK, tr("{finding}; schema is up to date ({migration})", finding=words, migration=steps[-1]))
 
 
 def _check_postgres(config: Config, label: str) -> Iterator[DoctorFinding]:
@@ -154,7 +160,7 @@ def _check_postgres(config: Config, label: str) -> Iterator[DoctorFinding]:
     yield _check_tls(config)
     yield from _check_server(info)
     for problem, fix in postgres_diagnosis.find_missing_permissions(config.database, info):
-        yield wrong(CHECK, problem, fix)
+        yield make_problem(CHECK, problem, fix)
     yield check_clock_skew(info.asked_at - info.clock, "PostgreSQL")
     if not info.unusable:
         yield from _check_clock_jumps(config, info.steps, info.clock)
@@ -169,7 +175,7 @@ def _check_account_keys(config: Config, steps: list[str]) -> Iterator[DoctorFind
     if steps != schema_steps.list_names():
         return
     try:
-        master = existing_master_keys(config)
+        master = load_existing_master_keys(config)
     except CloudError:
         # The secrets check reports this error.
         return
@@ -179,7 +185,7 @@ def _check_account_keys(config: Config, steps: list[str]) -> Iterator[DoctorFind
 
 
 def report_damaged_keys(check: str, count: int) -> DoctorFinding:
-    return wrong(
+    return make_problem(
         check,
         trn(
             "{n} encryption key is damaged, so some files can't be read",
@@ -205,24 +211,24 @@ def _check_clock_jumps(config: Config, steps: list[str], now_s: float) -> Iterat
         command=format_command("admin clock --confirm"),
     )
     if not state.is_confirmed:
-        yield wrong(
+        yield make_problem(
             "clock",
             # Translators: {finding} is a complete statement about a clock jump.
             tr("{finding}; expired items won't be deleted until you confirm the time", finding=state.finding),
             advice,
         )
     elif finding := find_jump(state.seen_at, int(now_s * 1_000_000))[1]:
-        yield note("clock", finding, advice)
+        yield make_note("clock", finding, advice)
     elif state.finding:
-        yield ok("clock", tr("time confirmed after the last clock jump: {finding}", finding=state.finding))
+        yield make_ok("clock", tr("time confirmed after the last clock jump: {finding}", finding=state.finding))
 
 
 def _check_tls(config: Config) -> DoctorFinding:
     protection = connection.describe_security(config.database)
     message = tr("connection: {protection}", protection=protection)
     if connection.is_exposed(config.database):
-        return note(CHECK, message, translate_advice(DatabaseExposed(protection=protection)))
-    return ok(CHECK, message)
+        return make_note(CHECK, message, translate_advice(DatabaseExposed(protection=protection)))
+    return make_ok(CHECK, message)
 
 
 def _check_server(info: PostgresInspection) -> Iterator[DoctorFinding]:
@@ -231,31 +237,31 @@ def _check_server(info: PostgresInspection) -> Iterator[DoctorFinding]:
     The open connections (`taken`) may belong to a running gateway, so having too few free connections is only a note.
     """
     if info.major < MIN_POSTGRES_VERSION:
-        yield wrong(
+        yield make_problem(
             CHECK,
             tr("PostgreSQL {version} is too old", version=info.version),
             tr("Upgrade to version {version} or later.", version=MIN_POSTGRES_VERSION),
         )
     if info.is_standby:
-        yield wrong(
+        yield make_problem(
             CHECK,
             tr("this database server is a read-only standby"),
             tr("Set [database] host to the primary server, or to a list of all the servers."),
         )
     if info.encoding != "UTF8":
-        yield wrong(
+        yield make_problem(
             CHECK,
             tr("the database uses the {encoding} encoding, which can't store some file names", encoding=info.encoding),
             "CREATE DATABASE … ENCODING 'UTF8'",
         )
     if not info.sorts_ids:
-        yield wrong(
+        yield make_problem(
             CHECK,
             tr("the database's collation sorts IDs differently from the nodes, so repair will miss some chunks"),
             tr("Use pg_dump to move the data to a new database created with: createdb -E UTF8 -l C -T template0"),
         )
     if not info.is_durable:
-        yield wrong(
+        yield make_problem(
             CHECK,
             tr("the database server doesn't flush commits to disk, so committed data could be lost in a power cut"),
             tr("Set fsync, full_page_writes and synchronous_commit to on in postgresql.conf."),
@@ -268,11 +274,13 @@ def _check_server(info: PostgresInspection) -> Iterator[DoctorFinding]:
         needed=REQUIRED_CONNECTIONS,
     )
     if info.max_connections < REQUIRED_CONNECTIONS:
-        yield wrong(CHECK, message, tr("Increase max_connections, or the connection limit for this user or database."))
+        yield make_problem(
+            CHECK, message, tr("Increase max_connections, or the connection limit for this user or database.")
+        )
     elif free < REQUIRED_CONNECTIONS:
-        yield note(CHECK, message, tr("If these connections aren't from this gateway, increase max_connections."))
+        yield make_note(CHECK, message, tr("If these connections aren't from this gateway, increase max_connections."))
     else:
-        yield ok(CHECK, message)
+        yield make_ok(CHECK, message)
 
 
 def _find_unmoved_sqlite(config: Config) -> DoctorFinding | None:
@@ -280,7 +288,7 @@ def _find_unmoved_sqlite(config: Config) -> DoctorFinding | None:
     try:
         unmoved_sqlite.check(config.data_folder)
     except SqliteNotMoved as error:
-        return note(CHECK, translate(error), translate_advice(error))
+        return make_note(CHECK, translate(error), translate_advice(error))
     except OSError:
         # The data folder check reports this error.
         pass

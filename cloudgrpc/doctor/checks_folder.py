@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.config import MIB
 from cloudgrpc.deployment import detect_installation
-from cloudgrpc.doctor.findings import CheckStatus, DoctorFinding, note, ok, wrong
+from cloudgrpc.doctor.findings import CheckStatus, DoctorFinding, make_note, make_ok, make_problem
 from cloudgrpc.servers.node import mount_check
 from cloudgrpc.system.flushing import flush
 from cloudgrpc.terminal.language import current_locale, size_words, tr, trn
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -50,7 +50,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
             "Mount the disk or a replacement at that location. To discard the node's copies instead, delete {path}",
             path=record,
         )
-        yield wrong(
+        yield make_problem(
             DISK,
             tr("a node is waiting for its disk: nothing is mounted at {mount_point}", mount_point=mount_point),
             advice,
@@ -62,7 +62,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
         yield from _check_disk(ancestor, config)
         return
     if not folder.is_dir():
-        yield wrong(
+        yield make_problem(
             FOLDER,
             tr("{folder} isn't a folder", folder=folder),
             tr("Choose another folder with --data-dir DIR or [data] folder."),
@@ -76,7 +76,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
 
 def _check_missing_folder(folder: Path, ancestor: Path) -> DoctorFinding:
     if not os.access(ancestor, os.W_OK | os.X_OK):
-        return wrong(
+        return make_problem(
             FOLDER,
             tr(
                 "can't create {folder}: no write permission for {parent_folder}",
@@ -85,7 +85,7 @@ def _check_missing_folder(folder: Path, ancestor: Path) -> DoctorFinding:
             ),
             tr("Choose another folder with --data-dir DIR."),
         )
-    return note(
+    return make_note(
         FOLDER, tr("{folder} doesn't exist yet; a gateway or node will create it when it first starts", folder=folder)
     )
 
@@ -100,10 +100,10 @@ def _check_access(folder: Path) -> Iterator[DoctorFinding]:
             owner_id=info.st_uid,
             user_id=os.geteuid(),
         )
-        yield note(FOLDER, message, tr("Run doctor as the same user as the gateway or node."))
+        yield make_note(FOLDER, message, tr("Run doctor as the same user as the gateway or node."))
     if stat.S_IMODE(info.st_mode) & 0o077:
         command = detect_installation().prefix + shlex.join(["chmod", "700", str(folder)])
-        yield note(
+        yield make_note(
             FOLDER,
             tr("{folder} is accessible to other users on this machine", folder=folder),
             tr("If no other app uses it, restrict access: {command}", command=command),
@@ -125,9 +125,9 @@ def _check_write(folder: Path) -> DoctorFinding:
             elapsed_s = time.monotonic() - started_at
             file_time = os.fstat(file.fileno()).st_mtime
     except OSError as error:
-        return wrong(
+        return make_problem(
             FOLDER,
-            tr("can't write to {folder}: {reason}", folder=folder, reason=system_reason(error)),
+            tr("can't write to {folder}: {reason}", folder=folder, reason=describe_os_error(error)),
             _write_advice(error),
         )
     ahead_s = file_time - time.time()
@@ -137,9 +137,11 @@ def _check_write(folder: Path) -> DoctorFinding:
             folder=folder,
             seconds=f"{ahead_s:+.0f}",
         )
-        return note(FOLDER, message, tr("The folder is on another machine. Synchronise the clocks on both machines."))
+        return make_note(
+            FOLDER, message, tr("The folder is on another machine. Synchronise the clocks on both machines.")
+        )
     if elapsed_s > SLOW_FLUSH_S:
-        return note(
+        return make_note(
             FOLDER,
             tr(
                 "flushing {size} bytes to {folder} took {seconds} s",
@@ -149,7 +151,7 @@ def _check_write(folder: Path) -> DoctorFinding:
             ),
             tr("This delay affects every upload."),
         )
-    return ok(
+    return make_ok(
         FOLDER,
         tr(
             "{folder} is writable; a write and flush took {milliseconds} ms",
@@ -180,7 +182,7 @@ def _check_disk(folder: Path, config: Config) -> Iterator[DoctorFinding]:
     free = shutil.disk_usage(folder).free
     reserve = config.node.disk_reserve_mb * MIB
     if free < reserve or free < MIB:
-        yield wrong(
+        yield make_problem(
             DISK,
             tr(
                 "only {free} free on the disk containing {folder}, less than the {reserve} that nodes keep in reserve",
@@ -191,7 +193,7 @@ def _check_disk(folder: Path, config: Config) -> Iterator[DoctorFinding]:
             tr("Free up some disk space."),
         )
     elif free < 4 * reserve:
-        yield note(
+        yield make_note(
             DISK,
             tr(
                 "{free} free on the disk containing {folder}; nodes will stop accepting data when less than {reserve} "
@@ -203,10 +205,10 @@ def _check_disk(folder: Path, config: Config) -> Iterator[DoctorFinding]:
             tr("Free up some disk space soon."),
         )
     else:
-        yield ok(DISK, tr("{free} free on the disk containing {folder}", free=size_words(free), folder=folder))
+        yield make_ok(DISK, tr("{free} free on the disk containing {folder}", free=size_words(free), folder=folder))
     fs_stats = os.statvfs(folder)
     if fs_stats.f_files and fs_stats.f_favail < MIN_FREE_INODES:
-        yield wrong(
+        yield make_problem(
             DISK,
             trn(
                 "only {n} inode is free, and each file needs one",
@@ -220,9 +222,9 @@ def _check_disk(folder: Path, config: Config) -> Iterator[DoctorFinding]:
 
 def _check_file_system(folder: Path, config: Config) -> Iterator[DoctorFinding]:
     """Report file systems that lose data on reboot, or that acknowledge a flush before the data is on disk."""
-    kind = file_system_type(folder)
+    kind = detect_file_system(folder)
     if kind in MEMORY_FILE_SYSTEMS:
-        yield wrong(
+        yield make_problem(
             DISK,
             tr("{folder} is in memory ({kind}) and will be lost at the next reboot", folder=folder, kind=kind),
             tr("Choose a folder on a disk."),
@@ -233,7 +235,7 @@ def _check_file_system(folder: Path, config: Config) -> Iterator[DoctorFinding]:
             folder=folder,
             file_system=kind,
         )
-        yield note(DISK, message, tr("A local disk is safer."))
+        yield make_note(DISK, message, tr("A local disk is safer."))
     elif kind in NETWORK_FILE_SYSTEMS:
         message = tr(
             "{folder} is on a network file system ({file_system}), where flushed data may not reach the disk; SQLite "
@@ -241,16 +243,16 @@ def _check_file_system(folder: Path, config: Config) -> Iterator[DoctorFinding]:
             folder=folder,
             file_system=kind,
         )
-        yield wrong(DISK, message, tr("Use a local disk, or switch to PostgreSQL."))
+        yield make_problem(DISK, message, tr("Use a local disk, or switch to PostgreSQL."))
     elif kind == "overlay":
-        yield note(
+        yield make_note(
             DISK,
             tr("{folder} is on the container's own file system and will be deleted with the container", folder=folder),
             tr("Mount a volume at that path."),
         )
 
 
-def file_system_type(folder: Path, mounts: Path = Path("/proc/self/mounts")) -> str:
+def detect_file_system(folder: Path, mounts: Path = Path("/proc/self/mounts")) -> str:
     """Return the folder's file system type, such as ext4, or "" if it's unknown.
 
     The longest mount point containing the folder wins. Linux's mount table writes spaces as octal escapes.
@@ -274,7 +276,7 @@ def _check_node_folder(folder: Path) -> Iterator[DoctorFinding]:
     """Check that a node's folder is writable, and report any corrupt chunks the node has quarantined."""
     if not os.path.exists(folder):  # noqa: PTH110 - Path.exists raises on a failing disk
         path = os.path.realpath(folder)
-        yield wrong(
+        yield make_problem(
             "node",
             tr("can't find {place}", place=path),
             tr("{remedy:mount_node_disk}", folder=Path(path).parent),
@@ -284,7 +286,7 @@ def _check_node_folder(folder: Path) -> Iterator[DoctorFinding]:
     if not os.access(folder, os.R_OK | os.X_OK):
         # `chown -R` doesn't follow the symlink to the node's disk.
         target = shlex.quote(os.path.realpath(folder))
-        yield wrong(
+        yield make_problem(
             "node",
             tr("no read and write access to {folder}", folder=folder),
             tr("Change its owner to the user that runs the node: chown -R USER {folder}", folder=target),
@@ -293,7 +295,7 @@ def _check_node_folder(folder: Path) -> Iterator[DoctorFinding]:
     # Only a write reveals a failed disk, because the OS serves everything else from its cache.
     write_result = _check_write(folder)
     if write_result.status is CheckStatus.WRONG:
-        yield wrong("node", write_result.words, write_result.to_do, disk_path=Path(os.path.realpath(folder)))
+        yield make_problem("node", write_result.words, write_result.to_do, disk_path=Path(os.path.realpath(folder)))
         return
     quarantined = sum(1 for _ in folder.glob("quarantine/*"))
     if quarantined:
@@ -303,8 +305,8 @@ def _check_node_folder(folder: Path) -> Iterator[DoctorFinding]:
             quarantined,
             folder=folder,
         )
-        yield note(
+        yield make_note(
             "node", message, tr("Intact copies were restored elsewhere. If this happens again soon, check the disk.")
         )
     else:
-        yield ok("node", tr("{folder} is readable and writable", folder=folder))
+        yield make_ok("node", tr("{folder} is readable and writable", folder=folder))

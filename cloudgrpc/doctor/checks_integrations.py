@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from cloudgrpc.doctor.checks_machine import check_clock_skew
-from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.terminal.language import tr, translate, translate_advice
 
@@ -31,7 +31,7 @@ def check_email(config: Config) -> Iterator[DoctorFinding]:
         yield _report_email_disabled(config)
         return
     if not mail.is_enabled:
-        yield note(
+        yield make_note(
             "mail",
             tr("not configured; the gateway prints sign-in codes to its console"),
             tr("To send codes by email, set [mail] user and password (GMAIL_USER, GMAIL_APP_PASSWORD)."),
@@ -44,19 +44,19 @@ def check_email(config: Config) -> Iterator[DoctorFinding]:
     except SettingsWrong as error:
         fault = str(error)
     if fault:
-        yield wrong("mail", tr("can't send sign-in codes: {reason}", reason=fault), email_advice(fault))
+        yield make_problem("mail", tr("can't send sign-in codes: {reason}", reason=fault), format_email_advice(fault))
     elif is_relay_login(mail.sender or mail.user):
-        yield wrong(
+        yield make_problem(
             "mail",
             tr("the sender address is the mail relay's login name, so the relay won't deliver any emails"),
             tr("Set [mail] sender to a verified email address."),
         )
     elif not mail.user:
-        yield ok(
+        yield make_ok(
             "mail", tr("the relay at {host}:{port} is responding; no email was sent", host=mail.host, port=mail.port)
         )
     else:
-        yield ok(
+        yield make_ok(
             "mail",
             tr(
                 "{user} can sign in to {host}:{port} over TLS; no email was sent",
@@ -71,8 +71,8 @@ def _report_email_disabled(config: Config) -> DoctorFinding:
     """Report on a server whose admin has chosen sign-in links. That's fine for a family, but not for customers."""
     message = tr("not used; users sign in with links from an admin")
     if not config.site.sells:
-        return ok("mail", message)
-    return note("mail", message, tr("{remedy:add_mail_server}"))
+        return make_ok("mail", message)
+    return make_note("mail", message, tr("{remedy:add_mail_server}"))
 
 
 def is_relay_login(address: str) -> bool:
@@ -80,7 +80,7 @@ def is_relay_login(address: str) -> bool:
     return address.lower().endswith("@smtp-brevo.com")
 
 
-def email_advice(fault: str) -> str:
+def format_email_advice(fault: str) -> str:
     """Return advice for a mail server failure, based on the step and reason given in `fault`."""
     from cloudgrpc.integrations.smtp_connections import BACKOFF_MESSAGE, CONNECTING, SIGNING_IN, TIMED_OUT
 
@@ -106,7 +106,7 @@ def check_campay(config: Config) -> Iterator[DoctorFinding]:
     if not (campay.mode or config.site.sells):
         return
     if not campay.mode:
-        yield note(
+        yield make_note(
             "campay",
             tr("not configured; customers can't buy storage through Campay"),
             tr(
@@ -121,22 +121,22 @@ def check_campay(config: Config) -> Iterator[DoctorFinding]:
     try:
         result = probe(replace(campay, timeout_s=min(campay.timeout_s, MAX_TIMEOUT_S)))
     except SettingsWrong as error:
-        yield wrong("campay", translate(error), translate_advice(error))
+        yield make_problem("campay", translate(error), translate_advice(error))
         return
     if result.fault:
-        yield wrong(
+        yield make_problem(
             "campay", f"{campay.api_url}: {result.fault}", tr("Check [campay] username, password and base_url.")
         )
     else:
-        yield ok(
+        yield make_ok(
             "campay",
-            _success_message(campay),
+            _format_success(campay),
         )
     if result.ahead_s is not None and not campay.is_local:
         yield check_clock_skew(result.ahead_s, "Campay")
 
 
-def _success_message(campay: Campay) -> str:
+def _format_success(campay: Campay) -> str:
     return {
         "sandbox": tr(
             "{url} accepted the credentials; this is a local sandbox, so no money is charged", url=campay.api_url

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.config import MIB
 from cloudgrpc.doctor.checks_build import check_build
-from cloudgrpc.doctor.findings import note, ok, wrong
+from cloudgrpc.doctor.findings import make_note, make_ok, make_problem
 from cloudgrpc.system.machine_clocks import TIME_ERROR, kernel_clock
 from cloudgrpc.terminal.language import size_words, tr
 
@@ -51,7 +51,7 @@ def check_clock_skew(ahead_s: float, service: str) -> DoctorFinding:
     """
     seconds = max(1, round(abs(ahead_s)))
     if abs(ahead_s) <= MAX_SKEW_S:
-        return ok("clock", tr("within {seconds} s of {service}'s clock", seconds=seconds, service=service))
+        return make_ok("clock", tr("within {seconds} s of {service}'s clock", seconds=seconds, service=service))
     if ahead_s > 0:
         message = tr(
             "{seconds} s ahead of {service}'s clock; codes, sessions and certificates depend on accurate time",
@@ -64,7 +64,7 @@ def check_clock_skew(ahead_s: float, service: str) -> DoctorFinding:
             seconds=seconds,
             service=service,
         )
-    return wrong(
+    return make_problem(
         "clock",
         message,
         tr("Synchronise both clocks. {remedy:sync_clock}"),
@@ -76,25 +76,29 @@ def _check_python() -> DoctorFinding:
     bits = sys.maxsize.bit_length() + 1
     message = tr("{name}, {bits}-bit", name=name, bits=bits)
     if sys.version_info < MIN_PYTHON_VERSION:
-        return wrong("python", message, tr("CloudGrpc requires Python 3.11 or later."))
-    return ok("python", message)
+        return make_problem("python", message, tr("CloudGrpc requires Python 3.11 or later."))
+    return make_ok("python", message)
 
 
 def _check_memory() -> Iterator[DoctorFinding]:
     """Check the currently available memory. Yield nothing if the system doesn't report it."""
-    free = _free_memory()
+    free = _read_free_memory()
     if free is None:
         return
     message = tr("{free} available", free=size_words(free))
     if free < MIN_MEMORY:
-        yield wrong("memory", message, tr("Stop other programs or add more memory. A gateway needs at least 150 MB."))
+        yield make_problem(
+            "memory", message, tr("Stop other programs or add more memory. A gateway needs at least 150 MB.")
+        )
     elif free < RECOMMENDED_MEMORY:
-        yield note("memory", message, tr("During transfers, a gateway needs at least 150 MB and a node needs 100 MB."))
+        yield make_note(
+            "memory", message, tr("During transfers, a gateway needs at least 150 MB and a node needs 100 MB.")
+        )
     else:
-        yield ok("memory", message)
+        yield make_ok("memory", message)
 
 
-def _free_memory() -> int | None:
+def _read_free_memory() -> int | None:
     """Return the bytes available to new processes, allowing for any container limit, or None if unknown."""
     with contextlib.suppress(OSError, ValueError):
         lines = Path("/proc/meminfo").read_text(encoding="ascii").splitlines()
@@ -111,19 +115,19 @@ def _check_open_files() -> DoctorFinding:
     """Check the soft limit on open files, which also counts client, node and database connections."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY:
-        return ok("open files", tr("unlimited"))
+        return make_ok("open files", tr("unlimited"))
     message = tr("limited to {limit} per process", limit=soft)
     suggested = min(hard, 65536) if hard > 0 else 65536
     advice = tr("Increase the limit, for example: ulimit -n {limit}", limit=suggested)
     if soft < MIN_OPEN_FILES:
-        return wrong("open files", message, advice)
+        return make_problem("open files", message, advice)
     if soft < RECOMMENDED_OPEN_FILES:
-        return note(
+        return make_note(
             "open files",
             tr("limited to {limit} per process, which may be too low if you have many clients", limit=soft),
             advice,
         )
-    return ok("open files", message)
+    return make_ok("open files", message)
 
 
 def _check_clock(config: Config) -> Iterator[DoctorFinding]:
@@ -135,7 +139,7 @@ def _check_clock(config: Config) -> Iterator[DoctorFinding]:
         with contextlib.suppress(OSError):
             ahead_s = path.stat().st_mtime - time.time()
             if ahead_s > MAX_SKEW_S:
-                yield wrong(
+                yield make_problem(
                     "clock",
                     tr(
                         "{file} was last modified {seconds} s in the future, so the clock must have been set back",
@@ -145,10 +149,10 @@ def _check_clock(config: Config) -> Iterator[DoctorFinding]:
                     tr("{remedy:sync_clock}"),
                 )
     if (state := kernel_clock()[0]) == TIME_ERROR:
-        yield note(
+        yield make_note(
             "clock",
             tr("not synchronised, according to the kernel"),
             tr("{remedy:sync_clock}"),
         )
     elif state is not None:
-        yield ok("clock", tr("synchronised, according to the kernel"))
+        yield make_ok("clock", tr("synchronised, according to the kernel"))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.oidc import REDIRECT_PATH
-from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
     except ProviderFault as fault:
         yield _report_fault(fault)
         return
-    yield ok(
+    yield make_ok(
         CHECK,
         tr(
             "{issuer} accepted the client ID and secret; it must allow the redirect URI {url}",
@@ -43,7 +43,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
         ),
     )
     if not (config.mail.can_send_codes or settings.trust_emails or settings.is_google):
-        yield note(
+        yield make_note(
             CHECK,
             tr(
                 "this server can't email codes, so new users are turned away unless {name} reports their address as "
@@ -53,7 +53,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
             tr("Set up email or, if users can't choose their address at the provider, set [oidc] trust_emails = true."),
         )
     if config.site.join == "open" and not config.site.sells:
-        yield note(
+        yield make_note(
             CHECK,
             tr("with open sign-up, anyone who can sign in to {name} can create an account", name=settings.display_name),
             tr("If you haven't restricted sign-up yet, run: {cloudgrpc:admin site set --join invitation}"),
@@ -91,4 +91,4 @@ def _report_fault(fault: ProviderFault) -> DoctorFinding:
         case _:
             words = tr("the provider's response isn't valid ({reason})", reason=fault.detail)
             advice = tr("Set [oidc] issuer to the provider's URL, without /.well-known/openid-configuration.")
-    return wrong(CHECK, words, advice)
+    return make_problem(CHECK, words, advice)

@@ -17,11 +17,19 @@ from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.config import Web
 from cloudgrpc.core.monitoring import admin_warnings
 from cloudgrpc.core.nodes.problems import UNWRITABLE
-from cloudgrpc.doctor.findings import DoctorFinding, describe_warning, failed, has_only_nodes, note, ok, wrong
+from cloudgrpc.doctor.findings import (
+    DoctorFinding,
+    describe_warning,
+    from_error,
+    has_only_nodes,
+    make_note,
+    make_ok,
+    make_problem,
+)
 from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, GrpcNotForwarded, PortInUse
 from cloudgrpc.network import rpc, tls_diagnosis
 from cloudgrpc.terminal.language import tr
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
 from cloudgrpc.trust.join_record import read_join_record
@@ -74,7 +82,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
             yield _connect_as_node(config, joined)
             return
     except CloudError as error:
-        yield failed(GATEWAY, error)
+        yield from_error(GATEWAY, error)
         return
     port_finding = _check_port(host, port, "--port")
     if port_finding is None:
@@ -86,7 +94,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
         is_ours = False
         if (config.data_folder / "gateway.lock").exists() and port_finding.status == "ok":
             advice = tr("{remedy:start_server}")
-            yield note(GATEWAY, tr("not running on this machine"), advice)
+            yield make_note(GATEWAY, tr("not running on this machine"), advice)
     yield from _check_other_ports(config, is_ours=is_ours)
     if is_ours:
         yield from _check_copies(config)
@@ -117,9 +125,9 @@ def assess_copies(
         if accepts_fewer and has_failed and warning.node_id not in draining_ids:
             cause = admin_warnings.decode(warning.diagnosis.code, warning.diagnosis.facts)
             disk_path = Path(cause.folder) if isinstance(cause, admin_warnings.NodeDiskFailed) else None
-            yield wrong("copies", *describe_warning(warning), disk_path=disk_path)
+            yield make_problem("copies", *describe_warning(warning), disk_path=disk_path)
         elif warning.kind in REDUNDANCY_WARNINGS:
-            yield note("copies", *describe_warning(warning))
+            yield make_note("copies", *describe_warning(warning))
 
 
 def connect_to_gateway(config: Config) -> Gateway:
@@ -151,7 +159,7 @@ def _check_other_ports(config: Config, *, is_ours: bool) -> Iterator[DoctorFindi
         try:
             rpc.check_http(config.http.host, config.cluster.allow_plaintext)
         except CloudError as error:
-            yield failed(PORTS, error)
+            yield from_error(PORTS, error)
         endpoints.append((config.http.host, config.http.port, "[http] port"))
     if config.web.port:
         yield from _check_web_host(config)
@@ -162,7 +170,7 @@ def _check_other_ports(config: Config, *, is_ours: bool) -> Iterator[DoctorFindi
             yield _check_port_owner(config, host, port, flag, is_ours=is_ours)
         elif is_ours and finding.status == "ok":
             message = tr("the gateway is running, but isn't listening on {address}", address=rpc.address(host, port))
-            yield note(
+            yield make_note(
                 PORTS, message, tr("{flag} was changed after the gateway started. Restart the gateway.", flag=flag)
             )
         else:
@@ -174,7 +182,7 @@ def _check_web_host(config: Config) -> Iterator[DoctorFinding]:
         try:
             rpc.check_listen(config.web.host, config.cluster.allow_plaintext)
         except CloudError as error:
-            yield failed(PORTS, error)
+            yield from_error(PORTS, error)
 
 
 def _check_port_owner(config: Config, host: str, port: int, flag: str, *, is_ours: bool) -> DoctorFinding:
@@ -183,12 +191,12 @@ def _check_port_owner(config: Config, host: str, port: int, flag: str, *, is_our
     If another program has the web app's default port, that's only a note, because the gateway then runs without the
     app.
     """
-    if is_ours and (flag != WEB_FLAG or listening_program(port) == listening_program(config.gateway.port)):
-        return ok(PORTS, tr("the gateway is also listening on {address}", address=rpc.address(host, port)))
+    if is_ours and (flag != WEB_FLAG or find_listening_program(port) == find_listening_program(config.gateway.port)):
+        return make_ok(PORTS, tr("the gateway is also listening on {address}", address=rpc.address(host, port)))
     finding = _report_port_in_use(host, port, flag)
     if (flag, port) == (WEB_FLAG, Web().port):
         # Translators: {finding} is a complete statement, such as "... is in use by another program".
-        return note(PORTS, tr("{finding}; the web app isn't being served", finding=finding.words), finding.to_do)
+        return make_note(PORTS, tr("{finding}; the web app isn't being served", finding=finding.words), finding.to_do)
     return finding
 
 
@@ -199,8 +207,8 @@ def _check_port(host: str, port: int, flag: str) -> DoctorFinding | None:
     except PortInUse:
         return None
     except CloudError as error:
-        return failed(PORTS, error)
-    return ok(PORTS, tr("{address} is available", address=rpc.address(host, port)))
+        return from_error(PORTS, error)
+    return make_ok(PORTS, tr("{address} is available", address=rpc.address(host, port)))
 
 
 def _connect_as_node(config: Config, joined: JoinRecord) -> DoctorFinding:
@@ -220,14 +228,18 @@ def _connect_as_node(config: Config, joined: JoinRecord) -> DoctorFinding:
             socket.create_connection((host.strip("[]"), port), TIMEOUT_S).close()
         except OSError as error:
             errors.append(
-                tr("The gateway at {address} isn't responding: {reason}.", address=address, reason=system_reason(error))
+                tr(
+                    "The gateway at {address} isn't responding: {reason}.",
+                    address=address,
+                    reason=describe_os_error(error),
+                )
             )
             continue
         problem = tls_diagnosis.diagnose(host, port, credentials.tls, GATEWAY_IDENTITY.host) if credentials else None
         if problem:
-            return failed(GATEWAY, problem)
-        return ok(GATEWAY, tr("responding to nodes on {address}", address=address))
-    return wrong(
+            return from_error(GATEWAY, problem)
+        return make_ok(GATEWAY, tr("responding to nodes on {address}", address=address))
+    return make_problem(
         GATEWAY, " ".join(errors), tr("Start the gateway on its machine, and make sure this machine can reach it.")
     )
 
@@ -245,13 +257,13 @@ def _check_gateway_health(config: Config, address: str) -> DoctorFinding:
         host, _, port = address.rpartition(":")
         return _report_port_in_use(host, int(port), "--port")
     except CloudError as error:
-        return failed(GATEWAY, error)
+        return from_error(GATEWAY, error)
     if is_serving is None:
         host, _, port = address.rpartition(":")
         return _report_port_in_use(host, int(port), "--port")
     if is_serving:
-        return ok(GATEWAY, tr("responding on {address} and accepting files", address=address))
-    return note(
+        return make_ok(GATEWAY, tr("responding on {address} and accepting files", address=address))
+    return make_note(
         GATEWAY,
         tr(
             "responding on {address}, but not accepting files right now: too few nodes are online, or a restore "
@@ -264,22 +276,22 @@ def _check_gateway_health(config: Config, address: str) -> DoctorFinding:
 
 def _report_port_in_use(host: str, port: int, flag: str) -> DoctorFinding:
     address = rpc.address(host, port)
-    if program := listening_program(port):
+    if program := find_listening_program(port):
         message = tr(
             "{address} is in use by {program}, which isn't a CloudGrpc gateway", address=address, program=program
         )
     else:
         message = tr("{address} is in use by a program that isn't a CloudGrpc gateway", address=address)
-    return wrong(PORTS, message, tr("Stop that program, or choose another port with {flag}", flag=flag))
+    return make_problem(PORTS, message, tr("Stop that program, or choose another port with {flag}", flag=flag))
 
 
-def listening_program(port: int) -> str:
+def find_listening_program(port: int) -> str:
     """Return the name of the program listening on a local port, or "" if it's unknown or the port is free.
 
     The result looks like "caddy (process 812)". The program is found through the socket's inode in /proc, so only root
     can see other users' programs.
     """
-    sockets = {f"socket:[{inode}]" for inode in _listening_inodes(port)}
+    sockets = {f"socket:[{inode}]" for inode in _iter_listening_inodes(port)}
     for process in Path("/proc").glob("[0-9]*") if sockets else ():
         # The process may have exited, or may belong to another user.
         with contextlib.suppress(OSError):
@@ -295,7 +307,7 @@ def _open_files(process: Path) -> Iterator[str]:
             yield str(descriptor.readlink())
 
 
-def _listening_inodes(port: int) -> Iterator[str]:
+def _iter_listening_inodes(port: int) -> Iterator[str]:
     for table in ("tcp", "tcp6"):
         with contextlib.suppress(OSError):
             for line in Path(f"/proc/net/{table}").read_text(encoding="ascii").splitlines()[1:]:

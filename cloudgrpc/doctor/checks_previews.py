@@ -10,7 +10,7 @@ from cloudgrpc.decoder import confinement, programs
 from cloudgrpc.decoder.messages import Request
 from cloudgrpc.decoder.process import Decoder
 from cloudgrpc.decoder.samples import SAMPLES
-from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -26,31 +26,33 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
     Landlock doesn't hide anything in the system folders listed in `confinement.READABLE_PATHS`.
     """
     if not config.previews.enabled:
-        yield note("previews", tr("disabled on this gateway"), tr("Set [previews] enabled = true."))
+        yield make_note("previews", tr("disabled on this gateway"), tr("Set [previews] enabled = true."))
         return
-    if failed := asyncio.run(_failing_samples()):
-        yield wrong(
+    if failed := asyncio.run(_find_failing_samples()):
+        yield make_problem(
             "previews", tr("couldn't decode the sample file {file}", file=failed[0]), tr("Reinstall CloudGrpc.")
         )
         return
     has_ffmpeg = bool(programs.find("video"))
     if has_ffmpeg:
-        yield ok("previews", tr("available for images, PDFs and videos"))
+        yield make_ok("previews", tr("available for images, PDFs and videos"))
     else:
-        yield ok("previews", tr("available for images and PDFs"))
+        yield make_ok("previews", tr("available for images and PDFs"))
         advice = tr(
             "Existing videos will get previews once it's installed. {remedy:install_packages}", packages="ffmpeg"
         )
-        yield note("previews", tr("not available for videos because ffmpeg isn't installed"), advice)
+        yield make_note("previews", tr("not available for videos because ffmpeg isn't installed"), advice)
     if not confinement.can_hide_files():
         message = tr("this system can't hide the key files from the image decoder process")
-        yield note("previews", message, tr("If you have customers, use Linux 5.13 or later with Landlock enabled."))
+        yield make_note(
+            "previews", message, tr("If you have customers, use Linux 5.13 or later with Landlock enabled.")
+        )
     elif any(config.data_folder.resolve().is_relative_to(folder) for folder in confinement.READABLE_PATHS):
         message = tr("the data folder is inside a system program folder, which the image decoder process can read")
-        yield note("previews", message, tr("Move the data folder, for example to /var/lib/cloudgrpc."))
+        yield make_note("previews", message, tr("Move the data folder, for example to /var/lib/cloudgrpc."))
 
 
-async def _failing_samples() -> list[str]:
+async def _find_failing_samples() -> list[str]:
     decoder = Decoder()
     try:
         return [name for name, sample in SAMPLES.items() if not await _can_decode(decoder, sample)]
@@ -59,9 +61,9 @@ async def _failing_samples() -> list[str]:
 
 
 async def _can_decode(decoder: Decoder, sample: bytes) -> bool:
-    async def content() -> AsyncIterator[bytes]:
+    async def stream_sample() -> AsyncIterator[bytes]:
         yield sample
 
     request = Request(len(sample), [(0, len(sample))], media.THUMBNAIL_BYTES, media.PREVIEW_BYTES)
-    result = await decoder.decode(request, content())
+    result = await decoder.decode(request, stream_sample())
     return bool(result and result.preview)

@@ -12,7 +12,7 @@ import msgspec
 from cloudgrpc.core.nodes.proxy_check import CHECK_PATH, ProxyCheck
 from cloudgrpc.doctor.checks_ports import WILDCARD_TO_LOOPBACK
 from cloudgrpc.doctor.checks_public import TIMEOUT_S, HttpCheckResponse, fetch
-from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 from cloudgrpc.errors import ProxyUntrusted
 from cloudgrpc.network import rpc
 from cloudgrpc.terminal.language import tr
@@ -43,7 +43,7 @@ def _check_exposed_ports(config: Config) -> Iterator[DoctorFinding]:
         listeners.append((gateway.host, gateway.port))
     exposed = [rpc.address(host, port) for host, port in listeners if port and not rpc.is_loopback(host)]
     if exposed:
-        yield note(
+        yield make_note(
             PROXY,
             tr(
                 "anyone who can reach {addresses} directly can fake their IP address and avoid rate limits",
@@ -79,20 +79,22 @@ def _check_public_url(config: Config) -> Iterator[DoctorFinding]:
             url=public_url,
         )
         advice = tr("Turn off caching in your proxy or CDN. In Nginx Proxy Manager, turn off Cache Assets.")
-        findings.append(wrong(PROXY, message, advice))
+        findings.append(make_problem(PROXY, message, advice))
     if fetch(config, url, bytes(LARGE_BODY_BYTES)).status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE:
         message = tr("the proxy rejects requests over 1 MB, so WebDAV and sync apps can't upload larger files")
-        findings.append(wrong(PROXY, message, tr("Remove the limit. In nginx, set client_max_body_size 0.")))
+        findings.append(make_problem(PROXY, message, tr("Remove the limit. In nginx, set client_max_body_size 0.")))
     yield from findings
     if not findings and check.has_forwarded_for:
-        yield ok(PROXY, tr("{url} forwards clients' IP addresses and doesn't cache private responses", url=public_url))
+        yield make_ok(
+            PROXY, tr("{url} forwards clients' IP addresses and doesn't cache private responses", url=public_url)
+        )
 
 
 def _check_forwarding(check: ProxyCheck) -> Iterator[DoctorFinding]:
     if check.has_forwarded_for and check.untrusted_sender:
         yield _report_untrusted(check.untrusted_sender)
     elif not check.has_forwarded_for and not check.untrusted_sender:
-        yield note(
+        yield make_note(
             PROXY,
             tr("the proxy doesn't forward clients' IP addresses, which rate limits depend on"),
             tr("Configure your proxy to set the X-Forwarded-For header."),
@@ -114,7 +116,7 @@ class _ErrorResponse(msgspec.Struct):
 
 
 def _report_untrusted(sender: str) -> DoctorFinding:
-    return wrong(
+    return make_problem(
         PROXY,
         tr("the gateway doesn't trust the proxy at {address}", address=sender),
         tr("Add the proxy's IP address to [gateway] trusted_proxies."),

@@ -12,7 +12,7 @@ from cloudgrpc import deployment
 from cloudgrpc.api.http import webhook
 from cloudgrpc.doctor.checks_ports import WILDCARD_TO_LOOPBACK
 from cloudgrpc.doctor.checks_trust import EXPIRY_WARNING_DAYS
-from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport
 from cloudgrpc.network import home_address, rpc
 from cloudgrpc.servers.gateway.proxy_readiness import idle_gateways
@@ -54,9 +54,9 @@ def check_tls(config: Config) -> Iterator[DoctorFinding]:
     """
     has_certificates = (config.data_folder / CERTS_FOLDER / "gateway.crt").exists()
     if has_certificates:
-        yield ok("tls", tr("the gateway and nodes use certificates"))
+        yield make_ok("tls", tr("the gateway and nodes use certificates"))
     elif config.cluster.allow_plaintext:
-        yield note(
+        yield make_note(
             "tls",
             tr("traffic between the gateway and nodes isn't encrypted"),
             tr("Keep the gateway and nodes on a private network."),
@@ -66,13 +66,15 @@ def check_tls(config: Config) -> Iterator[DoctorFinding]:
     if config.web.port:
         yield from _check_web_app(config, has_own_tls=has_certificates and not rpc.is_loopback(config.web_host))
     elif not has_certificates and config.gateway.has_proxy:
-        yield note(
+        yield make_note(
             "tls",
             tr("not checked because the proxy handles TLS"),
             tr("Check that cloudgrpc shell can connect with --tls."),
         )
     elif not has_certificates:
-        yield wrong("tls", tr("users can't connect over TLS"), tr("Create certificates with: {cloudgrpc:certs init}"))
+        yield make_problem(
+            "tls", tr("users can't connect over TLS"), tr("Create certificates with: {cloudgrpc:certs init}")
+        )
 
 
 def _check_web_app(config: Config, *, has_own_tls: bool) -> Iterator[DoctorFinding]:
@@ -83,21 +85,21 @@ def _check_web_app(config: Config, *, has_own_tls: bool) -> Iterator[DoctorFindi
     """
     url = config.web.public_url.rstrip("/")
     if not url.startswith("https:"):
-        yield wrong(
+        yield make_problem(
             "tls",
             tr("the web app has no public HTTPS URL"),
             tr("Serve the web app over HTTPS, and set [web] public_url."),
         )
         return
     if not has_own_tls and not config.gateway.has_proxy:
-        yield wrong(
+        yield make_problem(
             "tls",
             tr("everyone who connects through the proxy shares the same rate limit"),
             tr("Add the proxy's IP address to [gateway] trusted_proxies."),
         )
     page = fetch(config, url)
     if page.status != 200:
-        yield wrong("tls", page.summary, tr("Check [web] public_url, the proxy and its certificate."))
+        yield make_problem("tls", page.summary, tr("Check [web] public_url, the proxy and its certificate."))
         return
     message = trn(
         "{url} is responding; its certificate is trusted and expires in {n} day",
@@ -106,11 +108,11 @@ def _check_web_app(config: Config, *, has_own_tls: bool) -> Iterator[DoctorFindi
         url=url,
     )
     if page.days_left < EXPIRY_WARNING_DAYS:
-        yield note("tls", message, tr("Renew the web app's certificate."))
+        yield make_note("tls", message, tr("Renew the web app's certificate."))
     else:
-        yield ok("tls", message)
+        yield make_ok("tls", message)
     if METRICS_MARKER in fetch(config, f"{url}/metrics").body:
-        yield wrong(
+        yield make_problem(
             "monitoring",
             tr("{url}/metrics is publicly accessible", url=url),
             tr("Configure your proxy to forward only {path} to [http] port.", path=webhook.PATH),
@@ -128,15 +130,15 @@ def check_home_web_app(config: Config) -> Iterator[DoctorFinding]:
         return
     running = home_address.with_current_address(config)
     for warning in (*home_address.get_warnings(running), *home_address.get_hostname_warnings(running)):
-        yield wrong("page", translate(warning), translate_advice(warning))
+        yield make_problem("page", translate(warning), translate_advice(warning))
     url = running.web.public_url
     # A container often can't reach the address that its port is published on.
     checked_url = f"http://127.0.0.1:{config.web.port}" if deployment.is_container() else url
     if error := diagnose_web_app(config, checked_url):
         advice = tr("{remedy:start_web_app}")
-        yield wrong("page", error, advice)
+        yield make_problem("page", error, advice)
     else:
-        yield ok("page", tr("{url} is responding on the home network (unencrypted)", url=url))
+        yield make_ok("page", tr("{url} is responding on the home network (unencrypted)", url=url))
 
 
 def fetch_web_app(config: Config) -> HttpCheckResponse:
@@ -164,11 +166,11 @@ def check_gateways(config: Config) -> Iterator[DoctorFinding]:
     for number in (idle := idle_gateways(config)):
         port = config.cluster_endpoint[1] + number - 1
         advice = tr("{remedy:connect_gateway}", port=port)
-        yield wrong(
+        yield make_problem(
             "gateway", tr("gateway {number} isn't running, or hasn't connected to all nodes", number=number), advice
         )
     if not idle:
-        yield ok(
+        yield make_ok(
             "gateway",
             trn(
                 "{n} gateway on this machine is in service",
@@ -180,10 +182,10 @@ def check_gateways(config: Config) -> Iterator[DoctorFinding]:
 
 def check_payments(config: Config) -> Iterator[DoctorFinding]:
     if config.campay.mode == "production":
-        yield ok("payments", tr("live mode"))
+        yield make_ok("payments", tr("live mode"))
     elif config.campay.mode:
         message = tr("{mode} mode: customers get storage without paying the real price", mode=config.campay.mode)
-        yield wrong(
+        yield make_problem(
             "payments", message, tr("Set [campay] base_url to https://www.campay.net/api and use a live Campay app.")
         )
 
@@ -197,7 +199,7 @@ def check_webhook(config: Config, url: str | None) -> Iterator[DoctorFinding]:
     if not config.campay.mode:
         return
     if not (config.campay.webhook_key and config.http.port):
-        yield note(
+        yield make_note(
             "webhook",
             tr("disabled, so payments take longer to be detected"),
             tr("Set [campay] webhook_key and [http] port."),
@@ -205,13 +207,13 @@ def check_webhook(config: Config, url: str | None) -> Iterator[DoctorFinding]:
         return
     url = url or config.web.public_url.rstrip("/") + webhook.PATH
     if not url.startswith("https://"):
-        yield wrong(
+        yield make_problem(
             "webhook", tr("no HTTPS URL is configured"), tr("Set [web] public_url, or pass --webhook https://…")
         )
         return
     response = fetch(config, url)
     if response.body.strip() == webhook.BAD_SIGNATURE_MESSAGE.encode():
-        yield ok(
+        yield make_ok(
             "webhook",
             tr("{url} is reachable from this machine and points to a gateway that verifies signatures", url=url),
         )
@@ -221,7 +223,7 @@ def check_webhook(config: Config, url: str | None) -> Iterator[DoctorFinding]:
             "--webhook URL.",
             path=webhook.PATH,
         )
-        yield wrong("webhook", response.summary, advice)
+        yield make_problem("webhook", response.summary, advice)
 
 
 def check_monitoring(config: Config) -> Iterator[DoctorFinding]:
@@ -231,7 +233,7 @@ def check_monitoring(config: Config) -> Iterator[DoctorFinding]:
     to.
     """
     if not config.http.port:
-        yield wrong(
+        yield make_problem(
             "monitoring",
             tr("metrics aren't being served"),
             tr("Set [http] port, and configure Prometheus to scrape /metrics on that port."),
@@ -242,9 +244,9 @@ def check_monitoring(config: Config) -> Iterator[DoctorFinding]:
     )
     response = fetch(config, url)
     if METRICS_MARKER in response.body:
-        yield ok("monitoring", tr("{url} is serving metrics", url=url))
+        yield make_ok("monitoring", tr("{url} is serving metrics", url=url))
     else:
-        yield wrong(
+        yield make_problem(
             "monitoring",
             tr("metrics unavailable: {reason}", reason=response.summary),
             tr("Make sure the gateway is running with the current settings."),
@@ -274,7 +276,7 @@ def fetch(config: Config, url: str, body: bytes | None = None) -> HttpCheckRespo
     certificate = response.certificate
     remaining_s = ssl.cert_time_to_seconds(certificate["notAfter"]) - time.time() if certificate else 0
     summary = tr("{url} returned {status}", url=url, status=response.status)
-    return HttpCheckResponse(summary, response.status, response.body, remaining_s / DAY_S, _issuer(certificate))
+    return HttpCheckResponse(summary, response.status, response.body, remaining_s / DAY_S, _get_issuer(certificate))
 
 
 def _report_failure(url: str, cause: BaseException | None, reason: str) -> HttpCheckResponse:
@@ -285,7 +287,7 @@ def _report_failure(url: str, cause: BaseException | None, reason: str) -> HttpC
     return HttpCheckResponse(tr("can't reach {url}: {reason}", url=url, reason=reason))
 
 
-def _issuer(certificate: Mapping[str, Any] | None) -> str:
+def _get_issuer(certificate: Mapping[str, Any] | None) -> str:
     """Return the organisation that issued a certificate, or ""."""
     names = dict(pair for part in (certificate or {}).get("issuer", ()) for pair in part)
     return str(names.get("organizationName", ""))

@@ -13,7 +13,7 @@ from cloudgrpc.core.units import format_day
 from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor import checks_terms
 from cloudgrpc.doctor.checks_ports import connect_to_gateway
-from cloudgrpc.doctor.findings import DoctorFinding, decode_warning, note, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, decode_warning, make_note, make_ok, make_problem
 from cloudgrpc.meta.backups import inspection
 from cloudgrpc.terminal.language import (
     current_locale,
@@ -26,7 +26,7 @@ from cloudgrpc.terminal.language import (
 )
 from cloudgrpc.trust.secret_files import list_statuses
 from cloudgrpc.trust.secrets import SECRET_NAMES, is_generated
-from cloudgrpc.trust.secrets_backup import read_last_backup, saved_fingerprints, sealed_fingerprints
+from cloudgrpc.trust.secrets_backup import read_last_backup, read_saved_fingerprints, read_sealed_fingerprints
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -48,19 +48,19 @@ def check_keys(config: Config) -> Iterator[DoctorFinding]:
     backup = read_last_backup(config)
     generated_names = {name for key, name in SECRET_NAMES.items() if is_generated(config, key)}
     generated = [secret for secret in list_statuses(config) if secret.name in generated_names and secret.fingerprints]
-    saved = saved_fingerprints(config)
+    saved = read_saved_fingerprints(config)
     unsaved_names = [secret.name for secret in generated if not saved.issuperset(secret.fingerprints)]
 
     if unsaved_names:
-        yield wrong(
+        yield make_problem(
             "keys",
             tr("not backed up: {names}", names=", ".join(unsaved_names)),
             tr("Get a recovery code: {command}", command=format_command("secrets code")),
         )
-    elif sealed_fingerprints(config):
-        yield ok("keys", tr("backed up on the nodes and protected by your recovery code"))
+    elif read_sealed_fingerprints(config):
+        yield make_ok("keys", tr("backed up on the nodes and protected by your recovery code"))
     elif generated:
-        yield ok(
+        yield make_ok(
             "keys", tr("backed up to {file} on {day}", file=backup.file, day=format_day(backup.made_at * 1_000_000))
         )
 
@@ -70,7 +70,7 @@ def check_keys(config: Config) -> Iterator[DoctorFinding]:
             "`secrets backup` doesn't include these keys because they're defined in your settings: {names}",
             names=", ".join(configured_names),
         )
-        yield note("keys", message, tr("Make sure you have a copy of these keys somewhere else."))
+        yield make_note("keys", message, tr("Make sure you have a copy of these keys somewhere else."))
 
 
 def check_replica(config: Config) -> Iterator[DoctorFinding]:
@@ -80,7 +80,7 @@ def check_replica(config: Config) -> Iterator[DoctorFinding]:
         message = tr("SQLite has no replica, so if the disk fails, the server will be down until you recover it")
         advice = tr("Switch to PostgreSQL with a synchronous standby.")
         # An admin who has accepted fewer copies doesn't have a spare machine for a standby.
-        yield note("replica", message, "" if config.cluster.accepted_copies else advice)
+        yield make_note("replica", message, "" if config.cluster.accepted_copies else advice)
 
 
 def check_standbys(connected: int, is_synchronous: bool) -> DoctorFinding:
@@ -89,17 +89,19 @@ def check_standbys(connected: int, is_synchronous: bool) -> DoctorFinding:
     Having no standby is only a note, because a hosting provider may run one that the database server doesn't report.
     """
     if is_synchronous and connected:
-        return ok("replica", tr("synchronous replication is on; standbys connected: {connected}", connected=connected))
+        return make_ok(
+            "replica", tr("synchronous replication is on; standbys connected: {connected}", connected=connected)
+        )
     if is_synchronous:
-        return wrong(
+        return make_problem(
             "replica",
             tr("synchronous replication is on but no standby is connected, so commits will wait until one connects"),
             tr("Start the standby."),
         )
     if connected:
         message = tr("synchronous replication is off, so committed changes could be lost in a failover")
-        return wrong("replica", message, tr("Set synchronous_standby_names, and set synchronous_commit = on."))
-    return note(
+        return make_problem("replica", message, tr("Set synchronous_standby_names, and set synchronous_commit = on."))
+    return make_note(
         "replica",
         tr("no standby is connected"),
         tr("Add a synchronous standby, unless your provider already runs one."),
@@ -127,10 +129,10 @@ def _check_health(status: pb.SystemStatusResponse) -> DoctorFinding:
     )
     advice = tr("Resolve the warnings shown by: {cloudgrpc:admin --status}")
     if status.chunks.lost or status.chunks.unreachable or not status.can_write or status.mode != "open":
-        return wrong("cluster", message, advice)
+        return make_problem("cluster", message, advice)
     if message:
-        return note("cluster", message, advice)
-    return ok("cluster", tr("accepting files, with no warnings"))
+        return make_note("cluster", message, advice)
+    return make_ok("cluster", tr("accepting files, with no warnings"))
 
 
 def _format_warning(warning: pb.Concern) -> str:
@@ -152,7 +154,7 @@ def check_spare_space(
         advice = tr(
             "Increase [cluster] replication_factor, unless every node uses storage that has its own redundancy."
         )
-        return note(
+        return make_note(
             SPACE,
             tr("each chunk has only one copy, so losing a node means losing its chunks"),
             "" if accepts_fewer else advice,
@@ -164,7 +166,7 @@ def check_spare_space(
             "replace it",
             online=len(active),
         )
-        return note(SPACE, message)
+        return make_note(SPACE, message)
     if len(active) <= copies:
         message = trn(
             "you need {n} node to maintain {copies} copies if a node goes offline (nodes online: {online})",
@@ -173,7 +175,7 @@ def check_spare_space(
             copies=copies,
             online=len(active),
         )
-        return wrong(SPACE, message, tr("Add a node."))
+        return make_problem(SPACE, message, tr("Add a node."))
     return _check_largest_loss(active, copies, copy_bytes, accepts_fewer=accepts_fewer)
 
 
@@ -192,7 +194,7 @@ def _check_largest_loss(
     copies_left = min(copies, len(left)) if accepts_fewer else copies
     # However large a node is, it only stores one copy of each chunk.
     if (shortfall := copy_bytes * copies_left - sum(min(size, copy_bytes) for size in left)) > 0:
-        return wrong(
+        return make_problem(
             SPACE,
             tr(
                 "if you lost {name}, the remaining nodes would need another {size} to store all copies",
@@ -202,7 +204,7 @@ def _check_largest_loss(
             tr("Add a node."),
         )
     if copies_left < copies:
-        return ok(
+        return make_ok(
             SPACE,
             tr(
                 "if you lost {name}, each remaining node would still have room for a full copy of your data",
@@ -210,8 +212,8 @@ def _check_largest_loss(
             ),
         )
     if len(lost_ids) > 1:
-        return ok(SPACE, tr("all copies would still fit without the largest zone ({name})", name=largest))
-    return ok(SPACE, tr("all copies would still fit without the largest node ({name})", name=largest))
+        return make_ok(SPACE, tr("all copies would still fit without the largest zone ({name})", name=largest))
+    return make_ok(SPACE, tr("all copies would still fit without the largest node ({name})", name=largest))
 
 
 def _check_backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s: float) -> DoctorFinding:
@@ -227,7 +229,7 @@ def _check_backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s:
     limit = min(MAX_BACKUP_AGE_HOURS * hour, timedelta(seconds=grace_s))
     node_age = now - datetime.fromisoformat(status.backup_made_at) if status.backup_made_at else limit
     if node_age < limit and status.is_backup_elsewhere:
-        return ok(
+        return make_ok(
             "backup",
             tr(
                 "the latest backup is {hours} hours old and is stored on another machine",
@@ -239,7 +241,7 @@ def _check_backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s:
     )
     age = min([node_age, *(now - datetime.fromisoformat(event.timestamp) for event in events)])
     if age >= limit:
-        return wrong(
+        return make_problem(
             "backup",
             tr("no backups in the last {hours} hours", hours=f"{limit / hour:.3g}"),
             tr("Create a backup: {cloudgrpc:admin backups --now}"),
@@ -248,7 +250,7 @@ def _check_backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s:
         "the latest backup is {hours} hours old, but could be lost if this machine fails",
         hours=current_locale().number(round(abs(age) / hour, 1)),
     )
-    return note(
+    return make_note(
         "backup",
         message,
         tr("Add a node on another machine, or copy the file created by `admin backup` somewhere else."),

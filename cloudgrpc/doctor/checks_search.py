@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.decoder import programs
-from cloudgrpc.doctor.findings import DoctorFinding, note, ok
+from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -28,9 +28,9 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
             "Existing scans will be read once it's installed. {remedy:install_packages}",
             packages=" ".join(TESSERACT_PACKAGES),
         )
-        yield note("search", problem, advice)
+        yield make_note("search", problem, advice)
     else:
-        yield ok("search", tr("scans can be read in French and English"))
+        yield make_ok("search", tr("scans can be read in French and English"))
 
 
 def diagnose_tesseract() -> str:

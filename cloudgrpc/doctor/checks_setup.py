@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.deployment import format_command
-from cloudgrpc.doctor.findings import wrong
+from cloudgrpc.doctor.findings import make_problem
 from cloudgrpc.system.fstab_check import FSTAB, find_invalid_lines
 from cloudgrpc.terminal.language import tr
 
@@ -31,7 +31,7 @@ def run_checks(_config: Config) -> Iterator[DoctorFinding]:
 
 def check_fstab(path: Path) -> Iterator[DoctorFinding]:
     for line in find_invalid_lines(path):
-        yield wrong(
+        yield make_problem(
             "setup",
             tr(
                 "{fstab} has an invalid line that could prevent this machine from booting: {line}",
@@ -45,7 +45,7 @@ def check_fstab(path: Path) -> Iterator[DoctorFinding]:
 def _check_unfinished_runs() -> Iterator[DoctorFinding]:
     for command, marker in UNFINISHED_MARKERS.items():
         if os.path.lexists(marker):
-            yield wrong(
+            yield make_problem(
                 "setup",
                 tr("the last setup run hasn't finished"),
                 tr(

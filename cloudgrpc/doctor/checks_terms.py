@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from cloudgrpc.admin import client as admin_client
-from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal.language import tr
 
@@ -14,20 +14,20 @@ REQUIRED_SETTINGS = ("server_countries", "seller_name", "seller_address", "conta
 def run_checks(site: pb.SiteSettings, *, is_selling: bool) -> Iterator[DoctorFinding]:
     """Yield one finding about the terms. Missing terms are only an error on a server that sells storage."""
     if site.terms_en or site.terms_fr or site.terms_translations:
-        yield ok("terms", tr("users are asked to accept your custom terms"))
+        yield make_ok("terms", tr("users are asked to accept your custom terms"))
         return
 
     # A server that doesn't sell storage, such as a family's, doesn't need terms.
     if not admin_client.is_selling(site):
         if site.server_countries:
-            yield ok("terms", tr("using the terms template"))
+            yield make_ok("terms", tr("using the terms template"))
         else:
-            yield ok("terms", tr("no terms published"))
+            yield make_ok("terms", tr("no terms published"))
         return
 
     missing = [name for name in REQUIRED_SETTINGS if not getattr(site, name)]
     if not missing:
-        yield note(
+        yield make_note(
             "terms",
             tr("using the terms template"),
             tr("Have a lawyer review the template, then save the result as your custom terms."),
@@ -41,5 +41,5 @@ def run_checks(site: pb.SiteSettings, *, is_selling: bool) -> Iterator[DoctorFin
         else tr("there are no terms for customers to accept")
     )
     options = " ".join(f"--{name.replace('_', '-')} …" for name in missing)
-    make_finding = wrong if is_selling else note
+    make_finding = make_problem if is_selling else make_note
     yield make_finding("terms", problem, tr("Run: {cloudgrpc:admin site set} {options}", options=options))

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.monitoring import placeholders
 from cloudgrpc.core.units import format_day
 from cloudgrpc.deployment import format_command
-from cloudgrpc.doctor.findings import DoctorFinding, failed, note, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, from_error, make_note, make_ok, make_problem
 from cloudgrpc.errors import CloudError
 from cloudgrpc.network import rpc
 from cloudgrpc.terminal.language import tr, translate, translate_advice
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.ca_bundle import find_issuer, parse_bundle
 from cloudgrpc.trust.certificate_authority import DAY_S, KEY_FILE
@@ -24,7 +24,7 @@ from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, RESERVED_NODE_IDS, node_identity
 from cloudgrpc.trust.secret_files import list_statuses
 from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, is_generated, secrets_folder
-from cloudgrpc.trust.secrets_backup import saved_fingerprints
+from cloudgrpc.trust.secrets_backup import read_saved_fingerprints
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -53,13 +53,13 @@ def check_secrets(config: Config) -> Iterator[DoctorFinding]:
         return
     try:
         secrets = list_statuses(config)
-        saved = saved_fingerprints(config)
+        saved = read_saved_fingerprints(config)
     except CloudError as error:
-        yield failed(SECRETS, error)
+        yield from_error(SECRETS, error)
         return
     existing = [secret for secret in secrets if secret.fingerprints]
     if not existing:
-        yield note(
+        yield make_note(
             SECRETS,
             tr(
                 "none in {folder} yet; the gateway will create them when it first starts", folder=secrets_folder(config)
@@ -67,13 +67,13 @@ def check_secrets(config: Config) -> Iterator[DoctorFinding]:
         )
         return
     listing = ", ".join(f"{secret.name} {'+'.join(secret.fingerprints)}" for secret in existing)
-    yield ok(SECRETS, tr("{names} (not accessible to other users)", names=listing))
+    yield make_ok(SECRETS, tr("{names} (not accessible to other users)", names=listing))
     master = {
         fingerprint for secret in existing if secret.name == SECRET_NAMES[MASTER] for fingerprint in secret.fingerprints
     }
     if is_generated(config, MASTER) and master - saved:
         message = tr("the only copy of the master key is on this machine; if it's lost, no files can be read")
-        yield note(SECRETS, message, tr("Get a recovery code: {command}", command=format_command("secrets code")))
+        yield make_note(SECRETS, message, tr("Get a recovery code: {command}", command=format_command("secrets code")))
 
 
 def _check_placeholders(config: Config) -> Iterator[DoctorFinding]:
@@ -81,7 +81,7 @@ def _check_placeholders(config: Config) -> Iterator[DoctorFinding]:
     for warning in placeholders.list_warnings(
         admin_key=config.admin.key, cluster_secrets=cluster_secrets, digest_key=config.gateway.digest_key
     ):
-        yield note(SECRETS, translate(warning), translate_advice(warning))
+        yield make_note(SECRETS, translate(warning), translate_advice(warning))
 
 
 def _check_folder_owner(check: str, folder: Path) -> DoctorFinding | None:
@@ -96,7 +96,7 @@ def _check_folder_owner(check: str, folder: Path) -> DoctorFinding | None:
             message = tr(
                 "{folder} wasn't checked because it's owned by another user (uid {owner})", folder=folder, owner=owner
             )
-            return note(check, message, tr("Run doctor as the same user as the gateway or node."))
+            return make_note(check, message, tr("Run doctor as the same user as the gateway or node."))
     return None
 
 
@@ -121,12 +121,12 @@ def check_certificates(config: Config) -> Iterator[DoctorFinding]:
             if credentials is not None:
                 yield _check_certificate(config, credentials)
             elif (folder / KEY_FILE).exists():
-                yield note(
+                yield make_note(
                     CERTIFICATES, tr("the gateway has no certificate yet and will create one the next time it starts")
                 )
         yield from _check_client_certificate(config)
     except CloudError as error:
-        yield failed(CERTIFICATES, error)
+        yield from_error(CERTIFICATES, error)
 
 
 def _check_plaintext(config: Config) -> Iterator[DoctorFinding]:
@@ -137,7 +137,7 @@ def _check_plaintext(config: Config) -> Iterator[DoctorFinding]:
     """
     try:
         if config.tls.certificate_file:
-            yield wrong(
+            yield make_problem(
                 CERTIFICATES,
                 tr(
                     "[tls] certificate_file is only used for client connections; the machines in the cluster have no "
@@ -147,17 +147,17 @@ def _check_plaintext(config: Config) -> Iterator[DoctorFinding]:
             )
         rpc.check_listen(config.gateway.host, config.cluster.allow_plaintext)
     except CloudError as error:
-        yield failed(CERTIFICATES, error)
+        yield from_error(CERTIFICATES, error)
         return
     is_loopback = rpc.is_loopback(config.gateway.host)
     # Don't say that connections never leave this machine: with allow_plaintext, the gateway may have been started on a
     # non-loopback address with --host.
     if is_loopback and config.cluster.allow_plaintext:
-        yield note(CERTIFICATES, tr("none; connections aren't encrypted"))
+        yield make_note(CERTIFICATES, tr("none; connections aren't encrypted"))
     elif is_loopback:
-        yield note(CERTIFICATES, tr("none; connections aren't encrypted, but they never leave this machine"))
+        yield make_note(CERTIFICATES, tr("none; connections aren't encrypted, but they never leave this machine"))
     else:
-        yield note(
+        yield make_note(
             CERTIFICATES,
             tr("none; sign-in codes and files are sent over the network unencrypted"),
             tr("Create certificates with: {cloudgrpc:certs init}"),
@@ -180,13 +180,13 @@ def _check_authorities(config: Config) -> Iterator[DoctorFinding]:
             day=_format_date(ca.expires_at),
         )
         if days < CA_ERROR_DAYS:
-            yield wrong(
+            yield make_problem(
                 CERTIFICATES,
                 message,
                 tr("Replace the CA now. Run {cloudgrpc:certs ca add}, then certs ca use, then certs ca remove."),
             )
         elif days < CA_WARNING_DAYS:
-            yield note(
+            yield make_note(
                 CERTIFICATES,
                 message,
                 tr(
@@ -195,7 +195,7 @@ def _check_authorities(config: Config) -> Iterator[DoctorFinding]:
                 ),
             )
         elif ca.signs:
-            yield ok(
+            yield make_ok(
                 CERTIFICATES,
                 tr(
                     "certificate authority {authority_id} is valid until {day} and is used to sign certificates",
@@ -204,7 +204,7 @@ def _check_authorities(config: Config) -> Iterator[DoctorFinding]:
                 ),
             )
         else:
-            yield ok(CERTIFICATES, message)
+            yield make_ok(CERTIFICATES, message)
 
 
 def _check_certificate(config: Config, credentials: Credentials) -> DoctorFinding:
@@ -217,8 +217,8 @@ def _check_certificate(config: Config, credentials: Credentials) -> DoctorFindin
     until = _format_date(credentials.expires_at)
     is_gateway = credentials.identity == GATEWAY_IDENTITY
     now = time.time()
-    if reason := _distrust_reason(credentials, now):
-        return wrong(CERTIFICATES, reason, _replacement_advice(credentials))
+    if reason := _find_trust_error(credentials, now):
+        return make_problem(CERTIFICATES, reason, _format_replacement_advice(credentials))
     has_ca_key = (config.data_folder / CERTS_FOLDER / KEY_FILE).exists()
     if credentials.expires_at <= now:
         if is_gateway and has_ca_key:
@@ -230,12 +230,12 @@ def _check_certificate(config: Config, credentials: Credentials) -> DoctorFindin
                 holder=holder,
             )
         else:
-            advice = _replacement_advice(credentials)
-        return wrong(
+            advice = _format_replacement_advice(credentials)
+        return make_problem(
             CERTIFICATES, tr("the certificate for {holder} expired on {day}", holder=holder, day=until), advice
         )
     if credentials.renew_at <= now:
-        return note(
+        return make_note(
             CERTIFICATES,
             tr("the certificate for {holder} is valid until {day} and is due for renewal", holder=holder, day=until),
             tr("The certificate will be renewed automatically as long as its gateway or node is running."),
@@ -247,11 +247,11 @@ def _check_certificate(config: Config, credentials: Credentials) -> DoctorFindin
             names=", ".join(credentials.names),
             host=host,
         )
-        return wrong(CERTIFICATES, message, format_command("certs init --name", host))
-    return ok(CERTIFICATES, tr("the certificate for {holder} is valid until {day}", holder=holder, day=until))
+        return make_problem(CERTIFICATES, message, format_command("certs init --name", host))
+    return make_ok(CERTIFICATES, tr("the certificate for {holder} is valid until {day}", holder=holder, day=until))
 
 
-def _distrust_reason(credentials: Credentials, now: float) -> str:
+def _find_trust_error(credentials: Credentials, now: float) -> str:
     """Return why other machines would reject the certificate, apart from expiry, or "" if they'd accept it."""
     from cryptography import x509
 
@@ -271,7 +271,7 @@ def _distrust_reason(credentials: Credentials, now: float) -> str:
     return ""
 
 
-def _replacement_advice(credentials: Credentials) -> str:
+def _format_replacement_advice(credentials: Credentials) -> str:
     if credentials.identity == GATEWAY_IDENTITY:
         return tr("To create a new certificate, run this on the gateway's machine: {cloudgrpc:certs init}")
     return tr(
@@ -298,15 +298,15 @@ def _check_client_certificate(config: Config) -> Iterator[DoctorFinding]:
     try:
         certificate = x509.load_pem_x509_certificates(pem or b"")[0]
     except ValueError:
-        yield wrong(
+        yield make_problem(
             CERTIFICATES,
             tr("{path} is missing or isn't a PEM certificate", path=path),
             tr("Check [tls] certificate_file."),
         )
         return
     until = certificate.not_valid_after_utc.timestamp()
-    if reason := _key_pair_error(path, key):
-        yield wrong(
+    if reason := _find_key_pair_error(path, key):
+        yield make_problem(
             CERTIFICATES,
             tr("{path} and {key}: {reason}", path=path, key=key, reason=reason),
             tr("Check [tls] certificate_file and key_file."),
@@ -314,27 +314,27 @@ def _check_client_certificate(config: Config) -> Iterator[DoctorFinding]:
         return
     message = tr("the client-facing certificate {path} is valid until {day}", path=path, day=_format_date(until))
     if until <= time.time():
-        yield wrong(
+        yield make_problem(
             CERTIFICATES,
             tr("the client-facing certificate {path} expired on {day}", path=path, day=_format_date(until)),
             tr("Renew the certificate with its issuer."),
         )
     elif until - time.time() < EXPIRY_WARNING_DAYS * DAY_S:
-        yield note(
+        yield make_note(
             CERTIFICATES,
             message,
             tr("Renew the certificate with its issuer. The gateway will reload the file automatically."),
         )
     else:
-        yield ok(CERTIFICATES, message)
+        yield make_ok(CERTIFICATES, message)
 
 
-def _key_pair_error(certificate: Path, key: Path) -> str:
+def _find_key_pair_error(certificate: Path, key: Path) -> str:
     try:
         ssl.create_default_context(ssl.Purpose.CLIENT_AUTH).load_cert_chain(certificate, key)
     except OSError as error:
         # OSError includes ssl.SSLError.
-        return system_reason(error)
+        return describe_os_error(error)
     return ""
 
 

@@ -81,19 +81,19 @@ class DoctorFinding:
     disk_path: Path | None = None
 
 
-def ok(check: str, words: str) -> DoctorFinding:
+def make_ok(check: str, words: str) -> DoctorFinding:
     return DoctorFinding(check, CheckStatus.OK, words)
 
 
-def note(check: str, words: str, to_do: str = "") -> DoctorFinding:
+def make_note(check: str, words: str, to_do: str = "") -> DoctorFinding:
     return DoctorFinding(check, CheckStatus.NOTE, words, to_do)
 
 
-def wrong(check: str, words: str, to_do: str, *, disk_path: Path | None = None) -> DoctorFinding:
+def make_problem(check: str, words: str, to_do: str, *, disk_path: Path | None = None) -> DoctorFinding:
     return DoctorFinding(check, CheckStatus.WRONG, words, to_do, disk_path)
 
 
-def failed(check: str, error: CloudError) -> DoctorFinding:
+def from_error(check: str, error: CloudError) -> DoctorFinding:
     return DoctorFinding(check, CheckStatus.WRONG, translate(error), translate_advice(error))
 
 
@@ -112,7 +112,7 @@ def describe_warning(warning: pb.Concern) -> tuple[str, str]:
     """Return the title and advice of a gateway warning."""
     translatable = decode_warning(warning)
     return (
-        (translate(translatable), translatable.full_advice(current_locale()))
+        (translate(translatable), translatable.format_advice(current_locale()))
         if translatable
         else (warning.title, warning.advice)
     )

@@ -10,17 +10,17 @@ from cloudgrpc.admin.commands import backup_file
 from cloudgrpc.config import Database
 from cloudgrpc.core.units import format_day
 from cloudgrpc.doctor.checks_database import report_damaged_keys
-from cloudgrpc.doctor.findings import DoctorFinding, failed, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, from_error, make_ok, make_problem
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta import db, schema
 from cloudgrpc.meta.backups import restoring
 from cloudgrpc.meta.encryption import sealing, stored_keys
-from cloudgrpc.servers.restore_folders import scratch_folder
+from cloudgrpc.servers.restore_folders import create_scratch_folder
 from cloudgrpc.terminal.language import tr, trn
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.certificate_authority import DAY_S
-from cloudgrpc.trust.secrets import existing_master_keys
+from cloudgrpc.trust.secrets import load_existing_master_keys
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -42,11 +42,15 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
     advice = tr("Fetch one of your saved backups, then run: {cloudgrpc:doctor --try-restore FILE}")
     marker = config.data_folder / MARKER_FILE
     if not marker.exists():
-        yield wrong(CHECK, tr("never tested on this machine"), advice)
+        yield make_problem(CHECK, tr("never tested on this machine"), advice)
         return
     last_tested_s = marker.stat().st_mtime
     message = tr("last tested successfully on {day}", day=format_day(int(last_tested_s * 1_000_000)))
-    yield wrong(CHECK, message, advice) if time.time() - last_tested_s > VALID_DAYS * DAY_S else ok(CHECK, message)
+    yield (
+        make_problem(CHECK, message, advice)
+        if time.time() - last_tested_s > VALID_DAYS * DAY_S
+        else make_ok(CHECK, message)
+    )
 
 
 def try_restore(config: Config, path: Path) -> DoctorFinding:
@@ -57,7 +61,7 @@ def try_restore(config: Config, path: Path) -> DoctorFinding:
     """
     try:
         made_at = backup_file.read(path).made_at
-        with scratch_folder(config.data_folder) as folder:
+        with create_scratch_folder(config.data_folder) as folder:
             rows, damaged_keys = _restore(config, path, folder)
         if damaged_keys:
             return report_damaged_keys(KEYS_CHECK, damaged_keys)
@@ -70,15 +74,17 @@ def try_restore(config: Config, path: Path) -> DoctorFinding:
         )
         private_files.write(config.data_folder / MARKER_FILE, f"{made_at}\n".encode())
     except CloudError as error:
-        return failed(CHECK, error)
+        return from_error(CHECK, error)
     except OSError as error:
         message = tr(
             "couldn't run the test in {data_folder}: {reason}",
             data_folder=config.data_folder,
-            reason=system_reason(error),
+            reason=describe_os_error(error),
         )
-        return wrong(CHECK, message, tr("Run doctor as the same user as the gateway, and with the same data folder."))
-    return ok(CHECK, message)
+        return make_problem(
+            CHECK, message, tr("Run doctor as the same user as the gateway, and with the same data folder.")
+        )
+    return make_ok(CHECK, message)
 
 
 def _restore(config: Config, path: Path, folder: Path) -> tuple[dict[str, int], int]:
@@ -89,7 +95,7 @@ def _restore(config: Config, path: Path, folder: Path) -> tuple[dict[str, int], 
     `sealing.bind` temporarily gives this process the machine's master keys, so the test also shows whether they match
     the backup.
     """
-    keys = existing_master_keys(config)
+    keys = load_existing_master_keys(config)
     sealing.bind(lambda: keys)
     try:
         with path.open("rb") as file, closing(db.open_database(Database(), folder)) as database:

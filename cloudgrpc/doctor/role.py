@@ -23,15 +23,15 @@ from cloudgrpc.doctor.findings import (
     check_label,
     count_problems,
     has_only_nodes,
-    note,
-    ok,
-    wrong,
+    make_note,
+    make_ok,
+    make_problem,
 )
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
 from cloudgrpc.terminal.stream_table import terminal_width
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     import argparse
@@ -119,7 +119,7 @@ def _run_checks(load: Callable[[list[str]], Config], args: argparse.Namespace) -
         if not args.json:
             _print_findings(findings)
     if checks and not any(finding.check == "clock" for finding in results):
-        unknown = [note("clock", tr("no other clock to compare with"), tr("Check the time with: date -u"))]
+        unknown = [make_note("clock", tr("no other clock to compare with"), tr("Check the time with: date -u"))]
         results += unknown
         if not args.json:
             _print_findings(unknown)
@@ -171,13 +171,13 @@ def _start_checks(config: Config, args: argparse.Namespace) -> list[RunningCheck
 def _apply_production_rules(finding: DoctorFinding) -> DoctorFinding:
     """Treat missing email settings as a problem, because people can't sign in without email."""
     is_needed = (finding.check, finding.status) == ("mail", CheckStatus.NOTE)
-    return wrong(finding.check, finding.words, finding.to_do) if is_needed else finding
+    return make_problem(finding.check, finding.words, finding.to_do) if is_needed else finding
 
 
 def _build_to_do_list(results: list[DoctorFinding]) -> list[DoctorFinding]:
     """Return one finding for each distinct piece of advice, with problems before notes."""
     by_advice: dict[str, DoctorFinding] = {}
-    for finding in sorted(results, key=lambda each: each.status is not CheckStatus.WRONG):
+    for finding in sorted(results, key=lambda finding: finding.status is not CheckStatus.WRONG):
         if finding.to_do or finding.status is CheckStatus.WRONG:
             by_advice.setdefault(finding.to_do or finding.words, finding)
     return list(by_advice.values())
@@ -207,7 +207,7 @@ class RunningCheck:
         result = list(self._findings)
         if self._thread.is_alive():
             result.append(
-                wrong(
+                make_problem(
                     self._name,
                     tr("no response after {seconds} s", seconds=f"{PATIENCE_S:.0f}"),
                     tr("Find out why this check timed out, then run doctor again."),
@@ -226,14 +226,14 @@ class RunningCheck:
         except CloudError as error:
             self._record_failure(translate(error), translate_advice(error))
         except OSError as error:
-            reason = f"{error.filename or self._name}: {translate(system_reason(error))}"
+            reason = f"{error.filename or self._name}: {translate(describe_os_error(error))}"
             self._record_failure(reason, tr("Run doctor as the same user as the gateway or node."))
         except Exception as error:  # noqa: BLE001 - a bug in one check must not hide the results of the others
             reason = f"{type(error).__name__}: {error}"
             self._record_failure(reason, tr("Please report this problem and include the output from doctor."))
 
     def _record_failure(self, reason: str, advice: str) -> None:
-        self._findings.append(wrong(self._name, tr("couldn't be checked: {reason}", reason=reason), advice))
+        self._findings.append(make_problem(self._name, tr("couldn't be checked: {reason}", reason=reason), advice))
 
 
 def _load_settings(load: Callable[[list[str]], Config], args: argparse.Namespace) -> tuple[Config, list[DoctorFinding]]:
@@ -252,15 +252,17 @@ def _load_settings(load: Callable[[list[str]], Config], args: argparse.Namespace
     advice = tr(
         "Nothing will start until you fix the settings. To see what each setting means, run: {cloudgrpc:config}"
     )
-    results = [wrong("settings", translate(problem), advice if problem == errors[-1] else "") for problem in errors]
+    results = [
+        make_problem("settings", translate(problem), advice if problem == errors[-1] else "") for problem in errors
+    ]
     if not errors:
-        default_path = (deployment.served_folder() or Path()) / "config.toml"
+        default_path = (deployment.get_serve_folder() or Path()) / "config.toml"
         path = args.config or Path(os.environ.get("CLOUDGRPC_CONFIG", default_path))
         if path.exists():
             message = tr("loaded from {path}", path=path)
         else:
             message = tr("{path} not found; using defaults and environment variables", path=path)
-        results.append(ok("settings", message))
+        results.append(make_ok("settings", message))
     return config, results
 
 

@@ -6,7 +6,7 @@ import asyncio
 import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc.doctor.findings import DoctorFinding, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, make_ok, make_problem
 from cloudgrpc.errors import AlertNotSent, UsageWrong
 from cloudgrpc.integrations.sms import SmsSender
 from cloudgrpc.terminal.language import tr, translate
@@ -36,13 +36,15 @@ def send(
             reason=tr("--send-sms requires a number that starts with + and the country code, such as +237670000001")
         )
     if not config.sms.url:
-        return wrong(CHECK, tr("not configured"), tr("Add your SMS provider's API details to the [sms] settings."))
+        return make_problem(
+            CHECK, tr("not configured"), tr("Add your SMS provider's API details to the [sms] settings.")
+        )
     try:
         asyncio.run(SmsSender(config.sms, on_response).send(number[1], TEXT))
     except AlertNotSent as error:
-        return wrong(
+        return make_problem(
             CHECK,
             translate(error),
             tr("Check the [sms] settings, and check your credit and sender name with your SMS provider."),
         )
-    return ok(CHECK, tr("the provider accepted an SMS to {number}; check that it arrives", number=number[0]))
+    return make_ok(CHECK, tr("the provider accepted an SMS to {number}; check that it arrives", number=number[0]))

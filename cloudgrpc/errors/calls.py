@@ -113,7 +113,7 @@ class GatewayUnreachable(Unavailable):
 
     @property
     def advice(self) -> str:
-        if deployment.served_folder():
+        if deployment.get_serve_folder():
             return Phrase("Start the server, or check its log to find out why it isn't running.")
         # setup/service_user.py sets SWITCHED_TO and HOME for commands that talk to this machine's own gateway. Only for
         # those commands do we check whether the local disk is full.

@@ -62,57 +62,57 @@ class MetadataLoader:
 
     async def load(self) -> DiskMetadata:
         """Load the most complete metadata available. Raises: ExportFailed, LocalFile, OSError."""
-        first_search = await self._find()
+        first_listing = await self._find()
         # If a gateway merges change log segments during the search, the log appears to have a gap, so search again.
-        search = await self._find() if any(point.gap for point in first_search.backups) else first_search
-        search, backup, snapshot = await self._load_newest_intact(search)
+        listing = await self._find() if any(point.gap for point in first_listing.backups) else first_listing
+        listing, backup, snapshot = await self._load_newest_intact(listing)
 
         start = backup or self._inconsistent
-        later = [segment for segment in await self._list_log(search) if not start or segment.end > start.position]
+        later = [segment for segment in await self._list_log(listing) if not start or segment.end > start.position]
         if backup and snapshot and not later:
             snapshot.made_at = backup.moment
             metadata = DiskMetadata(snapshot, backup.position, backup.manifest.node_ids)
         elif salvaged := await self._salvage(start, later):
             metadata = salvaged
         else:
-            has_unreadable = bool(first_search.backups or first_search.unreadable or first_search.suspects)
-            raise ExportFailed(reason=no_backup_message(has_unreadable=has_unreadable))
+            has_unreadable = bool(first_listing.backups or first_listing.unreadable or first_listing.suspects)
+            raise ExportFailed(reason=describe_missing_backup(has_unreadable=has_unreadable))
 
-        known_ends = [*first_search.unreadable]
-        for newest in first_search.backups[:1]:
+        known_ends = [*first_listing.unreadable]
+        for newest in first_listing.backups[:1]:
             known_ends += [newest.position, *(segment.end for segment in newest.after_gap)]
         if max(known_ends, default="") > metadata.position:
             metadata.gaps.append(ChangeLogGap(since_at=metadata.snapshot.made_at, until_at=None))
-        metadata.has_suspects = bool(first_search.suspects)
+        metadata.has_suspects = bool(first_listing.suspects)
         metadata.repaired_keys = self._key_repair.repaired_count
-        metadata.other_timelines = await self._compare_timelines(search)
+        metadata.other_timelines = await self._compare_timelines(listing)
         return metadata
 
     async def _find(self) -> RestorePointListing:
         """Search the disks. If a restore point was chosen, only list what leads up to it. Raises: NoBackupFound."""
-        found = await self._reader.find()
+        listing = await self._reader.find()
         if not self._restore_point:
-            return found
-        timeline = found.get_timeline(self._restore_point)
-        earlier = [backup for backup in found.backups if timeline.point.includes(backup.point)]
+            return listing
+        timeline = listing.get_timeline(self._restore_point)
+        earlier = [backup for backup in listing.backups if timeline.point.includes(backup.point)]
         earlier.sort(key=lambda backup: backup.position, reverse=True)
         backups = [replace(backup, is_abandoned=False) for backup in (timeline.end, *earlier) if backup]
-        return replace(found, backups=backups, timelines=[timeline], unreadable=[])
+        return replace(listing, backups=backups, timelines=[timeline], unreadable=[])
 
-    async def _compare_timelines(self, search: RestorePointListing) -> list[TimelineDifference]:
+    async def _compare_timelines(self, listing: RestorePointListing) -> list[TimelineDifference]:
         """Compare the loaded backup with the timelines that it doesn't include."""
-        own = next((timeline for timeline in search.timelines if timeline.end), None)
-        others = [timeline for timeline in search.timelines[1:] if timeline is not own]
+        own = next((timeline for timeline in listing.timelines if timeline.end), None)
+        others = [timeline for timeline in listing.timelines[1:] if timeline is not own]
         if not (own and others):
             return []
         history = own.point.history or {ANY_WRITER: own.point.position}
-        comparison = TimelineComparison(self._reader, self._keyring, search, history)
+        comparison = TimelineComparison(self._reader, self._keyring, listing, history)
         with ExitStack() as stack:
             ours = await load_snapshot(self._file, stack)
             return [await comparison.compare(ours, timeline) for timeline in others]
 
     async def _load_newest_intact(
-        self, search: RestorePointListing
+        self, listing: RestorePointListing
     ) -> tuple[RestorePointListing, RestorePoint | None, ExportSnapshot | None]:
         """Return the last search result, the newest readable and consistent restore point, and its snapshot.
 
@@ -121,25 +121,25 @@ class MetadataLoader:
         """
         failed: list[list[str]] = []
         while backup := next(
-            (candidate for candidate in _iter_candidates(search) if _file_names(candidate) not in failed), None
+            (candidate for candidate in _iter_candidates(listing) if _file_names(candidate) not in failed), None
         ):
             failed.append(_file_names(backup))
             try:
                 snapshot = await self._load(self._reader.read(backup))
             except BackupUnreadable:
-                search = await self._find()
+                listing = await self._find()
                 continue
             if snapshot.is_consistent():
-                return search, backup, snapshot
+                return listing, backup, snapshot
             self._inconsistent = self._inconsistent or backup
-        return search, None, None
+        return listing, None, None
 
-    async def _list_log(self, search: RestorePointListing) -> list[SealedFile]:
+    async def _list_log(self, listing: RestorePointListing) -> list[SealedFile]:
         """Return the segments up to the end of the log, oldest first, even if there are gaps between them."""
-        if search.backups:
-            return [*search.backups[0].segments, *search.backups[0].after_gap]
+        if listing.backups:
+            return [*listing.backups[0].segments, *listing.backups[0].after_gap]
         if self._restore_point:
-            return search.timelines[0].files
+            return listing.timelines[0].files
         return sorted((await self._reader.segments.find()).files, key=lambda segment: segment.end)
 
     async def _salvage(self, start: RestorePoint | None, later: list[SealedFile]) -> DiskMetadata | None:
@@ -192,7 +192,7 @@ class MetadataLoader:
             return self._open_snapshot.enter_context(open_backup(renamed))
 
 
-def no_backup_message(*, has_unreadable: bool) -> str:
+def describe_missing_backup(*, has_unreadable: bool) -> str:
     if has_unreadable:
         return tr(
             "none of the backups on these disks can be opened with these keys; use this server's latest recovery code "
@@ -201,8 +201,8 @@ def no_backup_message(*, has_unreadable: bool) -> str:
     return tr("there's no metadata backup on these disks; add the server's other disks with --from")
 
 
-def _iter_candidates(search: RestorePointListing) -> Iterator[RestorePoint]:
-    return (candidate for point in search.backups if not point.is_abandoned for candidate in point.restore_paths)
+def _iter_candidates(listing: RestorePointListing) -> Iterator[RestorePoint]:
+    return (candidate for point in listing.backups if not point.is_abandoned for candidate in point.restore_paths)
 
 
 def _file_names(backup: RestorePoint) -> list[str]:

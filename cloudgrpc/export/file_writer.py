@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.export.stored_chunks import ChunkRequest
 from cloudgrpc.client.transfers.attributes import restore
 from cloudgrpc.client.transfers.local_files import has_content
-from cloudgrpc.client.transfers.partial_file import WRITE_BYTES, part_name, part_of
+from cloudgrpc.client.transfers.partial_file import WRITE_BYTES, make_partial_name, part_of
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, KeyDamaged, LocalFile, MasterKeyMissing
 from cloudgrpc.export.file_comparison import change_token, has_same_content, is_exported_as_link
@@ -25,7 +25,7 @@ from cloudgrpc.export.target import INCOMPLETE, PARTIAL
 from cloudgrpc.meta.export.index import IndexedFile
 from cloudgrpc.system import flushing
 from cloudgrpc.system.shared_flush import flush_all
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -98,11 +98,11 @@ def capture_failure(path: str, failures: list[ExportFailure]) -> Iterator[None]:
     except OSError as error:
         if error.errno in FATAL_ERRNOS:
             raise
-        failures.append(ExportFailure(path, LocalFile.code, detail=system_reason(error)))
+        failures.append(ExportFailure(path, LocalFile.code, detail=describe_os_error(error)))
 
 
-def partial_name(target: ExportTarget, task: ExportTask) -> str:
-    return part_name(target.rules.sanitise(task.entry.version_id), task.entry.entry_id, version=0)
+def make_partial_file_name(target: ExportTarget, task: ExportTask) -> str:
+    return make_partial_name(target.rules.sanitise(task.entry.version_id), task.entry.entry_id, version=0)
 
 
 class BatchWriter:
@@ -193,14 +193,14 @@ class BatchWriter:
 
     def _start_transfer(self, task: ExportTask, extents: list[StoredExtent], part: PartialFile) -> _Transfer:
         """Keep the complete chunks written by an interrupted run, and request the rest."""
-        seal = self._keys.seal(task.account_id, task.entry)
+        cipher = self._keys.seal(task.account_id, task.entry)
         requests: list[ChunkRequest] = []
         kept_bytes = 0
         for extent in extents:
             if not requests and kept_bytes + extent.length <= part.unread:
                 kept_bytes += extent.length
             else:
-                requests.append(ChunkRequest(extent, seal))
+                requests.append(ChunkRequest(extent, cipher))
         if part.unread:
             os.ftruncate(part.handle, kept_bytes)
             part.read_again(self._meter.kept)

@@ -62,14 +62,14 @@ class GatewaySource:
         self._client.announce_export(self._proof, user_ids=[])
 
         # Compare first, so that a file that is recovered in between is either exported or reported.
-        timelines = self._client.node_backups(compare_files=True).timelines
+        timelines = self._client.list_node_backups(compare_files=True).timelines
 
         # Files deleted during the export stay readable for the grace period, unless their nodes are full.
-        seal = BackupDigestCheck()
+        digest_check = BackupDigestCheck()
         for piece in self._client.backup(is_temporary=True, restore_point=self._restore_point, proof=self._proof):
-            seal.update(piece)
+            digest_check.update(piece)
             file.write(piece)
-        seal.check()
+        digest_check.check()
         snapshot = stack.enter_context(open_backup(file))
         for timeline in timelines:
             made_at = int(datetime.fromisoformat(timeline.made_at).timestamp() * SECOND_US)

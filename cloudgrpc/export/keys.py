@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.errors import ExportNeedsSecrets
 from cloudgrpc.setup.recovery_kit_secrets import RecoveryKitSecrets, read_secrets
 from cloudgrpc.terminal import recovery_kit
-from cloudgrpc.trust.secrets import DIGEST, MASTER, NO_KEYS, master_keys, secret_path, shared_secret
+from cloudgrpc.trust.secrets import DIGEST, MASTER, NO_KEYS, ensure_master_keys, ensure_shared_secret, secret_path
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -21,7 +21,7 @@ def from_machine(config: Config) -> RecoveryKitSecrets:
     if not _has_secret(config, DIGEST):
         raise ExportNeedsSecrets
     return RecoveryKitSecrets(
-        master_keys(config) if _has_secret(config, MASTER) else NO_KEYS, shared_secret(config, DIGEST)
+        ensure_master_keys(config) if _has_secret(config, MASTER) else NO_KEYS, ensure_shared_secret(config, DIGEST)
     )
 
 

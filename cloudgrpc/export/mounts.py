@@ -25,7 +25,7 @@ WINDOWS_TYPES = disks.NON_LINUX_TYPES | {"cifs", "smb3"}
 def check_mounted(folder: Path) -> None:
     """Raise ExportFailed if the folder's disk isn't mounted or its parent folder doesn't exist."""
     unmounted = [point for point in _load_mount_points() if folder.is_relative_to(point) and not os.path.ismount(point)]
-    expected = disks.missing_mount(folder) if disks.MOUNTS.exists() else None
+    expected = disks.find_missing_mount(folder) if disks.MOUNTS.exists() else None
     if point := next(iter(unmounted), expected):
         raise ExportFailed(
             reason=tr("no disk is mounted at {mount_point}; mount it, or choose a different folder", mount_point=point)

@@ -10,7 +10,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.disk_names import FORBIDDEN_CHARS, fold_name, windows_name_error
+from cloudgrpc.client.transfers.disk_names import FORBIDDEN_CHARS, find_windows_name_error, fold_name
 from cloudgrpc.core.files.paths import MAX_EXTENSION_LENGTH, MAX_NAME_BYTES, find_free_name, replace_control_chars
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ class NameRules:
             name = FORBIDDEN_CHARS.sub("_", name)
             if name.endswith((".", " ")):
                 name += "_"
-            if windows_name_error(name):
+            if find_windows_name_error(name):
                 name = f"_{name}"
             if SHORT_NAME.fullmatch(name):
                 name = name.replace("~", "_")

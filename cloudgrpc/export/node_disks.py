@@ -15,7 +15,7 @@ from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.core.encryption.sealing import Keyring
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, DiskFailed, ExportFailed
 from cloudgrpc.export import report
-from cloudgrpc.export.disk_metadata import MetadataLoader, no_backup_message
+from cloudgrpc.export.disk_metadata import MetadataLoader, describe_missing_backup
 from cloudgrpc.export.target import EARLIER, INCOMPLETE, STATE_FOLDER
 from cloudgrpc.setup.disk_choice import choose_own_folders
 from cloudgrpc.terminal.language import format_name_list, tr, trn
@@ -49,7 +49,7 @@ def find_folders(places: Sequence[Path], warn: Callable[[str], None]) -> list[Pa
         node_folders = list(_walk_node_folders(root.resolve(strict=True), MAX_DEPTH, unreadable))
         unreadable_nodes = [folder for folder in unreadable if folder.name.startswith(PREFIX)]
         if not node_folders:
-            raise ExportFailed(reason=_no_folder_message(root, unreadable_nodes or unreadable))
+            raise ExportFailed(reason=_describe_missing_folder(root, unreadable_nodes or unreadable))
         for folder in unreadable_nodes:
             warn(
                 tr("Warning: {reason}.", reason=_describe_other_owner(folder))
@@ -106,7 +106,7 @@ class NodeDisks:
         self._scratch_folder = scratch_folder
         own_folders = choose_own_folders(folders, secrets, note=self.warnings.append)
         if not own_folders:
-            raise ExportFailed(reason=no_backup_message(has_unreadable=True))
+            raise ExportFailed(reason=describe_missing_backup(has_unreadable=True))
         self._readers = [FolderReader(folder) for folder in own_folders]
         self._backup_keys = secrets.backup_keys
 
@@ -117,7 +117,7 @@ class NodeDisks:
         self.other_timelines = metadata.other_timelines
         self.gaps = metadata.gaps
         if metadata.gaps or metadata.has_suspects:
-            self.warnings.append(_outdated_warning())
+            self.warnings.append(_format_outdated_warning())
         self.warnings += map(report.describe_gap, metadata.gaps)
         if metadata.repaired_keys:
             self.warnings.append(
@@ -178,7 +178,7 @@ def _describe_other_owner(folder: Path) -> str:
     return tr("only the owner of {folder} can read it; set PUID to that user's ID", folder=folder)
 
 
-def _no_folder_message(root: Path, unreadable: Sequence[Path]) -> str:
+def _describe_missing_folder(root: Path, unreadable: Sequence[Path]) -> str:
     if unreadable and deployment.is_container():
         return _describe_other_owner(unreadable[0])
     if unreadable:
@@ -190,7 +190,7 @@ def _no_folder_message(root: Path, unreadable: Sequence[Path]) -> str:
     )
 
 
-def _outdated_warning() -> str:
+def _format_outdated_warning() -> str:
     return tr(
         "Warning: some of the metadata on these disks is missing, damaged or encrypted with a different key, so "
         "recent changes may be missing. Add the other disks with --from, and use the latest recovery code or recovery "

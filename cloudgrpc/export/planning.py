@@ -74,7 +74,7 @@ class ExportPlanner:
         existing = set(list_names(self._target.root))
         exported = {name for name in existing if "@" in name and name + SUFFIX in existing}
         self._plan.former_accounts = sorted(exported - set(folders.values()))
-        self._plan.needed_bytes = max(0, self._plan.needed_bytes - self._partial_bytes())
+        self._plan.needed_bytes = max(0, self._plan.needed_bytes - self._count_partial_bytes())
         return self._plan
 
     def _name_account_folders(self) -> dict[SnapshotAccount, str]:
@@ -159,7 +159,7 @@ class ExportPlanner:
         self._snapshot.add_obsolete(os.fsencode(path))
         self._plan.obsolete += 1
 
-    def _partial_bytes(self) -> int:
+    def _count_partial_bytes(self) -> int:
         """Return the number of bytes already written by an interrupted run."""
         with suppress(OSError), self._target.folder(PARTIAL) as folder:
             return sum(path.lstat().st_size for path in folder.iterdir())

@@ -6,10 +6,10 @@ import errno
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, KeyDamaged, LocalFile, MasterKeyMissing
 from cloudgrpc.terminal.language import current_locale, format_name_list, size_words, tr, translate, trn
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -65,7 +65,7 @@ def describe_disk_error(error: OSError | LocalFile, folder: Path) -> str:
     cause = error if isinstance(error, OSError) else error.__cause__
     if isinstance(cause, OSError) and cause.errno in {errno.ENOSPC, errno.EDQUOT}:
         return tr("the disk containing {folder} is full; free up some space", folder=folder)
-    reason = system_reason(error) if isinstance(error, OSError) else error.reason
+    reason = describe_os_error(error) if isinstance(error, OSError) else error.reason
     return tr("couldn't write to {folder}: {reason}; check the disk", folder=folder, reason=reason)
 
 
@@ -76,7 +76,7 @@ def describe_unreachable_gateway(address: str) -> str:
     )
 
 
-def newer_export_warning(folder: Path, moment: int) -> str:
+def format_newer_export_warning(folder: Path, moment: int) -> str:
     when = current_locale().minute(moment)
     return tr(
         "Warning: {folder} contains a newer export, from {time}. The newer files will be moved to earlier/. To leave "
@@ -176,7 +176,7 @@ def to_json(
 ) -> dict[str, object]:
     """Return the --json output. `outcome` is None if the export stopped after planning."""
     return {
-        "moment": rfc3339(moment),
+        "moment": format_rfc3339(moment),
         "accounts": [owner.email for owner in plan.folders],
         "former_accounts": plan.former_accounts,
         "files": plan.files,
@@ -189,7 +189,10 @@ def to_json(
         "warnings": warnings,
         "nodes_missing": source.nodes_missing,
         "gaps": [
-            {"from": gap.since_at and rfc3339(gap.since_at), "until": gap.until_at and rfc3339(gap.until_at)}
+            {
+                "from": gap.since_at and format_rfc3339(gap.since_at),
+                "until": gap.until_at and format_rfc3339(gap.until_at),
+            }
             for gap in source.gaps
         ],
         "complete": outcome is not None and outcome.is_complete,

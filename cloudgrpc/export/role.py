@@ -23,7 +23,7 @@ from cloudgrpc.setup import service_user
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.terminal.progress_bar import show_progress
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     import argparse
@@ -52,7 +52,7 @@ def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
         mounts.check_mounted(folder)
         outcome = _export_from_disks(load, folder, args) if args.sources else _export_from_gateway(load, folder, args)
     except OSError as error:
-        raise LocalFile(path=error.filename or folder, reason=system_reason(error)) from error
+        raise LocalFile(path=error.filename or folder, reason=describe_os_error(error)) from error
     except GatewayUnreachable as error:
         raise ExportFailed(reason=report.describe_unreachable_gateway(error.address)) from error
     return Exit.FAILED if outcome and (outcome.other_timelines or not outcome.has_own_files) else Exit.OK
@@ -60,10 +60,10 @@ def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
 
 def _export_from_gateway(load: Callable[[], Config], folder: Path, args: argparse.Namespace) -> ExportResult | None:
     is_installed = service_user.is_for_installed_server(args)
-    with closing(GatewaySource(load, is_installed=is_installed, restore_point=args.restore_point)) as drive:
-        outcome = _export(drive, folder, args)
+    with closing(GatewaySource(load, is_installed=is_installed, restore_point=args.restore_point)) as source:
+        outcome = _export(source, folder, args)
         if outcome and outcome.has_own_files and not (args.user or args.restore_point):
-            drive.record_success(folder)
+            source.record_success(folder)
         return outcome
 
 
@@ -74,7 +74,9 @@ def _export_from_disks(load: Callable[[], Config], folder: Path, args: argparse.
         secrets = keys.from_machine(load())
     else:
         secrets = keys.from_recovery_kit(args.kit, node_folders)
-    return _export(node_disks.NodeDisks(node_folders, secrets, _scratch_folder(), args.restore_point), folder, args)
+    return _export(
+        node_disks.NodeDisks(node_folders, secrets, _choose_scratch_folder(), args.restore_point), folder, args
+    )
 
 
 def _export(source: ExportSource, folder: Path, args: argparse.Namespace) -> ExportResult | None:
@@ -92,7 +94,7 @@ def _export(source: ExportSource, folder: Path, args: argparse.Namespace) -> Exp
         plan = ExportPlanner(snapshot, target, index, content_keys).plan(owners)
         warnings = [*source.warnings, *timeline_warnings.values()]
         if timestamp < index.moment() and (plan.obsolete or plan.files_to_write):
-            warnings.append(report.newer_export_warning(folder, index.moment()))
+            warnings.append(report.format_newer_export_warning(folder, index.moment()))
         _print_lines(args, [*warnings, *report.format_plan(plan, folder, timestamp), *mounts.describe_disk(folder)])
 
         outcome = None
@@ -124,15 +126,15 @@ def _confirm(folder: Path) -> bool:
 
 def _load_snapshot(source: ExportSource, stack: ExitStack) -> ExportSnapshot:
     """Return a snapshot of the server's metadata, which stays open until `stack` closes."""
-    scratch = _scratch_folder()
+    scratch = _choose_scratch_folder()
     try:
         with tempfile.TemporaryFile(dir=scratch) as file:
             return source.load_snapshot(file, stack)
     except OSError as error:
-        raise LocalFile(path=scratch, reason=system_reason(error)) from error
+        raise LocalFile(path=scratch, reason=describe_os_error(error)) from error
 
 
-def _scratch_folder() -> Path:
+def _choose_scratch_folder() -> Path:
     use_default = "TMPDIR" in os.environ or not os.access(DISK_TEMP_DIR, os.W_OK)
     return Path(tempfile.gettempdir() if use_default else DISK_TEMP_DIR)
 

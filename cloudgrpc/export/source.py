@@ -66,5 +66,5 @@ class ContentKeys:
         return self._keyring.seal(self._account_keys[account_id], file.wrapped_key) if file.wrapped_key else None
 
     def digest(self, account_id: str, file: StoredEntry) -> str:
-        seal = self.seal(account_id, file)
-        return seal.decrypt_digest(file.digest) if seal and file.digest.startswith(SEALED_PREFIX) else file.digest
+        cipher = self.seal(account_id, file)
+        return cipher.decrypt_digest(file.digest) if cipher and file.digest.startswith(SEALED_PREFIX) else file.digest

@@ -12,7 +12,7 @@ from cloudgrpc.client.transfers.partial_file import part_of
 from cloudgrpc.config import MIB
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.files.exported_account import SUFFIX
-from cloudgrpc.export.file_writer import capture_failure, partial_name
+from cloudgrpc.export.file_writer import capture_failure, make_partial_file_name
 from cloudgrpc.export.target import PARTIAL
 from cloudgrpc.meta.export.snapshot import ExportAction
 from cloudgrpc.network.rpc import BATCH_FILES
@@ -75,12 +75,12 @@ def apply(
 
     # Delete the partial files that no task will resume, because the plan counted the space of all partial files as
     # available.
-    _delete_partial_files(target, except_of=snapshot.tasks(ExportAction.FILE))
+    _delete_partial_files(target, excluded=snapshot.tasks(ExportAction.FILE))
 
     # Remove files from the index before rewriting them, so that it never lists a path whose content has changed, even
     # after a crash.
     index.remove(task.path for task in snapshot.tasks(ExportAction.FILE))
-    for path in map(os.fsdecode, snapshot.obsolete_paths()):
+    for path in map(os.fsdecode, snapshot.iter_obsolete_paths()):
         with capture_failure(path, outcome.failures):
             target.archive(path)
     for owner, path in plan.folders.items():
@@ -96,18 +96,18 @@ def apply(
     for task in snapshot.tasks(ExportAction.FOLDER):
         with capture_failure(task.path, failures=[]), target.entry(task.path) as folder:
             restore(folder, FileAttributes(task.entry.modified_ns))
-    _delete_partial_files(target, except_of=())
+    _delete_partial_files(target, excluded=())
     if target.has_folder(target.dated_folder):
         outcome.earlier = target.dated_folder
     outcome.failures.sort(key=lambda failure: failure.path)
     return outcome
 
 
-def _delete_partial_files(target: ExportTarget, except_of: Iterable[ExportTask]) -> None:
+def _delete_partial_files(target: ExportTarget, excluded: Iterable[ExportTask]) -> None:
     with target.folder(PARTIAL) as folder:
         unwanted = {path.name for path in folder.iterdir()}
         if unwanted:
-            unwanted.difference_update(partial_name(target, task) for task in except_of)
+            unwanted.difference_update(make_partial_file_name(target, task) for task in excluded)
         for name in unwanted:
             (folder / name).unlink()
 

@@ -66,7 +66,7 @@ class EmailSender:
         self._share_s = min(share_s, settings.timeout_s / 4)
         self._send_lock = asyncio.Lock()
         self._slots = asyncio.Semaphore(MAX_CONNECTIONS)
-        self._under_way: set[EmailDelivery] = set()
+        self._in_flight: set[EmailDelivery] = set()
         self._is_closed = False
         # The latest consecutive failures, excluding those caused by the recipient's address.
         self._faults: list[str] = []
@@ -114,7 +114,8 @@ class EmailSender:
                 f"{_describe_error(error, self._settings.timeout_s)}"
             )
             log.warning(
-                "%s", message := sanitise_for_log(message, [*_secrets(self._settings), link.rpartition(".")[2], code])
+                "%s",
+                message := sanitise_for_log(message, [*_list_secrets(self._settings), link.rpartition(".")[2], code]),
             )
             if not isinstance(error, SMTPRecipientsRefused | ValueError):
                 self._faults = [*self._faults, message.partition(": ")[2]][-FAILURE_THRESHOLD:]
@@ -132,7 +133,7 @@ class EmailSender:
         """Abort all deliveries in progress, so that the process doesn't wait for them on exit."""
         self._is_closed = True
         self._connections.close()
-        for delivery in self._under_way:
+        for delivery in self._in_flight:
             if not delivery.deadline.expired():
                 delivery.deadline.reschedule(0)
 
@@ -142,11 +143,11 @@ class EmailSender:
         If the queue is full, the email is rejected immediately. `close` aborts a delivery by bringing its deadline
         forward, so a timeout after `close` means that the gateway is shutting down.
         """
-        if len(self._under_way) >= MAX_PENDING_EMAILS:
+        if len(self._in_flight) >= MAX_PENDING_EMAILS:
             raise _EmailNotSent(f"{MAX_PENDING_EMAILS} emails are already being sent")
         try:
             async with delivery.deadline:
-                self._under_way.add(delivery)
+                self._in_flight.add(delivery)
                 async with self._wait_for_turn(), self._slots, self._connections.signed_in(delivery.report) as client:
                     delivery.report("sending the email")
                     # Pass the recipient explicitly. Otherwise the library would parse it from the header.
@@ -156,7 +157,7 @@ class EmailSender:
                 raise _EmailNotSent("the gateway is shutting down") from None
             raise
         finally:
-            self._under_way.discard(delivery)
+            self._in_flight.discard(delivery)
 
     @contextlib.asynccontextmanager
     async def _wait_for_turn(self) -> AsyncIterator[None]:
@@ -208,7 +209,9 @@ async def _diagnose(
                     await client.send_message(build_message(), sender=_sender(settings), recipients=[test_email])
                 return ""
     except (OSError, ValueError, SMTPException, SmtpSignInPaused) as error:
-        return sanitise_for_log(f"{delivery.step}: {_describe_error(error, settings.timeout_s)}", _secrets(settings))
+        return sanitise_for_log(
+            f"{delivery.step}: {_describe_error(error, settings.timeout_s)}", _list_secrets(settings)
+        )
 
 
 class EmailDelivery:
@@ -330,7 +333,7 @@ background:#1f4488;color:#fff;font-weight:bold;text-decoration:none">{button}</a
 HTML_END = '<p style="margin:0 0 8px">{valid}</p>\n<p style="margin:0 0 32px;color:#666">{ignore}</p>\n</div>\n'
 
 
-def _secrets(mail: Mail) -> list[str]:
+def _list_secrets(mail: Mail) -> list[str]:
     """Return the password in every form that a server might echo back. These must never be logged."""
     password = mail.smtp_password
     encoded = [base64.b64encode(text.encode()).decode() for text in (f"\0{mail.user}\0{password}", password)]

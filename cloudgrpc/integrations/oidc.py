@@ -119,7 +119,7 @@ class OidcClient:
         issuer = self._settings.issuer
         metadata = self._get_public(f"{issuer.rstrip('/')}/.well-known/openid-configuration", ProviderMetadata)
         if metadata.issuer != issuer:
-            raise self._fault(FaultKind.WRONG_ISSUER, metadata.issuer)
+            raise self._make_error(FaultKind.WRONG_ISSUER, metadata.issuer)
         urls = [metadata.authorization_endpoint, metadata.token_endpoint, metadata.jwks_uri]
         if metadata.userinfo_endpoint:
             urls.append(metadata.userinfo_endpoint)
@@ -166,7 +166,7 @@ class OidcClient:
                 userinfo_fault = fault
             else:
                 if userinfo.get("sub") != subject:
-                    raise self._fault(FaultKind.TOKEN_INVALID, "the UserInfo response is about a different user")
+                    raise self._make_error(FaultKind.TOKEN_INVALID, "the UserInfo response is about a different user")
                 claims = _merge_claims(claims, userinfo)
         return Authentication(build_identity(self._settings.issuer, subject, claims), age_s, userinfo_fault)
 
@@ -182,18 +182,18 @@ class OidcClient:
         """Return the provider's public signing keys, as JSON Web Keys."""
         offered = metadata.id_token_signing_alg_values_supported
         if offered and not set(offered) & set(ALGORITHMS):
-            raise self._fault(FaultKind.NO_SIGNING_KEY, f"it only signs tokens with {', '.join(offered)}")
+            raise self._make_error(FaultKind.NO_SIGNING_KEY, f"it only signs tokens with {', '.join(offered)}")
         published = self._get_public(metadata.jwks_uri, _KeySet).keys
         keys = [key for key in published if key.get("use", "sig") == "sig" and key.get("kty") in ("RSA", "EC", "OKP")]
         if not keys:
-            raise self._fault(FaultKind.NO_SIGNING_KEY, f"{metadata.jwks_uri} lists no public keys")
+            raise self._make_error(FaultKind.NO_SIGNING_KEY, f"{metadata.jwks_uri} lists no public keys")
         return keys
 
     def _fetch_userinfo(self, url: str, access_token: str) -> dict[str, Any]:
         response = self._send("GET", url, headers={"Authorization": f"Bearer {access_token}"})
         if response.headers.get("Content-Type", "").lower().startswith("application/jwt"):
             detail = "the UserInfo response is signed or encrypted; set the provider to send it as plain JSON"
-            raise self._fault(FaultKind.BAD_RESPONSE, detail)
+            raise self._make_error(FaultKind.BAD_RESPONSE, detail)
         return self._decode(url, response, dict[str, Any])
 
     def _request_tokens(self, metadata: ProviderMetadata, code: str, code_verifier: str) -> _TokenResponse:
@@ -219,25 +219,27 @@ class OidcClient:
             error = msgspec.json.decode(response.body, type=_ErrorResponse).error
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as cause:
             if status == 400:
-                raise self._fault(FaultKind.BAD_TOKEN_RESPONSE, f"{url}: HTTP 400 without an OAuth error") from cause
+                raise self._make_error(
+                    FaultKind.BAD_TOKEN_RESPONSE, f"{url}: HTTP 400 without an OAuth error"
+                ) from cause
             error = f"HTTP {status}"
         is_client_rejected = status == 401 or error in {"invalid_client", "unauthorized_client"}
-        raise self._fault(FaultKind.CLIENT_REJECTED if is_client_rejected else FaultKind.CODE_REJECTED, error)
+        raise self._make_error(FaultKind.CLIENT_REJECTED if is_client_rejected else FaultKind.CODE_REJECTED, error)
 
     def _verify_id_token(self, token: str, keys: list[dict[str, Any]], nonce: str) -> dict[str, Any]:
         """Return an ID token's claims, after the checks in OpenID Connect Core, section 3.1.3.7."""
         try:
             claims = self._decode_signed_token(token, keys)
         except (jwt.PyJWTError, ValueError, TypeError, RecursionError) as error:
-            raise self._fault(FaultKind.TOKEN_INVALID, str(error)) from error
+            raise self._make_error(FaultKind.TOKEN_INVALID, str(error)) from error
         client_id = self._settings.client_id
         has_other_audiences = claims["aud"] not in (client_id, [client_id])
         if (has_other_audiences or "azp" in claims) and claims.get("azp") != client_id:
-            raise self._fault(FaultKind.TOKEN_INVALID, "it was issued to a different client")
+            raise self._make_error(FaultKind.TOKEN_INVALID, "it was issued to a different client")
         if not hmac.compare_digest(ascii(claims["nonce"]), ascii(nonce)):
-            raise self._fault(FaultKind.TOKEN_INVALID, "it belongs to a different sign-in")
+            raise self._make_error(FaultKind.TOKEN_INVALID, "it belongs to a different sign-in")
         if not SUBJECT_PATTERN.fullmatch(claims["sub"]):
-            raise self._fault(FaultKind.TOKEN_INVALID, "its subject is invalid")
+            raise self._make_error(FaultKind.TOKEN_INVALID, "its subject is invalid")
         return claims
 
     def _decode_signed_token(self, token: str, keys: list[dict[str, Any]]) -> dict[str, Any]:
@@ -268,7 +270,7 @@ class OidcClient:
 
     def _check_https(self, url: str) -> None:
         if not url.startswith("https://") and not (is_local_http_url(self._settings.issuer) and is_local_http_url(url)):
-            raise self._fault(FaultKind.BAD_RESPONSE, f"not HTTPS: {url}")
+            raise self._make_error(FaultKind.BAD_RESPONSE, f"not HTTPS: {url}")
 
     def _get_public(self, url: str, response_type: type[T]) -> T:
         """Fetch a public document. Only these requests follow redirects, because the others contain secrets."""
@@ -279,22 +281,22 @@ class OidcClient:
             try:
                 url = urljoin(url, response.headers["Location"])
             except ValueError as error:
-                raise self._fault(FaultKind.BAD_RESPONSE, f"{url}: invalid redirect") from error
+                raise self._make_error(FaultKind.BAD_RESPONSE, f"{url}: invalid redirect") from error
             self._check_https(url)
-        raise self._fault(FaultKind.BAD_RESPONSE, f"{url}: too many redirects")
+        raise self._make_error(FaultKind.BAD_RESPONSE, f"{url}: too many redirects")
 
     def _decode(
         self, url: str, response: HttpResponse, response_type: type[T], kind: FaultKind = FaultKind.BAD_RESPONSE
     ) -> T:
         """Decode a JSON response. `kind` is the fault to report if it's invalid."""
         if response.status != 200:
-            raise self._fault(
+            raise self._make_error(
                 FaultKind.UNREACHABLE if response.status >= 500 else kind, f"{url}: HTTP {response.status}"
             )
         try:
             return msgspec.json.decode(response.body, type=response_type)
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-            raise self._fault(kind, f"{url}: {error}") from error
+            raise self._make_error(kind, f"{url}: {error}") from error
 
     def _send(self, method: str, url: str, **options: Any) -> HttpResponse:
         try:
@@ -302,11 +304,11 @@ class OidcClient:
         except HttpFailure as failure:
             if isinstance(failure.cause, ssl.SSLCertVerificationError):
                 detail = f"{url}: {failure}; see [oidc] ca_file"
-                raise self._fault(FaultKind.UNTRUSTED_CERTIFICATE, detail) from failure
+                raise self._make_error(FaultKind.UNTRUSTED_CERTIFICATE, detail) from failure
             kind = FaultKind.BAD_RESPONSE if isinstance(failure.cause, ResponseTooLarge) else FaultKind.UNREACHABLE
-            raise self._fault(kind, f"{url}: {failure}") from failure
+            raise self._make_error(kind, f"{url}: {failure}") from failure
 
-    def _fault(self, kind: FaultKind, detail: str) -> ProviderFault:
+    def _make_error(self, kind: FaultKind, detail: str) -> ProviderFault:
         return ProviderFault(kind, sanitise_for_log(detail, [self._settings.client_secret]))
 
 

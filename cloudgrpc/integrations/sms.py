@@ -77,7 +77,7 @@ class SmsSender:
 
         self._on_answer(response)
         if not response.is_success or not sms_responses.is_accepted(response.text, settings.accepted):
-            secrets = [*self._secrets(), phone[-HIDDEN_PHONE_DIGITS:]]
+            secrets = [*self._list_secrets(), phone[-HIDDEN_PHONE_DIGITS:]]
             raise AlertNotSent(setting="[sms] url", reason=_describe_error(response, secrets))
 
     def _request_sms(self, phone: str, text: str) -> HttpResponse:
@@ -106,17 +106,17 @@ class SmsSender:
         headers = _build_headers(settings.token_body, settings.token_header)
         response = _request(setting, settings.token_url, settings.token_body, headers)
         if not response.is_success:
-            raise AlertNotSent(setting=setting, reason=_describe_error(response, self._secrets()))
+            raise AlertNotSent(setting=setting, reason=_describe_error(response, self._list_secrets()))
         try:
             # Non-strict decoding, because both Orange and MTN may send the lifetime as a string.
-            granted = msgspec.json.decode(response.text, type=_TokenResponse, strict=False)
+            token_response = msgspec.json.decode(response.text, type=_TokenResponse, strict=False)
         except msgspec.DecodeError:
             # Don't include the response in the error, because it may contain a token under a different key.
             raise AlertNotSent(setting=setting, reason="the response has no access_token") from None
-        self._token = granted.access_token
-        self._renew_at_s = requested_at_s + granted.expires_in - TOKEN_MARGIN_S
+        self._token = token_response.access_token
+        self._renew_at_s = requested_at_s + token_response.expires_in - TOKEN_MARGIN_S
 
-    def _secrets(self) -> list[str]:
+    def _list_secrets(self) -> list[str]:
         """Return the token and every value in the templates, because any of them may be a password."""
         settings = self._settings
         values = [self._token]
@@ -174,6 +174,6 @@ def _fill(template: str, escaped_values: dict[str, str]) -> str:
     return re.sub(r"\{(\w+)\}", lambda placeholder: escaped_values.get(placeholder[1], placeholder[0]), template)
 
 
-def _describe_error(answer: HttpResponse, secrets: list[str]) -> str:
+def _describe_error(response: HttpResponse, secrets: list[str]) -> str:
     """Return the status and body of an error response, redacting any secrets that the service echoed back."""
-    return sanitise_for_log(f"HTTP {answer.status} {answer.text}", secrets)
+    return sanitise_for_log(f"HTTP {response.status} {response.text}", secrets)

@@ -74,7 +74,7 @@ class SmtpConnectionPool:
             self._release(client)
             raise
         except BaseException:
-            client.hang_up()
+            client.disconnect()
             raise
         self._release(client)
 
@@ -92,7 +92,7 @@ class SmtpConnectionPool:
             if client.protocol:
                 client.protocol.write(b"QUIT\r\n")
         # Defer the disconnect, because uvloop only sends data at the end of a loop iteration.
-        asyncio.get_running_loop().call_soon(client.hang_up)
+        asyncio.get_running_loop().call_soon(client.disconnect)
 
     async def _take_idle(self) -> _SmtpClient | None:
         """Return an idle connection that still responds to the harmless RSET command, or None.
@@ -104,7 +104,7 @@ class SmtpConnectionPool:
         client, timer = self._idle.popitem()
         timer.cancel()
         with contextlib.suppress(OSError, SMTPException), contextlib.ExitStack() as on_failure:
-            on_failure.callback(client.hang_up)
+            on_failure.callback(client.disconnect)
             async with asyncio.timeout(self._settings.timeout_s / 4):
                 await client.rset()
             on_failure.pop_all()
@@ -150,7 +150,7 @@ class SmtpConnectionPool:
             with contextlib.suppress(OSError):
                 # Shut down the socket directly, because the client may not have a transport yet.
                 connection.shutdown(socket.SHUT_RDWR)
-            client.hang_up()
+            client.disconnect()
             raise
         return client
 
@@ -179,7 +179,7 @@ class _SmtpClient(SMTP):
             raise SmtpSignInPaused(f"{BACKOFF_MESSAGE}: {response.code} {response.message}")
         return response
 
-    def hang_up(self) -> None:
+    def disconnect(self) -> None:
         if self.transport is not None:
             # Abort the transport, because a clean TLS shutdown would wait for the server.
             cast("asyncio.Transport", self.transport).abort()

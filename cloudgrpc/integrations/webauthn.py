@@ -90,7 +90,7 @@ class RelyingParty:
             verify_top_origin=reject_cross_origin,
         )
 
-    def creation_options(self, challenge: str, account_id: str, email: str, credentials: Sequence[str]) -> str:
+    def build_creation_options(self, challenge: str, account_id: str, email: str, credentials: Sequence[str]) -> str:
         """Return the options for creating a passkey.
 
         A device that already has one of `credentials` won't create another.

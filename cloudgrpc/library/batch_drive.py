@@ -39,7 +39,7 @@ class BatchDrive(Drive):
         """Upload all the files. Raises: the first error, with any others attached as notes."""
         addresses = {pair: parse_path(pair.remote) for pair in pairs}
         folder_ids = self._resolve_parent_ids(addresses.values())
-        transfers = self._new_operation().transfers
+        transfers = self._create_operation().transfers
 
         def suits_batch(pair: FilePair) -> bool:
             # A batch can only upload a file to an already resolved folder, and under its local name.
@@ -77,7 +77,7 @@ class BatchDrive(Drive):
             files = [(pb.FileEntry(file_id=pair.file_id, file_size=pair.size), pair.path) for pair in batch]
             return [_to_batch_result(outcome) for outcome in transfers.download_together(files)]
 
-        transfers = self._new_operation().transfers
+        transfers = self._create_operation().transfers
         _transfer_all(transfers, pairs, lambda pair: bool(self.download(pair.remote, pair.path)), download_batch)
 
     def _resolve_parent_id(self, file: Address) -> str:

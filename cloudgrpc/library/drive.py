@@ -15,7 +15,7 @@ from cloudgrpc.client import changes, favourites, history, losses, sharing, uplo
 from cloudgrpc.client.search import search, search_with_contents
 from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.client.shared_with_me import shared_with_me
-from cloudgrpc.client.storage import set_auto_free, storage_info
+from cloudgrpc.client.storage import get_storage_info, set_auto_free
 from cloudgrpc.core import field_errors
 from cloudgrpc.errors import InvalidField, Missing, NameTaken, OwnerOnly, VersionMoved
 from cloudgrpc.library import records
@@ -156,7 +156,7 @@ class Drive:
 
     def storage(self) -> Storage:
         """Return the account's quota and usage."""
-        info = storage_info(self._session)
+        info = get_storage_info(self._session)
         free_bytes = max(0, info.allocated_bytes - info.used_bytes + info.freeable_bytes)
         return Storage(info.allocated_bytes, info.used_bytes, free_bytes, info.auto_free)
 
@@ -168,7 +168,7 @@ class Drive:
 
     def history(self, folder: StrPath | None = None) -> Iterator[Event]:
         """Yield your drive and account events, or everyone's changes in `folder`, newest first."""
-        pages = history.event_pages(self._session, 0, "" if folder is None else self._paths.find(folder).entry_id)
+        pages = history.iter_event_pages(self._session, 0, "" if folder is None else self._paths.find(folder).entry_id)
         return (records.event_of(entry) for page in pages for entry in page)
 
     def upload(
@@ -177,7 +177,7 @@ class Drive:
         """Upload a file, resuming the upload if it was interrupted. An existing file gets a new version."""
         from cloudgrpc.client.transfers.file_source import source_of
 
-        with source_of(_local_path(local)) as source:
+        with source_of(_to_local_path(local)) as source:
             address = parse_path(target, source.name)
             return self._store(
                 source, address, self._paths.resolve_upload_target(address, if_version), if_version, progress
@@ -203,13 +203,13 @@ class Drive:
         """
         from cloudgrpc.client.transfers.local_files import local_fault
 
-        target = _local_path(local)
+        target = _to_local_path(local)
         file = self._paths.file(path)
         try:
             (target if os.fspath(local).endswith(SEPARATORS) else target.parent).mkdir(parents=True, exist_ok=True)
         except OSError as error:
             raise local_fault(error, target) from error
-        with self._new_operation(progress) as operation:
+        with self._create_operation(progress) as operation:
             info = file.file if file.file and not version else operation.transfers.reader(file.entry_id, version).info()
             result = operation.transfers.download_file(
                 file.entry_id, target, operation.begin(info.file_size), version=version
@@ -231,9 +231,9 @@ class Drive:
         """
         from cloudgrpc.library.folders import sync_folder
 
-        with self._new_operation(progress, may_grow=True) as operation:
+        with self._create_operation(progress, may_grow=True) as operation:
             return sync_folder(
-                self._paths, operation, _local_path(local), parse_path(path), exclude, is_up=True, delete=delete
+                self._paths, operation, _to_local_path(local), parse_path(path), exclude, is_up=True, delete=delete
             )
 
     def download_folder(
@@ -251,9 +251,9 @@ class Drive:
         """
         from cloudgrpc.library.folders import sync_folder
 
-        with self._new_operation(progress) as operation:
+        with self._create_operation(progress) as operation:
             return sync_folder(
-                self._paths, operation, _local_path(local), parse_path(path), exclude, is_up=False, delete=delete
+                self._paths, operation, _to_local_path(local), parse_path(path), exclude, is_up=False, delete=delete
             )
 
     def read_bytes(self, path: StrPath, *, version: int = 0) -> bytes:
@@ -413,7 +413,7 @@ class Drive:
 
     def trash(self) -> Iterator[TrashItem]:
         """Yield the items in the trash, newest first."""
-        return (records.trash_item_of(entry) for page in history.trash_pages(self._session) for entry in page)
+        return (records.trash_item_of(entry) for page in history.iter_trash_pages(self._session) for entry in page)
 
     def restore(self, item: TrashItem, target: StrPath | None = None) -> str:
         """Restore an item from the trash to its original location or to `target`, and return its path.
@@ -561,7 +561,7 @@ class Drive:
         changes.require_editable_id(place)
         return place
 
-    def _new_operation(self, progress: Progress | None = None, *, may_grow: bool = False) -> TransferOperation:
+    def _create_operation(self, progress: Progress | None = None, *, may_grow: bool = False) -> TransferOperation:
         """Set up a single transfer, which reports to `progress` and can be cancelled independently.
 
         `may_grow`: if a file is appended to during the upload, store it as it was when opened instead of raising
@@ -589,7 +589,7 @@ class Drive:
         # Upload by folder ID, because a file ID would follow the file if it were moved during the upload. The file ID
         # is only needed when a file is shared without its folder.
         target_id = place.file.parent_folder_id if place.file and not address.parent.is_shared_list else place.entry_id
-        with self._new_operation(progress) as operation:
+        with self._create_operation(progress) as operation:
             unfinished = operation.transfers.unfinished() if source.size > LONG_BYTES else None
             result = operation.transfers.upload_source(
                 source, target_id, operation.begin(source.size), unfinished=unfinished, expected_version=if_version
@@ -599,7 +599,7 @@ class Drive:
     def _open_reader(self, path: StrPath, version: int) -> FileReader:
         from cloudgrpc.client.remote_file import RemoteFile
 
-        with self._new_operation() as operation:
+        with self._create_operation() as operation:
             return FileReader(RemoteFile(operation.transfers, self._paths.file(path), version))
 
     def _open_writer(self, address: Address, mode: str, if_version: int | None) -> FileWriter:
@@ -632,7 +632,7 @@ class Drive:
         return writer
 
 
-def _local_path(path: StrPath) -> Path:
+def _to_local_path(path: StrPath) -> Path:
     if not os.fspath(path):
         # `Path` would treat an empty string as the working directory.
         raise InvalidField(field="local", reason="must not be empty")

@@ -162,13 +162,13 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
     # fsspec's versions of the next four methods swallow errors, which would make an outage look like missing data.
 
     def exists(self, path: str, **_: Any) -> bool:
-        return self._type(path) is not None
+        return self._fetch_type(path) is not None
 
     def isdir(self, path: str) -> bool:
-        return self._type(path) == "directory"
+        return self._fetch_type(path) == "directory"
 
     def isfile(self, path: str) -> bool:
-        return self._type(path) == "file"
+        return self._fetch_type(path) == "file"
 
     def walk(
         self, path: str, maxdepth: int | None = None, topdown: bool = True, on_error: Any = None, **options: Any
@@ -259,7 +259,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
 
     @_convert_errors()
     def makedirs(self, path: str, exist_ok: bool = False) -> None:
-        entry_type = self._type(path)
+        entry_type = self._fetch_type(path)
         if entry_type is None:
             self.drive.mkdir(self._strip_protocol(path), exist_ok=exist_ok)
         elif entry_type == "file" or not exist_ok:
@@ -390,7 +390,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
             return CachedReader(self, path, file, **options)
         return file
 
-    def _type(self, path: str) -> str | None:
+    def _fetch_type(self, path: str) -> str | None:
         try:
             return str(self.info(path)["type"])
         except FileNotFoundError:

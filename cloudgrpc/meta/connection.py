@@ -76,7 +76,7 @@ def build_parameters(settings: config.Database, program: str) -> dict[str, Any]:
     servers = settings.servers
     # For parameters that are None, libpq falls back to its own environment variables.
     return {
-        **hosts_and_ports(servers),
+        **format_hosts_and_ports(servers),
         "user": settings.user,
         "password": settings.password or None,
         "sslmode": settings.sslmode or None,
@@ -94,7 +94,7 @@ def build_parameters(settings: config.Database, program: str) -> dict[str, Any]:
     }
 
 
-def hosts_and_ports(servers: list[tuple[str, int]]) -> dict[str, str]:
+def format_hosts_and_ports(servers: list[tuple[str, int]]) -> dict[str, str]:
     return {"host": ",".join(host for host, _ in servers), "port": ",".join(str(port) for _, port in servers)}
 
 

@@ -144,7 +144,7 @@ class Database:
             return await self._await_result(self._readers.submit(work, is_read=True))
 
     async def quick_read(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Run a small read like `read`. `function` must fetch only a few rows by index, or call `leave_loop_if`."""
+        """Like `read`, but `function` must fetch only a few rows by index, or call `rerun_in_thread_if`."""
         work = functools.partial(function, *args, **kwargs)
         engine = self.engine
         if isinstance(engine, peewee.SqliteDatabase) and not self._readers.is_closed:
@@ -270,7 +270,7 @@ def is_postgres() -> bool:
     return isinstance(DATABASE.obj, peewee.PostgresqlDatabase)
 
 
-def leave_loop_if(has_many_rows: Callable[[], bool]) -> None:
+def rerun_in_thread_if(has_many_rows: Callable[[], bool]) -> None:
     """Make `Database.quick_read` rerun the current function in a thread if it's about to read many rows.
 
     The condition is only evaluated in the event loop, so it costs nothing in a worker thread.
@@ -400,7 +400,7 @@ def _open_postgres(settings: config.Database) -> Database:
     """Open PostgreSQL with one queue for both reads and writes. Each call runs in its own transaction."""
     engine = PostgresPool(settings)
     DATABASE.initialize(engine)
-    notifier = PostgresNotifier(engine.new_connection)
+    notifier = PostgresNotifier(engine.open_connection)
     transactions = TransactionRunner(engine, settings)
 
     def serve(calls: list[Call]) -> None:

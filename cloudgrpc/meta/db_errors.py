@@ -25,7 +25,7 @@ def translate_error(error: Exception) -> Exception:
     is_damage = reports_damage(error)
     # The other DatabaseError subclasses indicate bugs in our own code.
     if is_operational or is_damage or type(error) is peewee.DatabaseError:
-        reason = _root_cause_message(error)
+        reason = _find_root_cause_message(error)
         log.warning("database: %s", reason)
         unavailable = (DatabaseDamaged if is_damage else DatabaseUnavailable)(reason=reason)
         unavailable.__cause__ = error
@@ -54,12 +54,12 @@ def describe_denied_permission(error: BaseException) -> str:
     """Return PostgreSQL's message if a missing permission led to this error, or "" otherwise."""
     # A user who isn't allowed to use any schema is told that none has been selected.
     if getattr(error, "pgcode", None) in {errorcodes.INSUFFICIENT_PRIVILEGE, errorcodes.INVALID_SCHEMA_NAME}:
-        return _root_cause_message(error)
+        return _find_root_cause_message(error)
     cause = error.__cause__ or error.__context__
     return describe_denied_permission(cause) if cause else ""
 
 
-def _root_cause_message(error: BaseException) -> str:
+def _find_root_cause_message(error: BaseException) -> str:
     """Return the first error message in a chain. Later errors, such as a failed rollback, hide the cause."""
     while isinstance(error.__context__, peewee.PeeweeException | sqlite3.Error | psycopg2.Error):
         error = error.__context__

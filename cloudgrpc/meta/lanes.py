@@ -36,8 +36,8 @@ class Call:
         self.work = work
         self.is_read = is_read
         self.account = ACCOUNT.get()
-        self.patience = PATIENCE.get()
-        self.due_s = time.monotonic() + self.patience
+        self.queue_delay = PATIENCE.get()
+        self.due_s = time.monotonic() + self.queue_delay
         self.future: Future[Any] = Future()
         # Marking the future as running means that a queued call runs even if its caller is cancelled.
         self.future.set_running_or_notify_cancel()
@@ -48,7 +48,7 @@ class Call:
 
     def move_to_back(self, *, starts_transaction: bool) -> None:
         """Let the calls that have arrived in the meantime go first."""
-        self.due_s = time.monotonic() + self.patience
+        self.due_s = time.monotonic() + self.queue_delay
         self.starts_transaction |= starts_transaction
 
     def resolve(self, result: object, failure: BaseException | None) -> None:
@@ -148,7 +148,7 @@ class Lane:
             calls = [self._calls.get()[-1]]
             while calls[-1] is not None and len(calls) < self._batch and not self._calls.empty():
                 # All other calls have to wait for the commit, so a large upload cuts the batch short.
-                if calls[-1].patience is QueueDelay.LARGE_UPLOAD and len(calls) >= LARGE_UPLOADS_PER_COMMIT:
+                if calls[-1].queue_delay is QueueDelay.LARGE_UPLOAD and len(calls) >= LARGE_UPLOADS_PER_COMMIT:
                     break
                 calls.append(self._calls.get()[-1])
             is_open = calls[-1] is not None

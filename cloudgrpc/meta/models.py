@@ -53,15 +53,15 @@ def get_fields(table: type[Table]) -> list[Any]:
     return list(table._meta.sorted_fields)  # noqa: SLF001 - peewee has no public attribute for it
 
 
-def key_of(table: type[Table]) -> list[Any]:
+def get_primary_key(table: type[Table]) -> list[Any]:
     """Return the fields of a table's primary key."""
     meta: Any = table._meta  # noqa: SLF001 - peewee has no public attribute for it
     return list(meta.get_primary_keys())
 
 
-def first_rows(table: type[Table], condition: Any) -> Any:
+def limit_condition(table: type[Table], condition: Any) -> Any:
     """Return a condition for at most `ROWS_PER_STEP` of the matching rows. UPDATE and DELETE have no portable LIMIT."""
-    key = key_of(table)
+    key = get_primary_key(table)
     return Tuple(*key).in_(table.select(*key).where(condition).limit(ROWS_PER_STEP))
 
 
@@ -91,7 +91,7 @@ class Cluster(Table):
     last_backup = TextField(default="")
     # A value that changes with every restore, so that sync apps keep their newer files.
     fingerprint = TextField(default=new_id)
-    # The latest results of `decoder.programs.fingerprint`, separated by spaces.
+    # The latest results of `decoder.programs.compute_fingerprint`, separated by spaces.
     decoders = TextField(default="")
     # The UTC offset of the time zone in [web]. Used to date photos in accounts that have no time zone.
     utc_offset_s = IntegerField(default=0)

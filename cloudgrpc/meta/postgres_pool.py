@@ -69,7 +69,7 @@ class PostgresPool(peewee.PostgresqlDatabase):
             self.lent.end(commits=False)
 
     def cursor(self, *_: object, **__: object) -> Any:
-        return self.lent.plain_cursor()
+        return self.lent.open_raw_cursor()
 
     def execute_sql(self, sql: str, params: Any = None) -> Any:
         _QUERY_LOG.debug((sql, params))
@@ -82,7 +82,7 @@ class PostgresPool(peewee.PostgresqlDatabase):
         with _PEEWEE_ERRORS:
             return self.lent.run_prepared(statement, arguments)
 
-    def new_connection(self) -> Session:
+    def open_connection(self) -> Session:
         """Open a connection to the primary that is not part of the pool. Raises: psycopg2.Error."""
         errors = []
         for server in self._servers:
@@ -108,7 +108,9 @@ class PostgresPool(peewee.PostgresqlDatabase):
         # Accept any server at first. If that one is read-only, connect again and require a writable one, which makes
         # libpq try the hostname's other addresses.
         for attrs in ("any", wanted) if wanted else (None,):
-            parameters = self.connect_params | connection.hosts_and_ports([server]) | {"target_session_attrs": attrs}
+            parameters = (
+                self.connect_params | connection.format_hosts_and_ports([server]) | {"target_session_attrs": attrs}
+            )
             session: Session = psycopg2.connect(dbname=self.database, **parameters)
             session.autocommit = True
             session.server = server
@@ -123,8 +125,8 @@ class PostgresPool(peewee.PostgresqlDatabase):
     @property
     def lent(self) -> Session:
         """The current thread's connection."""
-        lent: Session = self.connection()  # type: ignore[no-untyped-call]
-        return lent
+        borrowed: Session = self.connection()  # type: ignore[no-untyped-call]
+        return borrowed
 
     def disconnect_server(self) -> None:
         """Close this thread's connection and the idle ones, which go to the same server, and try that server last."""
@@ -147,7 +149,7 @@ class PostgresPool(peewee.PostgresqlDatabase):
             if not _has_address_changed(idle):
                 return idle
             idle.close()
-        session = self.new_connection()
+        session = self.open_connection()
         session.number = next(self._numbers)
         session.set_up(self.read_timeouts)
         return session

@@ -138,7 +138,7 @@ class Session(connection.PostgresConnection):
             if self.is_idle:
                 return
             has_deferred_triggers = commits and self.transaction and not self.transaction.is_snapshot
-            preamble = self._preamble("by_index") if has_deferred_triggers else ""
+            preamble = self._build_preamble("by_index") if has_deferred_triggers else ""
             self.cursor().execute(preamble + ("COMMIT" if commits else "ROLLBACK"))
         finally:
             self.transaction = None
@@ -158,7 +158,7 @@ class Session(connection.PostgresConnection):
             # The exceptions are migrations and restores, which run without timeouts and need scans.
             may_scan = sql.startswith(("SELECT", "WITH", "(")) or transaction.timeouts == UNLIMITED
             planning = transaction.planning or ("free" if may_scan else "by_index")
-            cur.execute(self._preamble(planning) + sql, parameters)
+            cur.execute(self._build_preamble(planning) + sql, parameters)
         return cur
 
     def run_prepared(self, statement: SqlStatement, arguments: Sequence[object]) -> cursor:
@@ -173,15 +173,15 @@ class Session(connection.PostgresConnection):
             self._spent_s = 0
         began_s = time.monotonic()
         try:
-            cur.execute(self._preamble(planning) + execute_sql, arguments)
+            cur.execute(self._build_preamble(planning) + execute_sql, arguments)
         finally:
             self._spent_s += time.monotonic() - began_s
         return cur
 
-    def plain_cursor(self) -> cursor:
+    def open_raw_cursor(self) -> cursor:
         """Start the transaction on the server if necessary, and return a raw driver cursor, which COPY needs."""
         plain = self.cursor()
-        if preamble := self._preamble("by_index"):
+        if preamble := self._build_preamble("by_index"):
             plain.execute(preamble)
         return plain
 
@@ -195,7 +195,7 @@ class Session(connection.PostgresConnection):
     def is_idle(self) -> bool:
         return not self.closed and self.get_transaction_status() == psycopg2.extensions.TRANSACTION_STATUS_IDLE
 
-    def _preamble(self, planning: Planning) -> str:
+    def _build_preamble(self, planning: Planning) -> str:
         """Return the SQL that must precede the next statement. The caller must send it."""
         transaction = self.transaction
         if transaction is None:
@@ -224,7 +224,7 @@ class Session(connection.PostgresConnection):
             self._prepared.update(name for (name,) in cur)
         if variant.name not in self._prepared:
             # PREPARE can block on a migration's locks, so it needs the timeouts. A rollback doesn't undo it.
-            preamble = "" if statement is _SET else self._preamble(planning)
+            preamble = "" if statement is _SET else self._build_preamble(planning)
             cur.execute(preamble + variant.prepare_sql)
             self._prepared.add(variant.name)
         return variant.execute_sql

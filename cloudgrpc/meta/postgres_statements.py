@@ -62,12 +62,12 @@ class SqlStatement:
         # type.
         numbered = [None if value is None else AsIs(f"${number}") for number, value in enumerate(arguments, start=1)]
         body = quoting.mogrify(self.sql, self.parameters(numbered)).decode()
-        definition = f"{_in_parentheses([_sql_type(value) for value in arguments])} AS {body}"
+        definition = f"{_parenthesise([_sql_type(value) for value in arguments])} AS {body}"
         # Behind a pooler, gateways running different versions share sessions, so a name must always refer to the same
         # SQL.
         digest = hashlib.sha256(f"{planning} {definition}".encode()).hexdigest()
         name = f"cloudgrpc_{digest[:24]}"
-        placeholders = _in_parentheses(["%s"] * len(arguments))
+        placeholders = _parenthesise(["%s"] * len(arguments))
         return ServerStatement(name, f"PREPARE {name}{definition}", f"EXECUTE {name}{placeholders}")
 
 
@@ -75,5 +75,5 @@ def _sql_type(value: object) -> str:
     return next((name for kind, name in SQL_TYPES.items() if isinstance(value, kind)), "text")
 
 
-def _in_parentheses(items: list[str]) -> str:
+def _parenthesise(items: list[str]) -> str:
     return f"({', '.join(items)})" if items else ""

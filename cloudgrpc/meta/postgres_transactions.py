@@ -59,7 +59,7 @@ class TransactionRunner:
 
     def __init__(self, pool: PostgresPool, settings: config.Database) -> None:
         self._pool = pool
-        self._writing = TransactionTimeouts(
+        self._write_timeouts = TransactionTimeouts(
             settings.lock_timeout_s, settings.statement_timeout_s, settings.idle_timeout_s
         )
         self._waiters = 0
@@ -77,16 +77,16 @@ class TransactionRunner:
 
         Raises: TransactionPostponed.
         """
-        remaining_s = max(self._writing.lock_s - waited_s, BRIEF_WAIT_S)
+        remaining_s = max(self._write_timeouts.lock_s - waited_s, BRIEF_WAIT_S)
         with self._take_waiter_slot(MAX_WAITERS_WITH_POSTPONED if waited_s else MAX_WAITERS) as may_wait:
             lock_s = min(remaining_s, MAX_LOCK_WAIT_S) if may_wait else BRIEF_WAIT_S
             began_s = time.monotonic()
             try:
-                return self._run_with_retries(work, None, replace(self._writing, lock_s=lock_s))
+                return self._run_with_retries(work, None, replace(self._write_timeouts, lock_s=lock_s))
             except CONNECTION_ERRORS as error:
                 # PostgreSQL may report a lock timeout as a cancellation if the lock is granted at the same moment. So a
                 # cancellation that comes too early to be the statement timeout counts as a lock timeout.
-                is_early = time.monotonic() - began_s < self._writing.statement_s
+                is_early = time.monotonic() - began_s < self._write_timeouts.statement_s
                 is_lock = isinstance(_unwrap(error), TIMEOUT_ERRORS if is_early else psycopg2.errors.LockNotAvailable)
                 if lock_s < remaining_s and is_lock:
                     raise TransactionPostponed from error

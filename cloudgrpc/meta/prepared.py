@@ -107,7 +107,7 @@ def update_row(key: peewee.Field[Any], which: str, /, **values: object) -> None:
     _update_query(key.model, key.name, *values)(which, *values.values())
 
 
-def records(kind: Callable[..., Row], query: Any) -> list[Row]:
+def fetch_records(kind: Callable[..., Row], query: Any) -> list[Row]:
     """Run an unprepared query and return its rows as `kind` instances, matching fields to column names."""
     cursor = DATABASE.execute(query)
     return _make_named_converter(kind)(cursor, cursor.fetchall())

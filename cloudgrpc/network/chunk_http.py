@@ -56,7 +56,7 @@ def connect(host: str, port: int, context: ssl.SSLContext | None, name: str, tim
     return connection
 
 
-def client_context(ca_certificates: bytes) -> ssl.SSLContext:
+def create_client_context(ca_certificates: bytes) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(cadata=ca_certificates.decode())
     return context

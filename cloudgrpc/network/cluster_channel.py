@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 import grpc
 
 from cloudgrpc.network import rpc, tls_diagnosis
-from cloudgrpc.system.shielding import shielded
+from cloudgrpc.system.shielding import run_shielded
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -100,7 +100,7 @@ class ClusterChannel(Generic[Calls]):
             self._diagnosed_at = time.monotonic()
             diagnosis = asyncio.to_thread(tls_diagnosis.diagnose, self._host, self._port, self._tls, self._expected)
             self._diagnosis = asyncio.ensure_future(diagnosis)
-        return await shielded(self._diagnosis)
+        return await run_shielded(self._diagnosis)
 
     async def reconnect(self) -> None:
         """Cancel the calls in progress, and use a new connection for later calls."""

@@ -18,7 +18,7 @@ from cloudgrpc import deployment
 from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.core.monitoring.admin_warnings import LocalHostnameChanged, ServerAddressChanged
 from cloudgrpc.network import avahi
-from cloudgrpc.network.local_addresses import is_own_address, own_address
+from cloudgrpc.network.local_addresses import get_own_address, is_own_address
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
@@ -33,11 +33,11 @@ POLL_INTERVAL_S = 2.0
 
 def remember(configured: Config) -> None:
     """Record the machine's address if it's in the settings, and forget a recorded one that no longer is."""
-    hosts = _configured_hosts(configured)
+    hosts = _list_configured_hosts(configured)
     if read_record(configured) in hosts:
         return
     record = configured.data_folder / RECORD_FILENAME
-    current = _current_address()
+    current = _get_current_address()
     # The gateway must be able to start even on a full disk. The next call will try again.
     with suppress(OSError):
         record.unlink(missing_ok=True)
@@ -56,17 +56,17 @@ def read_record(config: Config) -> str:
 def with_current_address(configured: Config) -> Config:
     """Return the settings with the machine's current address substituted for one it no longer has."""
     previous = read_record(configured)
-    if previous not in _configured_hosts(configured) or is_own_address(previous):
+    if previous not in _list_configured_hosts(configured) or is_own_address(previous):
         return configured
-    current = _current_address()
+    current = _get_current_address()
     if not current:
         return configured
 
-    def moved(url: str) -> str:
+    def replace_host(url: str) -> str:
         return url.replace(previous, current, 1) if urlsplit(url).hostname == previous else url
 
     # Remove duplicates, because the settings may already list the current address as an additional URL.
-    public_url, *other_urls = dict.fromkeys(map(moved, (configured.web.public_url, *configured.web.other_urls)))
+    public_url, *other_urls = dict.fromkeys(map(replace_host, (configured.web.public_url, *configured.web.other_urls)))
     web = replace(configured.web, public_url=public_url, other_urls=tuple(other_urls))
     cluster = configured.cluster
     if cluster.gateway_host == previous:
@@ -76,21 +76,21 @@ def with_current_address(configured: Config) -> Config:
 
 async def wait_for_change(configured: Config, running: Config) -> None:
     """Wait until the address in the running settings is out of date. An unplugged cable doesn't count."""
-    while with_current_address(configured) == running or not _current_address():
+    while with_current_address(configured) == running or not _get_current_address():
         remember(configured)
         await asyncio.sleep(POLL_INTERVAL_S)
     log.warning(
         "this machine's address changed to %s; restarting the gateway so that its links use the new address",
-        own_address(),
+        get_own_address(),
     )
 
 
 def get_warnings(running: Config) -> list[AdminWarning]:
     """Return a warning if the running settings use a different address from the configured one."""
     previous = read_record(running)
-    if not previous or previous in _configured_hosts(running):
+    if not previous or previous in _list_configured_hosts(running):
         return []
-    current = _current_address()
+    current = _get_current_address()
     return [ServerAddressChanged(former=previous, present=current)] if current else []
 
 
@@ -107,18 +107,18 @@ def is_local_url(url: str) -> bool:
     return url.startswith("http:") and (urlsplit(url).hostname or "").endswith(".local")
 
 
-def _current_address() -> str:
+def _get_current_address() -> str:
     """Return the machine's address if it's on a home network, or "" otherwise."""
     # A container only sees its address on Docker's network, which no one else can reach.
     if deployment.is_container():
         return ""
-    address = own_address()
+    address = get_own_address()
     # A machine assigns itself a link-local address when the router isn't responding.
     is_link_local = address.startswith("169.254.")
     return address if is_home_url(f"http://{address}") and not is_link_local else ""
 
 
-def _configured_hosts(config: Config) -> set[str]:
+def _list_configured_hosts(config: Config) -> set[str]:
     """Return the hosts that users and remote nodes use to reach a server that has no public domain.
 
     For any other server, the set is empty.

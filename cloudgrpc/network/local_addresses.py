@@ -9,7 +9,7 @@ from contextlib import suppress
 ANY_OUTSIDE_ADDRESS = "192.0.2.1"
 
 
-def own_address() -> str:
+def get_own_address() -> str:
     """Return this machine's IPv4 address on its network, or "" if it isn't connected to one."""
     with suppress(OSError), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         # Connecting a datagram socket sends nothing. It only makes the system choose the local address.

@@ -90,7 +90,7 @@ OPTIONS: list[tuple[str, int]] = [
 PING_S = 30.0
 
 
-def client_keepalive(ping_s: float = PING_S) -> list[tuple[str, int]]:
+def build_client_keepalive(ping_s: float = PING_S) -> list[tuple[str, int]]:
     """Return the options that let a client detect a dead server during a call with no deadline."""
     return [
         ("grpc.keepalive_time_ms", int(ping_s * 1000)),
@@ -100,7 +100,7 @@ def client_keepalive(ping_s: float = PING_S) -> list[tuple[str, int]]:
     ]
 
 
-def server_keepalive(ping_s: float = PING_S) -> list[tuple[str, int]]:
+def build_server_keepalive(ping_s: float = PING_S) -> list[tuple[str, int]]:
     """Return the options that let a server accept keepalive pings and detect dead clients."""
     return [
         ("grpc.keepalive_time_ms", int(2 * ping_s * 1000)),
@@ -114,7 +114,7 @@ def server_keepalive(ping_s: float = PING_S) -> list[tuple[str, int]]:
 
 
 # SO_REUSEPORT is off, because it would let two servers share a port by accident.
-SERVER_OPTIONS = [*OPTIONS, ("grpc.so_reuseport", 0), *server_keepalive()]
+SERVER_OPTIONS = [*OPTIONS, ("grpc.so_reuseport", 0), *build_server_keepalive()]
 # Certificates are only verified when a connection is opened, so servers close intra-cluster connections at this age.
 # This ensures that a revoked certificate or a replaced CA soon stops working. In-flight calls are allowed to finish.
 CONNECTION_S = 300.0
@@ -184,7 +184,7 @@ def is_loopback(host: str) -> bool:
 
 
 def are_loopback(listed: str) -> bool:
-    return all(is_loopback(entry.rpartition(":")[0]) for entry in addresses(listed))
+    return all(is_loopback(entry.rpartition(":")[0]) for entry in split_addresses(listed))
 
 
 def check_listen(host: str, allow_plaintext: bool) -> None:
@@ -208,7 +208,7 @@ def check_http(host: str, allow_plaintext: bool) -> None:
 def check_call(address: str, allow_plaintext: bool) -> None:
     """Reject a plaintext call to another machine, unless the settings allow it.
 
-    `address` has the format that `addresses` accepts.
+    `address` has the format that `split_addresses` accepts.
 
     Raises: PlaintextCall.
     """
@@ -255,13 +255,13 @@ def server_credentials(source: Callable[[], Tls], *, demand: bool) -> grpc.Serve
         if tls == current:
             return None
         current = tls
-        return _certificate_config(tls, demand)
+        return _build_certificate_config(tls, demand)
 
     # gRPC allows `refresh` to return None, but its type stubs don't.
-    return grpc.dynamic_ssl_server_credentials(_certificate_config(current, demand), refresh, demand)  # type: ignore[arg-type]
+    return grpc.dynamic_ssl_server_credentials(_build_certificate_config(current, demand), refresh, demand)  # type: ignore[arg-type]
 
 
-def _certificate_config(tls: Tls, requires_client_cert: bool) -> grpc.ServerCertificateConfiguration:
+def _build_certificate_config(tls: Tls, requires_client_cert: bool) -> grpc.ServerCertificateConfiguration:
     return grpc.ssl_server_certificate_configuration(
         [(tls.key, tls.certificate)], tls.roots if requires_client_cert else None
     )
@@ -313,14 +313,14 @@ def address(host: str, port: int) -> str:
     return f"[{host}]:{port}" if ":" in host and not host.startswith("[") else f"{host}:{port}"
 
 
-def addresses(listed: str) -> list[str]:
+def split_addresses(listed: str) -> list[str]:
     """Split a comma-separated list of one or more HOST:PORT addresses."""
     return list(dict.fromkeys(entry.strip() for entry in listed.split(",")))
 
 
 def places(listed: str) -> list[tuple[str, int]]:
     """Parse a comma-separated list of addresses into (host, port) pairs."""
-    return [(host, int(port)) for host, _, port in (entry.rpartition(":") for entry in addresses(listed))]
+    return [(host, int(port)) for host, _, port in (entry.rpartition(":") for entry in split_addresses(listed))]
 
 
 def status_of(error: CloudError) -> grpc.StatusCode:

@@ -21,13 +21,13 @@ def method_name(method: MethodDescriptor) -> str:
 
 
 @functools.cache
-def rules(proto: FileDescriptor = pb.DESCRIPTOR) -> dict[str, pb.Rule]:
+def load_rules(proto: FileDescriptor = pb.DESCRIPTOR) -> dict[str, pb.Rule]:
     """Return the rule for every RPC, keyed by `method_name`.
 
     Raises: ValueError if a rule is missing or incomplete.
     """
     by_name = {}
-    for method in _methods(proto):
+    for method in _list_methods(proto):
         options: Any = method.GetOptions()
         rule = options.Extensions[pb.rule]
         if not (rule.callers and rule.effect):
@@ -44,7 +44,7 @@ def needs_next_role(rule: pb.Rule, request: object) -> bool:
 
 def is_read_only(request: object) -> bool:
     """Return whether the request is read-only, and therefore safe to retry."""
-    rule = _rules_by_request().get(type(request).__name__)
+    rule = _load_rules_by_request().get(type(request).__name__)
     if rule is None or rule.effect != pb.Rule.READS:
         return False
     # Setting a field that requires a higher role may make an otherwise read-only RPC change something.
@@ -52,10 +52,10 @@ def is_read_only(request: object) -> bool:
 
 
 @functools.cache
-def _rules_by_request() -> dict[str, pb.Rule]:
+def _load_rules_by_request() -> dict[str, pb.Rule]:
     # buf lint ensures that no two RPCs share a request type.
-    return {method.input_type.name: rules()[method_name(method)] for method in _methods(pb.DESCRIPTOR)}
+    return {method.input_type.name: load_rules()[method_name(method)] for method in _list_methods(pb.DESCRIPTOR)}
 
 
-def _methods(proto: FileDescriptor) -> list[MethodDescriptor]:
+def _list_methods(proto: FileDescriptor) -> list[MethodDescriptor]:
     return [method for service in proto.services_by_name.values() for method in service.methods]

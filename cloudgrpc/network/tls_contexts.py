@@ -22,7 +22,7 @@ def load_certificate(context: ssl.SSLContext, tls: Tls) -> None:
         context.load_cert_chain(certificate, key)
 
 
-def server_context(source: Callable[[], Tls]) -> ssl.SSLContext:
+def create_server_context(source: Callable[[], Tls]) -> ssl.SSLContext:
     """Return a server context that gets its certificate from `source` for each new connection.
 
     Certificates can be rotated while the server is running. Existing connections keep their original certificate.

@@ -84,7 +84,7 @@ def _diagnose_tls(host: str, port: int, tls: Tls, wanted: str, way_out: str) -> 
     """
     address = rpc.address(host, port)
     try:
-        protocol, response = _read_first_bytes(host, port, _client_context(tls), wanted)
+        protocol, response = _read_first_bytes(host, port, _create_client_context(tls), wanted)
     except ssl.SSLCertVerificationError as error:
         return _explain_verification_error(error, host, port, wanted)
     except DISCONNECT_ERRORS:
@@ -125,7 +125,7 @@ def _read_first_bytes(host: str, port: int, context: ssl.SSLContext, wanted: str
             return protocol, b""
 
 
-def _client_context(tls: Tls) -> ssl.SSLContext:
+def _create_client_context(tls: Tls) -> ssl.SSLContext:
     roots = tls.roots or rpc.system_roots()
     context = ssl.create_default_context(cadata=roots.decode() if roots else None)
     context.set_alpn_protocols(["h2"])
@@ -137,7 +137,10 @@ def _client_context(tls: Tls) -> ssl.SSLContext:
 def _speaks_tls(host: str, port: int) -> bool:
     """Return whether the server speaks TLS, even if it rejects the handshake."""
     try:
-        with _connect(host, port) as raw, _unverified_context().wrap_socket(raw, server_hostname=host.strip("[]")):
+        with (
+            _connect(host, port) as raw,
+            _create_unverified_context().wrap_socket(raw, server_hostname=host.strip("[]")),
+        ):
             return True
     except DISCONNECT_ERRORS:
         return False
@@ -151,7 +154,7 @@ def _fetch_certificate_names(host: str, port: int) -> str:
 
     with (
         _connect(host, port) as raw,
-        _unverified_context().wrap_socket(raw, server_hostname=host.strip("[]")) as connection,
+        _create_unverified_context().wrap_socket(raw, server_hostname=host.strip("[]")) as connection,
     ):
         presented = connection.getpeercert(binary_form=True)
     try:
@@ -167,7 +170,7 @@ def _fetch_certificate_names(host: str, port: int) -> str:
     return ", ".join(names) or "nobody"
 
 
-def _unverified_context() -> ssl.SSLContext:
+def _create_unverified_context() -> ssl.SSLContext:
     """Return a TLS context that accepts every certificate.
 
     Use it only to read the server's certificate. Never send data with it.

@@ -45,7 +45,7 @@ BUSY_WAIT_S = 12.0
 MAX_UNUSED_PER_NODE = 8
 
 
-def local_socket(family: int = socket.AF_INET) -> socket.socket:
+def create_local_socket(family: int = socket.AF_INET) -> socket.socket:
     """Return a socket for either end of a tunnel."""
     local = socket.socket(family)
     local.setblocking(False)
@@ -65,14 +65,14 @@ async def relay(local: socket.socket, receive: Receive, send: Send) -> None:
     """
     loop = asyncio.get_running_loop()
 
-    async def outward() -> None:
+    async def send_outbound() -> None:
         with contextlib.suppress(OSError):
             local.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := await loop.sock_recv(local, PIECE_BYTES):
                 await send(data)
         await send(b"")
 
-    sending = asyncio.create_task(outward())
+    sending = asyncio.create_task(send_outbound())
     try:
         while data := await receive():
             with contextlib.suppress(OSError):
@@ -134,10 +134,10 @@ class Tunnels:
     def has(self, folder: FolderId) -> bool:
         return any(tunnel.origin.folder == folder for tunnel in self._open)
 
-    def local_address(self, folder: FolderId) -> tuple[str, int]:
+    def ensure_local_address(self, folder: FolderId) -> tuple[str, int]:
         """Return the loopback host and port that forward to this node. Requires a running event loop."""
         if folder not in self._ports:
-            listener = local_socket()
+            listener = create_local_socket()
             listener.bind((LOOPBACK, 0))
             listener.listen()
             self._ports[folder] = listener.getsockname()[1]
@@ -145,14 +145,14 @@ class Tunnels:
             self._listening[-1].add_done_callback(lambda _: listener.close())
         return LOOPBACK, self._ports[folder]
 
-    def peers(self, address: tuple[str, int]) -> set[tuple[str, int]]:
+    def list_peers(self, address: tuple[str, int]) -> set[tuple[str, int]]:
         """Return the remote addresses of the tunnels behind a loopback address. Safe to call from any thread.
 
         The tunnels' connections show whether a call is making progress. The loopback port doesn't, because it accepts a
         megabyte immediately.
         """
         origins = [entry.origin for entry in self._open.copy()]
-        return {entry.peer for entry in origins if (LOOPBACK, self._ports.get(entry.folder)) == address}
+        return {origin.peer for origin in origins if (LOOPBACK, self._ports.get(origin.folder)) == address}
 
     async def serve(self, origin: TunnelOrigin, receive: Receive, send: Send) -> None:
         """Keep a node's tunnel open until a connection has finished using it.

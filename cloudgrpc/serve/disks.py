@@ -199,7 +199,7 @@ def report_forbidden(folder: Path) -> None:
 
 def check_writable(folder: Path) -> None:
     """Check that a folder is on a mounted disk, and that this user can write to it. Raises: ServeFailed."""
-    if point := disks.missing_mount(folder):
+    if point := disks.find_missing_mount(folder):
         raise ServeFailed(reason=tr("nothing is mounted at {mount_point}; mount the disk first", mount_point=point))
     if not os.path.isdir(folder) or is_forbidden(folder, os.W_OK):  # noqa: PTH112 - never raises
         raise ServeFailed(reason=describe_forbidden(folder))

@@ -37,7 +37,7 @@ def find_other(data_folder: Path) -> Path | None:
 
 def report_if_elsewhere() -> None:
     """Name the last data folder if the working directory has no server. `doctor` would find no problems there."""
-    folder = deployment.served_folder() or Path(deployment.DEFAULT_FOLDER)
+    folder = deployment.get_serve_folder() or Path(deployment.DEFAULT_FOLDER)
     has_own_settings = any(os.access(path, os.F_OK) for path in (folder, Path("config.toml"), deployment.SETUP_RECORDS))
     if has_own_settings or os.environ.get("CLOUDGRPC_DATA_FOLDER") or deployment.is_container():
         return

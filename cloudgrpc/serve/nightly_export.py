@@ -56,8 +56,8 @@ def accept_disk(folder: Path, used_folders: Iterable[str]) -> None:
     check_writable(folder if folder.exists() else folder.parent)
     folder.mkdir(mode=0o700, exist_ok=True)
     (folder / schedule.STATE_FOLDER).mkdir(mode=0o700, exist_ok=True)
-    devices = disks.physical_devices(disks.find_mount(folder))
-    if any(devices & disks.physical_devices(disks.find_mount(Path(used))) for used in used_folders):
+    devices = disks.find_physical_devices(disks.find_mount(folder))
+    if any(devices & disks.find_physical_devices(disks.find_mount(Path(used))) for used in used_folders):
         report(
             tr("Warning: {folder} is on a disk that the server uses, so a failure would affect both.", folder=folder)
         )

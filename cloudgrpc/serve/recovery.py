@@ -59,7 +59,7 @@ def recover(options: ServeOptions, args: argparse.Namespace) -> None:
         lost_ids = (args.lost or "").replace(",", " ").split()
         is_asking = terminal.can_ask() and not args.yes
         recovery.restore_server(None, recovery.MissingNodes(lost_ids, local_ids, is_asking=is_asking))
-        if recovery.status().get("mode") != "open":
+        if recovery.get_status().get("mode") != "open":
             raise ServeFailed(
                 reason=tr(
                     "the server is still read-only; run this command in a terminal, or name the lost nodes with --lost"

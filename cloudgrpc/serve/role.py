@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc import deployment
 from cloudgrpc.errors import Exit, LocalFile, ServeFailed, SetupFailed, UsageWrong
 from cloudgrpc.terminal.language import tr
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     import argparse
@@ -32,7 +32,7 @@ def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
     gc.enable()
     os.umask(0o077)
     os.environ.setdefault("GRPC_VERBOSITY", "ERROR")
-    data_folder = deployment.served_folder()
+    data_folder = deployment.get_serve_folder()
     assert data_folder is not None  # noqa: S101 - the CLI always selects one for this role
     if args.lost and not args.recover:
         raise UsageWrong(reason=tr("--lost requires --recover"))
@@ -49,7 +49,7 @@ def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
     except SetupFailed as error:
         raise ServeFailed(reason=error.reason) from error
     except OSError as error:
-        raise LocalFile(path=error.filename or data_folder, reason=system_reason(error)) from error
+        raise LocalFile(path=error.filename or data_folder, reason=describe_os_error(error)) from error
 
 
 def _check(load: Callable[[], Config], data_folder: Path) -> int:

@@ -38,7 +38,7 @@ def show(config: Config, notes: Sequence[str]) -> None:
         if len(state.disks) == 1 and len(client.nodes()) == 1:
             lines.append(tr("There's only ONE copy of each file. If the disk it's on fails, the file will be lost."))
         link = _create_first_link(client, config) if state.is_owner_pending else ""
-    if not (SealingKeys(secrets_folder(config)).confirmed_key() or secrets_backup.saved_fingerprints(config)):
+    if not (SealingKeys(secrets_folder(config)).load_confirmed_key() or secrets_backup.read_saved_fingerprints(config)):
         lines.append(
             tr(
                 "\n"

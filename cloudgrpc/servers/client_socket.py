@@ -133,7 +133,7 @@ class ClientSocket(asyncio.Protocol):
         if self._transport.is_closing():
             raise asyncio.CancelledError
 
-    def delivered_bytes(self) -> int:
+    def get_delivered_bytes(self) -> int:
         """Return how many bytes the client has acknowledged, or 0 if the OS doesn't report it.
 
         TLS and the kernel buffer megabytes, so a slow client makes progress long before a write returns.
@@ -211,12 +211,12 @@ class ClientSocket(asyncio.Protocol):
     async def _wait_while_delivering(self, event: asyncio.Event) -> None:
         """Wait for an event, aborting the connection if the client stops receiving data."""
         while not event.is_set():
-            before = self.delivered_bytes()
+            before = self.get_delivered_bytes()
             try:
                 async with asyncio.timeout(STALL_TIMEOUT_S):
                     await event.wait()
             except TimeoutError:
-                if self.delivered_bytes() <= before:
+                if self.get_delivered_bytes() <= before:
                     self.abort()
                     raise asyncio.CancelledError from None
 

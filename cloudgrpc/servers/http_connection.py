@@ -68,7 +68,7 @@ async def serve(app: ASGIApp, client: ClientSocket) -> None:
 
 
 @lru_cache(1)
-def _date_header(second: int) -> tuple[bytes, bytes]:
+def _format_date_header(second: int) -> tuple[bytes, bytes]:
     return b"date", formatdate(second, usegmt=True).encode()
 
 
@@ -119,7 +119,7 @@ class _Exchange:
         for _ in range(MAX_HEAD_LINES):
             if start := (await self._client.read(SMALL_STEP_BYTES)).lstrip(b"\r\n"):
                 self._http.receive_data(start)
-                return await self._next_event()
+                return await self._read_event()
         raise h11.RemoteProtocolError("too many empty lines")
 
     async def _skip_body(self) -> None:
@@ -136,7 +136,7 @@ class _Exchange:
             async with asyncio.timeout(None if self._http.our_state is h11.DONE else LINGER_S):
                 while self._http.their_state is h11.SEND_BODY and credit_bytes > 0:
                     async with asyncio.timeout(HEADERS_S):
-                        event = await self._next_event()
+                        event = await self._read_event()
                     credit_bytes += (len(event.data) if isinstance(event, h11.Data) else 0) - PIECE_COST_BYTES
 
     def _build_scope(self, request: h11.Request) -> Scope:
@@ -174,7 +174,7 @@ class _Exchange:
             "headers": headers,
             # The payment sandbox uses this to simulate lost responses.
             "cloudgrpc.abort": self._client.abort,
-            "cloudgrpc.delivered_bytes": self._client.delivered_bytes,
+            "cloudgrpc.delivered_bytes": self._client.get_delivered_bytes,
             **self._client.endpoints,
         }
 
@@ -198,7 +198,7 @@ class _Exchange:
         elif self._http.our_state in {h11.SEND_BODY, h11.ERROR}:
             self._client.abort()
 
-    async def _next_event(self) -> Any:
+    async def _read_event(self) -> Any:
         """Return the request's next h11 event.
 
         Raises: RemoteProtocolError, ConnectionError.
@@ -230,7 +230,7 @@ class _Exchange:
             self._write(h11.InformationalResponse(status_code=100, headers=[], reason=b"Continue"))
         try:
             if self._http.their_state is h11.SEND_BODY:
-                event = await self._next_event()
+                event = await self._read_event()
                 has_more = isinstance(event, h11.Data)
                 return {"type": "http.request", "body": event.data if has_more else b"", "more_body": has_more}
             await self._client.wait_lost()
@@ -275,7 +275,7 @@ class _Exchange:
         # The rest of the request body may never arrive, so the connection can't be reused (RFC 9110, 10.1.1).
         if self._is_cut or self._http.they_are_waiting_for_100_continue:
             headers.append((b"connection", b"close"))
-        headers.append(_date_header(int(time.time())))
+        headers.append(_format_date_header(int(time.time())))
         self._unsent = self._http.send(h11.Response(status_code=status, headers=headers, reason=REASON_PHRASES[status]))
 
     def _write(self, *events: h11.Event) -> None:

@@ -17,7 +17,7 @@ from cloudgrpc.core.nodes.peers import identify_visitor
 from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
 from cloudgrpc.network.tcp_acceptor import accept, wait_until_readable
-from cloudgrpc.network.tls_contexts import server_context
+from cloudgrpc.network.tls_contexts import create_server_context
 from cloudgrpc.servers import http_connection
 from cloudgrpc.servers.client_socket import ClientSocket
 from cloudgrpc.system import clock
@@ -93,7 +93,7 @@ class HttpListener:
         self._host = host
         self._port = port
         self._flag = flag
-        self._context = server_context(tls) if tls else None
+        self._context = create_server_context(tls) if tls else None
         self._is_tls_optional = is_tls_optional
         max_files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
         self._max_connections = min(MAX_CONNECTIONS, max_files // 2) if max_files > 0 else MAX_CONNECTIONS
@@ -167,11 +167,11 @@ class HttpListener:
     def _evict(self) -> None:
         now = clock.monotonic()
 
-        def waste(task: asyncio.Task[None]) -> float:
+        def compute_score(task: asyncio.Task[None]) -> float:
             connection = self._connections[task]
             return max(connection.client.wasted_s(now), MIN_WASTED_S) * self._by_address[connection.address]
 
-        task = max(self._connections, key=waste)
+        task = max(self._connections, key=compute_score)
         client = self._connections[task].client
         self._untrack(task)
         client.abort()

@@ -26,7 +26,7 @@ PREFIX = "restore-trial-"
 
 
 @contextmanager
-def scratch_folder(data_folder: Path) -> Iterator[Path]:
+def create_scratch_folder(data_folder: Path) -> Iterator[Path]:
     """Remove leftovers, then yield a temporary folder for one test restore. Raises: OSError."""
     remove_leftovers(data_folder)
     with (

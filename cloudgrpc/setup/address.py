@@ -16,10 +16,10 @@ from msgspec.structs import replace
 
 from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.config.urls import parse_server_url
-from cloudgrpc.doctor.checks_ports import listening_program
+from cloudgrpc.doctor.checks_ports import find_listening_program
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.network import home_address
-from cloudgrpc.network.local_addresses import is_own_address, own_address
+from cloudgrpc.network.local_addresses import get_own_address, is_own_address
 from cloudgrpc.setup import takeover
 from cloudgrpc.setup.answers import is_yes
 from cloudgrpc.setup.service_user import HOME as SERVICES_HOME
@@ -84,14 +84,14 @@ def update_machine_address(settings: SettingsFile) -> None:
         tr(
             "This machine's address has changed from {former_address} to {address}.",
             former_address=old_address,
-            address=own_address(),
+            address=get_own_address(),
         )
     )
     settings.put("web", public_url=updated.web.public_url, other_urls=list(updated.web.other_urls))
     settings.put("cluster", gateway_host=updated.cluster.gateway_host)
 
 
-def home_url(typed: str) -> str:
+def parse_home_url(typed: str) -> str:
     """Return the web app's URL if `typed` is a private network address, or else "". Raises: SetupFailed."""
     url = parse_server_url(typed)
     if not (url and url.ascii_host) or url.scheme == "https":
@@ -118,7 +118,7 @@ class AddressQuestions:
 
     def __init__(self, answers: SetupAnswers, settings: SettingsFile, before: Config, *, may_follow: bool) -> None:
         self._answer = answers.get
-        self._flag = answers.flag
+        self._flag = answers.get_flag
         self._settings = settings
         self._before = before
         self._may_follow = may_follow
@@ -128,7 +128,7 @@ class AddressQuestions:
         sells = self._settings.load([]).site.sells
         typed = self._ask_address(sells=sells).lower()
         resolved = self._suggest_home_url() if typed == HOME else typed
-        url = "" if self._means_https(typed, sells=sells) else home_url(resolved)
+        url = "" if self._means_https(typed, sells=sells) else parse_home_url(resolved)
         if url and sells:
             raise SetupFailed(
                 reason=tr("selling storage requires a public domain; to use your home network instead, add --sells no")
@@ -174,11 +174,11 @@ class AddressQuestions:
 
     def _suggest_home_url(self) -> str:
         """Return the web app's URL on the home network, or "" if this machine isn't on one."""
-        host = own_address()
+        host = get_own_address()
         if not (host and is_home_host(host)):
             return ""
         if get_reach(self._before) is ServerAccessMode.HOME:
-            return home_url(f"{host}:{plain_port(self._before)}")
+            return parse_home_url(f"{host}:{plain_port(self._before)}")
         return f"http://{host}:{FALLBACK_PORT}" if _find_conflicting_program(80) else f"http://{host}"
 
     def _is_tunnel(self, typed: str, *, sells: bool) -> bool:
@@ -194,7 +194,7 @@ class AddressQuestions:
 
     def _save_plain(self, url: str) -> None:
         host = urlsplit(url).hostname or ""
-        gateway_host = self._choose_gateway_host(host if url.startswith("http:") else own_address() or host)
+        gateway_host = self._choose_gateway_host(host if url.startswith("http:") else get_own_address() or host)
         self._settings.put("web", public_url=url)
         other_urls = [other for other in self._settings.load([]).web.other_urls if urlsplit(other).hostname != host]
         if url.startswith("https:") and get_reach(self._before) is ServerAccessMode.HOME:
@@ -290,7 +290,7 @@ def _invalid_domain_error() -> SetupFailed:
 
 def _find_conflicting_program(port: int) -> str:
     """Return the program other than Caddy that's listening on a port, or "" if there isn't one."""
-    program = listening_program(port)
+    program = find_listening_program(port)
     return "" if program.startswith("caddy ") else program
 
 

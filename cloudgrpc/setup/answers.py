@@ -34,9 +34,9 @@ class SetupAnswers:
         """Return the flag's value, falling back to a prompt and then the default. An answer of `NONE` gives ""."""
         if self.flags[flag] is None and self.is_asking:
             self.flags[flag] = ask(_format_prompt(f"{question} [{default}]" if default else question)) or None
-        return self.flag(flag, default)
+        return self.get_flag(flag, default)
 
-    def flag(self, flag: str, default: str) -> str:
+    def get_flag(self, flag: str, default: str) -> str:
         """Return the flag's value or the default, like `get` but without prompting."""
         answer = self.flags[flag]
         self.flags[flag] = None

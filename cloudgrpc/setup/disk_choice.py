@@ -25,7 +25,7 @@ def choose_own_folders(folders: Sequence[Path], secrets: RecoveryKitSecrets, not
     contains chunks.
     """
     readers = {folder: FolderReader(folder) for folder in folders}
-    claims = {folder: _examine(reader, secrets) for folder, reader in readers.items()}
+    claims = {folder: _identify_disk(reader, secrets) for folder, reader in readers.items()}
     cluster_ids = {folder: reader.cluster_id() for folder, reader in readers.items()}
     confirmed = [folder for folder in folders if claims[folder].ownership is DiskOwnership.OURS and cluster_ids[folder]]
     own_id = cluster_ids[max(confirmed, key=claims.__getitem__)] if confirmed else None
@@ -45,7 +45,7 @@ def choose_own_folders(folders: Sequence[Path], secrets: RecoveryKitSecrets, not
     return own_folders
 
 
-def _examine(reader: FolderReader, secrets: RecoveryKitSecrets) -> DiskClaim:
+def _identify_disk(reader: FolderReader, secrets: RecoveryKitSecrets) -> DiskClaim:
     # The cast is safe because `identify_owner` never calls the write methods.
     store = cast("ChunkStore", reader)
     return asyncio.run(identify_owner(store, secrets.backup_keys)) or DiskClaim(DiskOwnership.UNKNOWN)

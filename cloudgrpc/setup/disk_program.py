@@ -29,7 +29,7 @@ def add_steps(plan: machine.SetupPlan, new_nodes: Sequence[local_nodes.NewNode])
     for folder in sorted(folders):
         release = machine.RELEASES.folder_for(machine.running_release())
         copy = folder / disk_readme.PROGRAM_FOLDER
-        if not node.missing_mount(folder) and _is_outdated(copy, release):
+        if not node.find_missing_mount(folder) and _is_outdated(copy, release):
             description = tr("save a copy of CloudGrpc in {path}, so that your heirs can recover the files", path=copy)
             plan.add(description, partial(_copy_release, release, copy))
 
@@ -47,7 +47,7 @@ def _copy_release(release: Path, copy: Path) -> None:
     staging = copy.with_name(f".{copy.name}.new")
     try:
         # Only root and the node can open the node's folder, so put a copy of the note next to it too.
-        machine.write(copy.with_name(disk_readme.FILE_NAME), disk_readme.content())
+        machine.write(copy.with_name(disk_readme.FILE_NAME), disk_readme.build_content())
         shutil.rmtree(staging, ignore_errors=True)
         if getattr(sys, "frozen", False):
             shutil.copytree(release, staging, symlinks=True, ignore=shutil.ignore_patterns(DOWNLOADS_FOLDER))

@@ -103,11 +103,11 @@ def find_disk(folder: Path, home: Path = HOME) -> CandidateDisk:
     mount = find_mount(home if folder == ROOT else folder)
     free_bytes = shutil.disk_usage(mount.point).free
     return CandidateDisk(
-        folder, physical_devices(mount), free_bytes, has_data_folder=mount.number == find_mount(home).number
+        folder, find_physical_devices(mount), free_bytes, has_data_folder=mount.number == find_mount(home).number
     )
 
 
-def candidate_mounts() -> list[MountedFileSystem]:
+def list_candidate_mounts() -> list[MountedFileSystem]:
     """Return the local file systems that might be intended for storage, excluding the data folder's."""
     system = find_mount(HOME)
     local = [mount for mount in read_mounts() if mount.kind in USABLE_TYPES | NON_LINUX_TYPES]
@@ -117,10 +117,10 @@ def candidate_mounts() -> list[MountedFileSystem]:
 
 def is_on_system_disk(mount: MountedFileSystem) -> bool:
     """Return whether a file system shares a physical disk with the system, as /home often does."""
-    return not physical_devices(mount).isdisjoint(physical_devices(find_mount(ROOT)))
+    return not find_physical_devices(mount).isdisjoint(find_physical_devices(find_mount(ROOT)))
 
 
-def physical_devices(mount: MountedFileSystem, sys: Path = SYS) -> frozenset[str]:
+def find_physical_devices(mount: MountedFileSystem, sys: Path = SYS) -> frozenset[str]:
     """Return a file system's underlying physical devices, or a unique placeholder if it has none."""
     if mount.kind == "zfs":
         return frozenset({f"pool {mount.source.partition('/')[0]}"})
@@ -128,20 +128,22 @@ def physical_devices(mount: MountedFileSystem, sys: Path = SYS) -> frozenset[str
     name = Path(os.path.realpath(mount.source)).name
     members = [member for entry in sys.glob(f"fs/btrfs/*/devices/{name or '-'}") for member in entry.parent.iterdir()]
     blocks = [block for block in (sys / "dev/block" / mount.number, *members) if block.exists()]
-    return frozenset(device for block in blocks for device in _underlying_devices(block)) or frozenset({mount.number})
+    return frozenset(device for block in blocks for device in _find_underlying_devices(block)) or frozenset(
+        {mount.number}
+    )
 
 
-def _underlying_devices(block: Path) -> list[str]:
+def _find_underlying_devices(block: Path) -> list[str]:
     """Resolve a partition to its disk, and an LVM, encrypted or RAID device to its underlying disks."""
     block = block.resolve()
     if (block / "partition").exists():
-        return _underlying_devices(block.parent)
-    return [device for part in block.glob("slaves/*") for device in _underlying_devices(part)] or [block.name]
+        return _find_underlying_devices(block.parent)
+    return [device for part in block.glob("slaves/*") for device in _find_underlying_devices(part)] or [block.name]
 
 
-def unmounted_devices() -> list[str]:
+def list_unmounted_devices() -> list[str]:
     """Return the physical disks that aren't mounted or otherwise in use."""
-    used = {device for mount in read_mounts() for device in physical_devices(mount)}
+    used = {device for mount in read_mounts() for device in find_physical_devices(mount)}
     physical = [block for block in SYS.glob("block/*") if (block / "device").exists()]
     # Skip empty card readers (size 0) and CD drives (such as sr0).
     present = [block for block in physical if machine.read(block / "size").strip() != "0" and block.name[:2] != "sr"]
@@ -173,15 +175,15 @@ def propose(disks: Sequence[CandidateDisk], taken: Sequence[CandidateDisk] = ())
     return [disk for disk in disks if not disk.is_system or disk.capacity_bytes >= needed_bytes]
 
 
-def fstab_mount_points(fstab: str) -> set[Path]:
+def parse_fstab_mount_points(fstab: str) -> set[Path]:
     """Return the mount points listed in the given /etc/fstab text."""
     rows = [line.split() for line in fstab.splitlines() if not line.lstrip().startswith("#")]
     return {Path(unescape(row[1])) for row in rows if len(row) > 1 and row[1].startswith("/")}
 
 
-def missing_mount(folder: Path) -> Path | None:
+def find_missing_mount(folder: Path) -> Path | None:
     """Return the mount point above a folder that's listed in /etc/fstab but isn't mounted, if any."""
-    absent = fstab_mount_points(machine.read(FSTAB)) - {mount.point for mount in read_mounts()}
+    absent = parse_fstab_mount_points(machine.read(FSTAB)) - {mount.point for mount in read_mounts()}
     return next((point for point in absent if folder.is_relative_to(point)), None)
 
 
@@ -189,7 +191,10 @@ def is_mounted_at_boot(mount: MountedFileSystem) -> bool:
     """Return whether this file system will be mounted again after a reboot."""
     has_unit = (machine.UNITS / mount_unit(mount.point)).exists()
     return (
-        mount.point == ROOT or mount.kind == "zfs" or has_unit or mount.point in fstab_mount_points(machine.read(FSTAB))
+        mount.point == ROOT
+        or mount.kind == "zfs"
+        or has_unit
+        or mount.point in parse_fstab_mount_points(machine.read(FSTAB))
     )
 
 

@@ -67,7 +67,7 @@ def show(config: Config, outcome: SetupOutcome) -> None:
         _show_next_node(config, set(statuses))
     if PENDING_ACCOUNT_FILE.exists():
         _show_first_account(config)
-    elif step := _next_step(config, outcome, has_one_copy=has_one_copy):
+    elif step := _choose_next_step(config, outcome, has_one_copy=has_one_copy):
         for line in step.splitlines():
             print(render.printable(line))
 
@@ -84,7 +84,7 @@ def _show_results(outcome: SetupOutcome) -> None:
     for line in outcome.results:
         print(render.printable(line))
     # A node resumes by itself when its disk returns, so `setup` can't tell which disk was missing. Confirm them all.
-    if not (outcome.is_first_run or outcome.is_recovery) and (folders := local_nodes.folders_if_all_working()):
+    if not (outcome.is_first_run or outcome.is_recovery) and (folders := local_nodes.list_folders_if_all_working()):
         names = format_name_list([str(folder) for folder in folders])
         print(tr("All storage disks are connected: {folders}.", folders=names))
 
@@ -106,20 +106,20 @@ def _count_working(statuses: dict[str, str]) -> int:
 def _show_address(config: Config, outcome: SetupOutcome) -> None:
     """Print the server's address. Advice about the address is only shown when it's new."""
     url = config.web.public_url
-    reach = address.get_reach(config)
+    access_mode = address.get_reach(config)
     is_new = outcome.is_first_run or url != outcome.before.web.public_url
     local_urls = [other for other in config.web.other_urls if home_address.is_local_url(other)]
     print(tr("CloudGrpc is running at {address}", address=format_name_list([url, *local_urls])))
-    if reach is ServerAccessMode.HOME and is_new and not outcome.is_recovery:
+    if access_mode is ServerAccessMode.HOME and is_new and not outcome.is_recovery:
         print(
             tr(
                 "The server is only available on your home network, without HTTPS. Reserve its IP address in your "
                 "router's settings."
             )
         )
-    elif reach is ServerAccessMode.TUNNEL:
+    elif access_mode is ServerAccessMode.TUNNEL:
         _show_tunnel(config, is_new=is_new)
-    elif reach is ServerAccessMode.PUBLIC:
+    elif access_mode is ServerAccessMode.PUBLIC:
         _show_public(config, is_new=is_new)
     if config.site.sells and (is_new or not outcome.before.site.sells):
         key_file = HOME / config.data.folder / "secrets/admin.key"
@@ -130,7 +130,7 @@ def _show_public(config: Config, *, is_new: bool) -> None:
     # `cluster_place` is the host and port that nodes connect to. Each additional gateway process uses the next port.
     ports = ", ".join(str(config.cluster_endpoint[1] + offset) for offset in range(config.gateway.processes))
     print(tr("Open these TCP ports in your firewall:  80, 443, and {ports} for nodes", ports=ports))
-    count = gateways.recommended_count()
+    count = gateways.compute_recommended_count()
     if config.database.host and config.gateway.processes < count:
         print(
             tr(
@@ -168,7 +168,7 @@ def _show_tunnel(config: Config, *, is_new: bool) -> None:
         print(tr("Your tunnel or VPN isn't reaching the server yet: {reason}", reason=problem))
 
 
-def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> str:
+def _choose_next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> str:
     """Return the most urgent next step after this run, or "" if there isn't one."""
     if outcome.damaged_folders:
         return tr(
@@ -177,7 +177,10 @@ def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> 
         )
     destination = nightly_export.read_installed()
     if destination and outcome.has_new_export and not outcome.is_recovery:
-        return tr("Next: start the first export by running:  {command}", command=nightly_export.command(destination))
+        return tr(
+            "Next: start the first export by running:  {command}",
+            command=nightly_export.format_export_command(destination),
+        )
     if config.cluster.gateway_host not in {"", outcome.before.cluster.gateway_host, address.get_host(config)}:
         return "\n".join(
             [
@@ -193,7 +196,7 @@ def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> 
 
 
 def _suggest_second_disk() -> str:
-    if missing := local_nodes.missing_disks():
+    if missing := local_nodes.find_missing_disks():
         return tr("Next: reconnect or replace the disk at {folder}, and run:  {cloudgrpc:setup}", folder=missing[0])
     return tr("Next: mount another disk, and run:  {cloudgrpc:setup}")
 

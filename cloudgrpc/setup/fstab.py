@@ -33,7 +33,7 @@ def plan_mount(plan: machine.SetupPlan, mount: MountedFileSystem, owner: tuple[i
     the disk.
     """
     text = repair_text(machine.read(FSTAB))
-    is_listed = mount.point in disks.fstab_mount_points(text)
+    is_listed = mount.point in disks.parse_fstab_mount_points(text)
     if mount.point == disks.ROOT or (not is_listed and disks.is_mounted_at_boot(mount)):
         return True
     uuid = _read_uuid(mount)
@@ -109,7 +109,7 @@ def repair_text(text: str) -> str:
     Release 0.6.0 didn't recognise its own unescaped entries, so there may be duplicates. Drop such an entry if its
     mount point also has a valid entry or a later one of ours.
     """
-    points = disks.fstab_mount_points(
+    points = disks.parse_fstab_mount_points(
         "\n".join(line for line in text.splitlines() if not UNESCAPED_LINE.fullmatch(line))
     )
     taken_points = set(map(_escape, points))

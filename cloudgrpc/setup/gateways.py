@@ -14,7 +14,7 @@ from cloudgrpc.errors import SetupFailed
 from cloudgrpc.servers.gateway.proxy_readiness import idle_gateways
 from cloudgrpc.setup import machine, recovery
 from cloudgrpc.setup.service_user import RECORDS
-from cloudgrpc.system.memory import usable_bytes
+from cloudgrpc.system.memory import read_usable_bytes
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -31,10 +31,10 @@ START_TIMEOUT_S = 120
 NODES_TIMEOUT_S = 45
 
 
-def recommended_count() -> int:
+def compute_recommended_count() -> int:
     """Return the recommended number of gateways for this machine, allowing one core and 1 GB for each."""
     cores = len(os.sched_getaffinity(0))
-    gigabytes = round(usable_bytes() / GIB)
+    gigabytes = round(read_usable_bytes() / GIB)
     return max(1, min(cores, gigabytes, MAX_RECOMMENDED))
 
 
@@ -53,14 +53,14 @@ def add_units(plan: machine.SetupPlan, config: Config) -> None:
         # Additional gateways stop before the first one, and therefore before the nodes.
         template = template.replace("\nAfter=", f"\nAfter={FIRST_UNIT} ")
         plan.file(machine.UNITS / TEMPLATE_UNIT, template)
-    wanted = [FIRST_UNIT, *additional_services(config)]
-    for service in services():
+    wanted = [FIRST_UNIT, *list_additional_services(config)]
+    for service in list_services():
         if service not in wanted:
             plan.add(tr("stop {service}", service=service), partial(_remove, service))
             plan.announce(tr("stop {service}", service=service))
 
 
-def rolling_restart(config: Config, *inputs: Path) -> None:
+def restart_one_by_one(config: Config, *inputs: Path) -> None:
     """Start or restart the gateways one at a time, waiting for each to serve requests. Raises: SetupFailed.
 
     `inputs` are the files, such as the settings, that require a restart when they change. A gateway keeps running if
@@ -68,25 +68,25 @@ def rolling_restart(config: Config, *inputs: Path) -> None:
     getting requests from the proxy yet just causes a warning.
     """
     machine.start(FIRST_UNIT, *inputs, machine.UNITS / FIRST_UNIT)
-    if not machine.wait_for(tr("Waiting for the gateway…"), recovery.status, START_TIMEOUT_S):
+    if not machine.wait_for(tr("Waiting for the gateway…"), recovery.get_status, START_TIMEOUT_S):
         raise SetupFailed(
             reason=tr("the gateway isn't responding; for details, run: sudo journalctl -u cloudgrpc-gateway")
         )
-    if additional_services(config):
+    if list_additional_services(config):
         _wait_in_service(config, 1)
-    for number, service in enumerate(additional_services(config), start=2):
+    for number, service in enumerate(list_additional_services(config), start=2):
         machine.start(service, *inputs, machine.UNITS / TEMPLATE_UNIT)
         _wait_in_service(config, number)
 
 
-def services() -> list[str]:
+def list_services() -> list[str]:
     """Return the first gateway's service, and any additional ones that `setup` has started."""
     records = RECORDS.glob(_instance_unit("*"))
     return [FIRST_UNIT, *sorted(record.name for record in records)]
 
 
 def stop_all() -> None:
-    for service in services():
+    for service in list_services():
         machine.try_run("systemctl", "stop", service)
 
 
@@ -103,7 +103,7 @@ def _wait_in_service(config: Config, number: int) -> None:
         )
 
 
-def additional_services(config: Config) -> list[str]:
+def list_additional_services(config: Config) -> list[str]:
     """Return the service names of the additional gateways configured in the settings."""
     return [_instance_unit(str(number)) for number in range(2, config.gateway.processes + 1)]
 

@@ -17,7 +17,7 @@ from cloudgrpc.setup import machine, release_switch, rollback_space
 from cloudgrpc.setup.machine import RELEASES
 from cloudgrpc.setup.release_switch import GUARD_UNIT
 from cloudgrpc.setup.releases import NAME
-from cloudgrpc.setup.service_user import PROGRAM, process_options
+from cloudgrpc.setup.service_user import PROGRAM, build_process_options
 from cloudgrpc.system import locks
 from cloudgrpc.terminal import language
 from cloudgrpc.terminal.language import tr
@@ -53,7 +53,7 @@ def upgrade_before_setup(args: argparse.Namespace) -> bool:
 def is_upgrade_due(*, revives_gateway: bool) -> bool:
     """Return whether the services run a different release from this program, or the database needs migrating."""
     if not release_switch.has_server(revives_gateway=revives_gateway):
-        return bool(machine.node_ports()) and not machine.is_installed()
+        return bool(machine.read_node_ports()) and not machine.is_installed()
     if GUARD_UNIT.exists() or not machine.is_installed():
         return True
     earlier_steps = schema_steps.list_names()[:-1]
@@ -66,7 +66,7 @@ def hand_over(source: Path, args: argparse.Namespace, *, revives_gateway: bool) 
     `source` is the release's archive, wheel or executable. If `revives_gateway` is true, an uninstalled gateway is also
     upgraded and started. The lock is released before the child process starts, because the child acquires it too.
     """
-    with rollback_space.explain_full_disk(), upgrade_lock():
+    with rollback_space.explain_full_disk(), lock_releases():
         program = machine.add_release(source) / NAME
     # Fails with a clear error if the release can't run on this machine, or doesn't have the command.
     machine.run(str(program), "upgrade", "--help")
@@ -89,12 +89,12 @@ def read_schema_report(program: Path) -> dict[str, Any]:
     "here" is the database's latest migration, and "known" is the release's. "fault" says why the release can't read the
     database.
     """
-    report = json.loads(machine.run(str(program), "version", "--json", **process_options()))
+    report = json.loads(machine.run(str(program), "version", "--json", **build_process_options()))
     return dict(report["schema"])
 
 
 @contextmanager
-def upgrade_lock() -> Iterator[None]:
+def lock_releases() -> Iterator[None]:
     """Hold an exclusive lock on the releases, waiting if needed. The kernel frees it if the holder is killed."""
     RELEASES.root.mkdir(exist_ok=True)
     with locks.lock_folder(RELEASES.root, wait=True):

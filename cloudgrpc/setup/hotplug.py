@@ -41,7 +41,7 @@ def read_installed() -> dict[Path, str]:
 def build_drop_ins(fstab_text: str, folders: Sequence[Path]) -> dict[Path, str]:
     """Return the text of each drop-in file, by path."""
     files = {}
-    for point in sorted(disks.fstab_mount_points(fstab_text)):
+    for point in sorted(disks.parse_fstab_mount_points(fstab_text)):
         # The gateway can't outlive the disk that has its database, so leave that one to the system.
         if HOME.is_relative_to(point) or not any(folder.is_relative_to(point) for folder in folders):
             continue

@@ -69,7 +69,7 @@ class SetupWizard:
         Topics that aren't prompted for still apply their flags and validate their settings.
         """
         if self._answers.is_asking:
-            self._asked = self._first_run_topics() if is_first_run else self._choose_rerun_topics()
+            self._asked = self._choose_first_run_topics() if is_first_run else self._choose_rerun_topics()
         self._run_topic(SetupTopic.SELLING, self._ask_selling)
         sells = self._load_config().site.sells
         if sells and (is_first_run or not self._before.site.sells):
@@ -81,7 +81,7 @@ class SetupWizard:
             self._run_non_selling_topics()
         self._run_topic(SetupTopic.EXPORT, self._ask_nightly_export)
 
-    def _first_run_topics(self) -> set[SetupTopic]:
+    def _choose_first_run_topics(self) -> set[SetupTopic]:
         """Return only the topics needed to store the first photo."""
         has_mail_flags = self._answers.has_any(*MAIL_FLAGS)
         return {
@@ -106,10 +106,10 @@ class SetupWizard:
             return set()
         if self._before.site.sells:
             # Rented servers rarely have an extra disk, so only ask a seller about exports if one is mounted.
-            return set(SetupTopic) - {SetupTopic.DISKS, *([] if disks.candidate_mounts() else [SetupTopic.EXPORT])}
+            return set(SetupTopic) - {SetupTopic.DISKS, *([] if disks.list_candidate_mounts() else [SetupTopic.EXPORT])}
         # `setup` tells admins with one disk to mount a second and rerun it, so skip the menu for them. On other
         # servers, an empty disk may have another purpose.
-        if len(local_nodes.read_installed()) <= 1 and local_nodes.empty_disks(nightly_export.mount_point()):
+        if len(local_nodes.read_installed()) <= 1 and local_nodes.empty_disks(nightly_export.read_mount_point()):
             self._asked = {SetupTopic.DISKS}
             self._run_topic(SetupTopic.DISKS, self._ask_disks)
         return set() if self.new_nodes else topics.from_menu()
@@ -179,7 +179,7 @@ class SetupWizard:
             default = local_nodes.DefaultDisks.EMPTY_DISKS if self._answers.is_asking else local_nodes.DefaultDisks.NONE
             if is_proposing:
                 default = local_nodes.DefaultDisks.PROPOSAL
-            added = local_nodes.ask(self._answer, earlier, nightly_export.mount_point(), default=default)
+            added = local_nodes.ask(self._answer, earlier, nightly_export.read_mount_point(), default=default)
             local_nodes.set_accepted_copies(self._settings, [*earlier, *added], is_new_drive=self._is_new)
             self.new_nodes = [*earlier, *added]
         else:
@@ -297,7 +297,7 @@ class SetupWizard:
                 )
             )
         if fault := diagnose(config.mail, email, code, partial(compose_test, language=current_locale().language)):
-            advice = checks_integrations.email_advice(fault).rstrip(".")
+            advice = checks_integrations.format_email_advice(fault).rstrip(".")
             raise SetupFailed(reason=tr("couldn't send email: {reason}. {advice}", reason=fault, advice=advice))
         if email:
             print(
@@ -425,10 +425,10 @@ class SetupWizard:
             options = {"user": url.user, "password": url.password, "sslmode": url.sslmode}
             options = {key: value for key, value in options.items() if value}
             self._settings.put("database", host=url.host, port=url.port, name=url.name, **options)
-        now = self._load_config().database
+        current = self._load_config().database
         before = self._before.database
         has_database = has_data or before.host
-        is_other_database = (now.host, now.name) != (before.host, before.name)
+        is_other_database = (current.host, current.name) != (before.host, before.name)
         if has_database and is_other_database and not self._flags["recover"]:
             raise SetupFailed(
                 reason=tr("this server already has a database; to migrate it, run: {cloudgrpc:admin migrate-database}")

@@ -32,7 +32,7 @@ def add_step(plan: machine.SetupPlan, settings: SettingsFile) -> None:
     if address.get_reach(config) is not address.ServerAccessMode.HOME or machine.is_masked(SERVICE):
         return
     name = avahi.get_hostname()
-    if not name or _other_urls(config, name) != list(config.web.other_urls):
+    if not name or _build_other_urls(config, name) != list(config.web.other_urls):
         description = tr(
             "use the {package} package to give the server a permanent hostname on your home network", package=AVAHI
         )
@@ -60,7 +60,7 @@ def _publish(settings: SettingsFile) -> None:
                 present=change.present,
             )
         )
-    settings.put("web", other_urls=_other_urls(settings.load(), name))
+    settings.put("web", other_urls=_build_other_urls(settings.load(), name))
     machine.write(settings_file.PATH, settings.text.encode(), is_private=True)
 
 
@@ -75,9 +75,9 @@ def _start_avahi() -> str:
     return name
 
 
-def _other_urls(config: Config, name: str) -> list[str]:
+def _build_other_urls(config: Config, name: str) -> list[str]:
     """Return the server's additional URLs, with `name` replacing any previous `.local` hostname."""
     urls = [url for url in config.web.other_urls if not home_address.is_local_url(url)]
-    url = address.home_url(f"{name}:{address.plain_port(config)}")
+    url = address.parse_home_url(f"{name}:{address.plain_port(config)}")
     taken = {urlsplit(existing).hostname for existing in (config.web.public_url, *urls)}
     return [*urls, url] if url and name not in taken else urls

@@ -21,7 +21,7 @@ from cloudgrpc.config import GIB
 from cloudgrpc.core.accounts.shared_quotas import MEASURED_VARIABLE, has_shared_quotas
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.node_registration import NODE_ID
-from cloudgrpc.doctor.checks_ports import listening_program
+from cloudgrpc.doctor.checks_ports import find_listening_program
 from cloudgrpc.errors import AuthorityMissing, SetupFailed
 from cloudgrpc.setup import disks, fstab, gateways, machine, new_disks, node, recovery, smoke_test
 from cloudgrpc.setup.disk_choice import choose_own_folders
@@ -31,7 +31,7 @@ from cloudgrpc.system.fstab_check import FSTAB
 from cloudgrpc.terminal import language, render
 from cloudgrpc.terminal.language import format_name_list, tr
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import public_certificate
+from cloudgrpc.trust.gateway_credentials import load_public_certificate
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 from cloudgrpc.trust.join_record import IS_LOCAL_ENV_VAR, LOOPBACK
 
@@ -84,14 +84,16 @@ def are_unfinished(config: Config) -> bool:
 
 def working_ids() -> list[str]:
     """Return the IDs of the local nodes that are running and whose disks are readable."""
-    running_ids = [node_id for node_id, values in read_installed().items() if listening_program(int(values["PORT"]))]
+    running_ids = [
+        node_id for node_id, values in read_installed().items() if find_listening_program(int(values["PORT"]))
+    ]
     with as_user():
         return [
             node_id for node_id in running_ids if FolderReader(node.DATA / f"{node.STORE_PREFIX}{node_id}").identity()
         ]
 
 
-def folders_if_all_working() -> list[Path]:
+def list_folders_if_all_working() -> list[Path]:
     """Return the folder of each added storage disk, or [] if any local node isn't working."""
     node_ids = read_installed().keys()
     if node_ids != set(working_ids()):
@@ -99,10 +101,10 @@ def folders_if_all_working() -> list[Path]:
     return [_disk_folder(node_id) for node_id in node_ids if node.get_disk(node_id)]
 
 
-def missing_disks() -> list[Path]:
+def find_missing_disks() -> list[Path]:
     """Return the mount points where a local node is waiting for its disk."""
     stores = [node.get_disk(node_id) for node_id in read_installed()]
-    return [point for store in stores if store and (point := node.missing_mount(store.parent))]
+    return [point for store in stores if store and (point := node.find_missing_mount(store.parent))]
 
 
 def replaced_disks() -> dict[str, Path]:
@@ -111,7 +113,7 @@ def replaced_disks() -> dict[str, Path]:
     return {
         node_id: store.parent
         for node_id, store in stores.items()
-        if store and _lacks_identity(store) and not node.missing_mount(store.parent)
+        if store and _lacks_identity(store) and not node.find_missing_mount(store.parent)
     }
 
 
@@ -134,7 +136,7 @@ def check_not_swapped(stores: Sequence[Path]) -> None:
 
 def empty_disks(export_point: Path | None) -> list[CandidateDisk]:
     """Return the mounted disks that are empty, and so were probably prepared for a node."""
-    free, _ = _free_disks(_disk_folders(()), export_point)
+    free, _ = _find_free_disks(_list_disk_folders(()), export_point)
     return [disk for disk in free if not disk.is_system and _is_empty(disk.folder)]
 
 
@@ -150,9 +152,9 @@ def ask(
     `answer(flag, question, default)` returns the admin's choice. `earlier` lists the nodes adopted by a recovery. The
     disk at `export_point` is used for the nightly export, so it isn't offered.
     """
-    folders = _disk_folders(earlier)
-    taken = _mounted_disks(folders.values())
-    free, remarks = _free_disks(folders, export_point)
+    folders = _list_disk_folders(earlier)
+    taken = _list_mounted_disks(folders.values())
+    free, remarks = _find_free_disks(folders, export_point)
     proposal = disks.propose(free, taken)
     _print_disks(folders, free, remarks)
     question = tr("Disks to store files on (enter their folders, or - for none)")
@@ -243,7 +245,7 @@ def add_steps(plan: machine.SetupPlan, new: Sequence[NewNode]) -> None:
     upgrades = next((values[UPGRADES_VARIABLE] for values in known.values() if UPGRADES_VARIABLE in values), "no")
     for new_node in new:
         capacity_gb = new_node.capacity_gb
-        values = node.initial_env(known) | {"OPTIONS": f"--host {LOOPBACK}", "CAPACITY_GB": capacity_gb}
+        values = node.build_initial_env(known) | {"OPTIONS": f"--host {LOOPBACK}", "CAPACITY_GB": capacity_gb}
         known[new_node.node_id] = values | {
             UPGRADES_VARIABLE: upgrades,
             IS_LOCAL_ENV_VAR: "yes",
@@ -281,7 +283,7 @@ def start(config: Config, new: Sequence[NewNode], *, only_earlier: bool = False)
         if is_disabled or (only_earlier and is_empty):
             continue
         folder = _disk_folder(node_id)
-        is_new_disk = new_disks.is_untested(node_id) and not node.missing_mount(folder)
+        is_new_disk = new_disks.is_untested(node_id) and not node.find_missing_mount(folder)
         try:
             _start_node(config, node_id, values, cluster_ids.get(node_id, ""))
         except SetupFailed as error:
@@ -310,7 +312,7 @@ def run_smoke_test(config: Config, *, is_recovery: bool) -> bool:
         needed_count = 1
     if len(read_installed()) < needed_count:
         return False
-    status = recovery.status()
+    status = recovery.get_status()
     try:
         is_working = status.get("mode") == "open" and smoke_test.check_files(config, is_testing_upgrade=False)
     except SetupFailed as error:
@@ -334,7 +336,7 @@ def create_join_code(config: Config, node_id: str, cluster_id: str) -> str:
         credentials = Credentials.open(HOME / config.data.folder / CERTS_FOLDER, GATEWAY_IDENTITY)
         if credentials is None:
             raise AuthorityMissing
-        root, name = public_certificate(config, credentials)
+        root, name = load_public_certificate(config, credentials)
     local_code = replace(code, host=LOOPBACK, port=config.gateway.port, name=name, root=root)
     return join_code.encode(replace(local_code, cluster_id=cluster_id or code.cluster_id))
 
@@ -344,21 +346,21 @@ def _disk_folder(node_id: str) -> Path:
     return store.parent if store else disks.ROOT
 
 
-def _disk_folders(earlier: Sequence[NewNode]) -> dict[str, Path]:
+def _list_disk_folders(earlier: Sequence[NewNode]) -> dict[str, Path]:
     """Return the disk folder of each node that this machine has or is adopting, by node ID."""
     folders = {node_id: _disk_folder(node_id) for node_id in node.read_installed()}
     return folders | {new_node.node_id: new_node.disk.folder for new_node in earlier}
 
 
-def _mounted_disks(folders: Iterable[Path]) -> list[CandidateDisk]:
-    return [disks.find_disk(folder) for folder in folders if not node.missing_mount(folder)]
+def _list_mounted_disks(folders: Iterable[Path]) -> list[CandidateDisk]:
+    return [disks.find_disk(folder) for folder in folders if not node.find_missing_mount(folder)]
 
 
-def _free_disks(folders: dict[str, Path], export_point: Path | None) -> tuple[list[CandidateDisk], list[str]]:
+def _find_free_disks(folders: dict[str, Path], export_point: Path | None) -> tuple[list[CandidateDisk], list[str]]:
     """Return the same as `_scan_disks`, excluding disks that are already in use."""
     usable, remarks = _scan_disks(skipped=export_point)
     unused = (disk for disk in usable if disk.folder not in folders.values())
-    return disks.pick_independent(unused, _mounted_disks(folders.values())), remarks
+    return disks.pick_independent(unused, _list_mounted_disks(folders.values())), remarks
 
 
 def _lacks_identity(store: Path) -> bool:
@@ -381,18 +383,18 @@ def _scan_disks(skipped: Path | None = None) -> tuple[list[CandidateDisk], list[
     """Return the file systems that a node can use, and a message explaining each unusable disk."""
     usable = [disks.find_disk(disks.ROOT)]
     remarks = []
-    for mount in disks.candidate_mounts():
+    for mount in disks.list_candidate_mounts():
         if mount.point == skipped:
             continue
         try:
             usable.append(_validate_disk(mount.point))
         except SetupFailed as error:
             # A partition on the system disk, such as /home, doesn't count as an additional disk.
-            if disks.physical_devices(mount).isdisjoint(usable[0].devices):
+            if disks.find_physical_devices(mount).isdisjoint(usable[0].devices):
                 remarks.append(tr("Unavailable: {reason}.", reason=error.reason))
     remarks += [
         tr("Unavailable: /dev/{device} isn't mounted. Mount it under /mnt, then run setup again.", device=device)
-        for device in disks.unmounted_devices()
+        for device in disks.list_unmounted_devices()
     ]
     return usable, remarks
 
@@ -512,8 +514,8 @@ def _plan_mounting(plan: machine.SetupPlan, folder: Path) -> None:
 def _plan_replaced_disk(plan: machine.SetupPlan, node_id: str) -> None:
     """Check a replacement disk like any new disk, and plan to mount it at boot. Raises: SetupFailed."""
     folder = _disk_folder(node_id)
-    others = [other for other_id, other in _disk_folders(()).items() if other_id != node_id]
-    check_independent([_validate_disk(folder)], _mounted_disks(others))
+    others = [other for other_id, other in _list_disk_folders(()).items() if other_id != node_id]
+    check_independent([_validate_disk(folder)], _list_mounted_disks(others))
     _plan_mounting(plan, folder)
     _plan_test(plan, node_id, folder)
 

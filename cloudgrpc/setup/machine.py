@@ -24,7 +24,7 @@ from cloudgrpc.doctor.checks_setup import UNFINISHED_MARKERS
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup import system_files
 from cloudgrpc.setup.releases import DOWNLOADS_FOLDER, Releases
-from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, as_user, process_options
+from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, as_user, build_process_options
 from cloudgrpc.system import executable
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import format_name_list, tr
@@ -197,7 +197,7 @@ def start(service: str, *inputs: Path, again: str = "restart", must_restart: boo
     `inputs` are files such as the service's settings and unit. A record file stores the release and the digest of these
     files as of the last start. `again` is the systemctl command used for restarting, such as "reload-or-restart".
     """
-    fingerprint = f"{release_id()} {digest(*inputs)}"
+    fingerprint = f"{release_id()} {compute_digest(*inputs)}"
     record = RECORDS / service
     is_current = read(record) == fingerprint and not must_restart
     if not is_current:
@@ -212,7 +212,7 @@ def release_id() -> str:
     return f"{__version__} {PROGRAM.stat().st_mtime_ns}"
 
 
-def digest(*paths: Path) -> str:
+def compute_digest(*paths: Path) -> str:
     return hashlib.sha256("\0".join(map(read, paths)).encode()).hexdigest()
 
 
@@ -244,9 +244,9 @@ def try_run_cli(*words: str) -> str:
 
 
 def _run_cli(words: Sequence[str]) -> subprocess.CompletedProcess[str]:
-    folder = deployment.served_folder()
+    folder = deployment.get_serve_folder()
     if folder is None:
-        return try_run(str(PROGRAM), *words, **process_options())
+        return try_run(str(PROGRAM), *words, **build_process_options())
     # `serve` already runs as the server's user, and its program isn't installed anywhere.
     pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
     with executable.spawn_self(words, os.environ, cwd=folder, text=True, **pipes) as process:
@@ -294,7 +294,7 @@ def wait_for_service(service: str, poll: Callable[[], object], timeout_s: float)
     return bool(poll())
 
 
-def node_ports() -> dict[str, int]:
+def read_node_ports() -> dict[str, int]:
     """Return the port of each enabled node on this machine, by service name."""
     files = {f"cloudgrpc-node@{path.stem}.service": path for path in sorted(RECORDS.parent.glob("*.env"))}
     return {name: int(dotenv_values(path).get("PORT") or 0) for name, path in files.items() if is_enabled(name)}
@@ -316,7 +316,7 @@ def running_release() -> Path:
 
 def is_installed() -> bool:
     """Return whether this program is the release that the services run."""
-    return PROGRAM.is_symlink() and RELEASES.linked() == RELEASES.folder_for(running_release())
+    return PROGRAM.is_symlink() and RELEASES.resolve_link() == RELEASES.folder_for(running_release())
 
 
 def add_release(source: Path) -> Path:

@@ -23,7 +23,7 @@ from cloudgrpc.terminal.language import tr, translate
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
 from cloudgrpc.trust.join_record import LOOPBACK
-from cloudgrpc.trust.secrets import cluster_secret
+from cloudgrpc.trust.secrets import ensure_cluster_secret
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -76,7 +76,7 @@ async def _store_and_read(config: Config, node_id: str, port: int) -> None:
         node_id,
         LOOPBACK,
         port,
-        cluster_secret(config),
+        ensure_cluster_secret(config),
         config.cluster.node_timeout_s,
         current_tls=lambda: credentials.tls,
         expected=node_identity(node_id).host,

@@ -59,12 +59,12 @@ def read_installed() -> ExportDestination | None:
     return ExportDestination(*map(Path, lines)) if lines else None
 
 
-def mount_point() -> Path | None:
+def read_mount_point() -> Path | None:
     destination = read_installed()
     return destination.mount_point if destination else None
 
 
-def command(destination: ExportDestination) -> str:
+def format_export_command(destination: ExportDestination) -> str:
     return format_command("export", str(destination.folder))
 
 

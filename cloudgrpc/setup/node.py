@@ -20,12 +20,12 @@ from cloudgrpc.config import GIB, env_file
 from cloudgrpc.core.accounts.shared_quotas import FREE_SPACE_FRACTION, MEASURED_VARIABLE, is_measured_capacity
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.node_registration import NODE_ID
-from cloudgrpc.doctor.checks_ports import listening_program
+from cloudgrpc.doctor.checks_ports import find_listening_program
 from cloudgrpc.errors import JoinCodeUnreadable, SetupFailed
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.node import joining, mount_check
 from cloudgrpc.setup import disks, hotplug, machine, settings_file
-from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, UPGRADES_VARIABLE, USER, as_user, process_options
+from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, UPGRADES_VARIABLE, USER, as_user, build_process_options
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.system import locks
 from cloudgrpc.system.flushing import flush_folder
@@ -71,7 +71,7 @@ def set_up(args: argparse.Namespace) -> None:
     plan.add_program()
     chosen_disk = None
     if code or len(node_envs) == 1:
-        node_envs[node_id] = node_envs.get(node_id) or initial_env(node_envs)
+        node_envs[node_id] = node_envs.get(node_id) or build_initial_env(node_envs)
         chosen_disk = _plan_chosen_disk(plan, args, node_id, node_envs[node_id])
     elif args.folder or args.capacity is not None:
         raise SetupFailed(
@@ -203,7 +203,7 @@ def plan_disk(plan: machine.SetupPlan, node_id: str, disk: Path | None) -> None:
         return
     store = DATA / f"{STORE_PREFIX}{node_id}"
     # A replacement disk doesn't have the folder, so recreate it, but never under an empty mount point.
-    if not (store.is_symlink() and os.path.isdir(disk)) and not missing_mount(disk.parent):  # noqa: PTH112 - never raises
+    if not (store.is_symlink() and os.path.isdir(disk)) and not find_missing_mount(disk.parent):  # noqa: PTH112 - never raises
         plan.add(tr("store chunks in {disk}", disk=disk), partial(_link_store, store, disk))
     plan.file(_drop_in_path(node_id), drop_in_text(disk))
 
@@ -249,11 +249,11 @@ def drop_ins() -> dict[Path, str]:
     return {_drop_in_path(node_id): drop_in_text(disk) for node_id in read_installed() if (disk := get_disk(node_id))}
 
 
-def missing_mount(folder: Path) -> Path | None:
+def find_missing_mount(folder: Path) -> Path | None:
     """Return the mount point above `folder` where /etc/fstab or a node expects a disk that isn't mounted."""
     with as_user():
         awaited = mount_check.find_unmounted(DATA)
-    return disks.missing_mount(folder) or next((point for point in awaited if folder.is_relative_to(point)), None)
+    return disks.find_missing_mount(folder) or next((point for point in awaited if folder.is_relative_to(point)), None)
 
 
 def _choose_upgrades(args: argparse.Namespace, previous: set[str]) -> str:
@@ -283,14 +283,14 @@ def start(node_id: str, port: int) -> str:
     disk = get_disk(node_id)
     inputs = (settings_file.PATH, _env_path(node_id), _drop_in_path(node_id), machine.UNITS / UNIT)
     machine.start(service, *inputs, must_restart=disk is not None and _is_unlocked(disk))
-    point = missing_mount(disk.parent) if disk else None
+    point = find_missing_mount(disk.parent) if disk else None
     if point:
         return tr(
             "{node} is waiting for its disk; mount the disk, or a new one, at {mount_point}",
             node=node_id,
             mount_point=point,
         )
-    if not machine.wait_for_service(service, partial(listening_program, port), JOIN_TIMEOUT_S):
+    if not machine.wait_for_service(service, partial(find_listening_program, port), JOIN_TIMEOUT_S):
         return tr(
             "{node} failed to start as a service; for details, run: sudo journalctl -u {service}",
             node=node_id,
@@ -367,7 +367,7 @@ def _drop_in_path(node_id: str) -> Path:
     return machine.UNITS / f"{_service_name(node_id)}.d/disk.conf"
 
 
-def initial_env(node_envs: dict[str, dict[str, str]]) -> dict[str, str]:
+def build_initial_env(node_envs: dict[str, dict[str, str]]) -> dict[str, str]:
     taken = {values.get("PORT") for values in node_envs.values()}
     port = next(port for port in range(FIRST_PORT, FIRST_PORT + len(node_envs) + 1) if str(port) not in taken)
     return {
@@ -403,7 +403,7 @@ def _choose_disk(args: argparse.Namespace, store: Path, previous: Path | None) -
 
 def check_folder(folder: Path) -> None:
     """Check that the service user can enter a disk's folder and systemd doesn't hide it. Raises: SetupFailed."""
-    if point := missing_mount(folder):
+    if point := find_missing_mount(folder):
         raise SetupFailed(reason=tr("nothing is mounted at {mount_point}; mount the disk first", mount_point=point))
     if not folder.is_dir() or not str(folder).replace("/", "").replace("-", "").replace("_", "").isalnum():
         raise SetupFailed(
@@ -435,7 +435,7 @@ def _choose_capacity(args: argparse.Namespace, previous: str, folder: Path) -> s
     answer = str(args.capacity) if args.capacity is not None else ""
     if not (answer or args.yes) and terminal.can_ask():
         answer = terminal.ask(tr("Maximum storage to use, in GB [{default}]: ", default=default)).replace(",", ".")
-        if doubt := numbers.ambiguity_reason(answer):
+        if doubt := numbers.describe_ambiguity(answer):
             raise SetupFailed(reason=doubt)
     answer = answer or default
     if not answer.replace(".", "", 1).isdecimal() or not float(answer):
@@ -448,7 +448,7 @@ def _link_store(store: Path, disk: Path) -> None:
         folder.mkdir(mode=0o700, exist_ok=True)
         os.lchown(folder, *getpwnam(USER)[2:4])
     if not store.is_symlink():
-        machine.run("ln", "-sT", str(disk), str(store), **process_options())
+        machine.run("ln", "-sT", str(disk), str(store), **build_process_options())
     flush_folder(DATA)
 
 
@@ -463,7 +463,7 @@ def join(node_id: str, values: dict[str, str], code: str, *, is_quiet: bool = Fa
     machine.try_run("systemctl", "stop", service := _service_name(node_id))
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
     buffered_lines = []
-    with subprocess.Popen([*command, "--join", "-"], text=True, **(pipes | process_options())) as node:  # noqa: S603
+    with subprocess.Popen([*command, "--join", "-"], text=True, **(pipes | build_process_options())) as node:  # noqa: S603
         timer = threading.Timer(JOIN_TIMEOUT_S, node.terminate)
         timer.start()
         try:

@@ -69,26 +69,26 @@ def run(config: Config, args: argparse.Namespace) -> None:
     # This import is slow, and isn't needed if the process executes another release.
     from cloudgrpc.servers.node import role
 
-    stage = _initial_stage(is_allowed=is_allowed, is_testing_upgrade=bool(test_folder), has_failed=bool(failure))
+    stage = _get_initial_stage(is_allowed=is_allowed, is_testing_upgrade=bool(test_folder), has_failed=bool(failure))
     upgrader = NodeUpgrader(releases, UpgradeReport(stage=stage, reason=failure), Path(test_folder))
     role.run(config, args, upgrader)
 
     if upgrader.may_switch:
         exit_message = _test_release(upgrader.folder, rules.TEST_TIMEOUT_FACTOR * config.cluster.offline_after_s)
-        was_kept = releases.linked() == upgrader.folder
+        was_kept = releases.resolve_link() == upgrader.folder
         _exec_program(PROGRAM, {FAILURE_VARIABLE: "" if was_kept else exit_message})
 
 
 def _exec_kept_release(releases: Releases, failure: str) -> None:
     """Replace this process with the kept release. Return if there isn't one or it can't be started."""
-    kept = releases.linked()
+    kept = releases.resolve_link()
     if kept is not None:
         # This can fail if, for example, that release's Python is no longer installed.
         with suppress(OSError):
             _exec_program(kept / NAME, {KEPT_VARIABLE: "yes", FAILURE_VARIABLE: failure})
 
 
-def _initial_stage(*, is_allowed: bool, is_testing_upgrade: bool, has_failed: bool) -> str:
+def _get_initial_stage(*, is_allowed: bool, is_testing_upgrade: bool, has_failed: bool) -> str:
     if is_testing_upgrade:
         return rules.TRYING
     if has_failed:
@@ -108,13 +108,13 @@ class NodeUpgrader:
         self.may_switch = False
         self._releases = releases
         self._downloads = releases.root.with_name("downloads")
-        self._order = UpgradeInstruction(step="", version="", command="")
+        self._instruction = UpgradeInstruction(step="", version="", command="")
         self._heard = asyncio.Event()
         self._fetched_version = ""
         self._is_cleaned_up = False
 
-    def receive_order(self, order: UpgradeInstruction) -> None:
-        self._order = order
+    def receive_order(self, instruction: UpgradeInstruction) -> None:
+        self._instruction = instruction
         self._heard.set()
 
     async def run(self) -> None:
@@ -124,19 +124,19 @@ class NodeUpgrader:
             await self._heard.wait()
             self._heard.clear()
             if self.report.stage == rules.TRYING:
-                must_stop = self._follow_during_test(self._order)
-            elif self._order.step:
-                must_stop = await self._follow(self._order)
+                must_stop = self._follow_during_test(self._instruction)
+            elif self._instruction.step:
+                must_stop = await self._follow(self._instruction)
             else:
                 await self._reset()
 
-    def _follow_during_test(self, order: UpgradeInstruction) -> bool:
+    def _follow_during_test(self, instruction: UpgradeInstruction) -> bool:
         """Return whether the test run is over. It continues as long as the gateway repeats its order to switch."""
-        if order.step == rules.KEEP:
+        if instruction.step == rules.KEEP:
             self._releases.switch(self.folder)
-        return order.step != rules.SWITCH
+        return instruction.step != rules.SWITCH
 
-    async def _follow(self, order: UpgradeInstruction) -> bool:
+    async def _follow(self, instruction: UpgradeInstruction) -> bool:
         """Download the ordered version if necessary, and return whether the node should stop to test it.
 
         This only sets `may_switch`; the test run starts after the node has stopped. Nothing happens if the node's
@@ -144,12 +144,12 @@ class NodeUpgrader:
         """
         self._is_cleaned_up = False
         stage = self.report.stage
-        if stage in {rules.ALLOWED, rules.READY} and order.version != self._fetched_version:
+        if stage in {rules.ALLOWED, rules.READY} and instruction.version != self._fetched_version:
             # Heartbeats continue during the download, and mustn't report the node as ready.
             self.report = UpgradeReport(stage=rules.ALLOWED)
-            self._fetched_version = order.version
-            self.report = await self._fetch(order.command)
-        elif stage == rules.READY and order.step == rules.SWITCH:
+            self._fetched_version = instruction.version
+            self.report = await self._fetch(instruction.command)
+        elif stage == rules.READY and instruction.step == rules.SWITCH:
             self.may_switch = True
         return self.may_switch
 
@@ -171,18 +171,18 @@ class NodeUpgrader:
         try:
             self._downloads.mkdir(parents=True, exist_ok=True)
             if shutil.disk_usage(self._downloads).free < REQUIRED_FREE_MB * 1_000_000:
-                return _failure_report(f"{REQUIRED_FREE_MB} MB of free space is required in {HOME}")
+                return _build_failure_report(f"{REQUIRED_FREE_MB} MB of free space is required in {HOME}")
             # The script verifies its download and points the symlink "release" at it.
             script = f"{command} && exec sh {SCRIPT} --fetch"
             shell = await asyncio.create_subprocess_shell(script, cwd=self._downloads, stderr=subprocess.PIPE)
             _, errors = await shell.communicate()
             if shell.returncode:
-                return _failure_report(_last_line(errors))
+                return _build_failure_report(_get_last_line(errors))
             self.folder = await asyncio.to_thread(self._releases.add, (self._downloads / "release").resolve())
         except SetupFailed as error:
-            return _failure_report(str(error.facts["reason"]))
+            return _build_failure_report(str(error.facts["reason"]))
         except (OSError, CloudError) as error:
-            return _failure_report(str(error))
+            return _build_failure_report(str(error))
         return UpgradeReport(stage=rules.READY)
 
     def _clean_up(self) -> None:
@@ -206,36 +206,38 @@ def _test_release(folder: Path, timeout_s: float) -> str:
     try:
         result = subprocess.run(  # noqa: S603 - the holder has allowed upgrades from the server
             command,
-            env=_environment({TEST_RUN_VARIABLE: str(folder)}),
+            env=_build_environment({TEST_RUN_VARIABLE: str(folder)}),
             stdin=stdin_pipe,
             stderr=subprocess.PIPE,
             timeout=timeout_s,
             check=False,
         )
     except subprocess.TimeoutExpired as error:
-        return f"the new release didn't reach the gateway within {timeout_s:.0f} s: {_last_line(error.stderr or b'')}"
+        return (
+            f"the new release didn't reach the gateway within {timeout_s:.0f} s: {_get_last_line(error.stderr or b'')}"
+        )
     except OSError as error:
         return f"the new release failed to start: {error.strerror}"
-    return f"the new release exited with code {result.returncode}: {_last_line(result.stderr)}"
+    return f"the new release exited with code {result.returncode}: {_get_last_line(result.stderr)}"
 
 
 def _exec_program(program: Path, variables: dict[str, str]) -> NoReturn:
     """Replace this process with another program, passing the same arguments."""
     sys.stdout.flush()
-    os.execve(program, [str(program), *sys.argv[1:]], _environment(variables))  # noqa: S606
+    os.execve(program, [str(program), *sys.argv[1:]], _build_environment(variables))  # noqa: S606
 
 
-def _environment(variables: dict[str, str]) -> dict[str, str]:
+def _build_environment(variables: dict[str, str]) -> dict[str, str]:
     # Without PYINSTALLER_RESET_ENVIRONMENT, another release's executable would use this release's libraries.
     return {**os.environ, **variables, "PYINSTALLER_RESET_ENVIRONMENT": "1"}
 
 
-def _failure_report(reason: str) -> UpgradeReport:
+def _build_failure_report(reason: str) -> UpgradeReport:
     log.warning("upgrade failed: %s", reason)
     return UpgradeReport(stage=rules.FAILED, reason=reason)
 
 
-def _last_line(output: bytes) -> str:
+def _get_last_line(output: bytes) -> str:
     """Return the last line of error output, made safe for a report or an environment variable."""
     text = output.decode(errors="replace").replace("\0", "").strip()
     last_line = text.rpartition("\n")[2]

@@ -78,7 +78,7 @@ def describe_takeover() -> str:
     )
 
 
-def status() -> dict[str, Any]:
+def get_status() -> dict[str, Any]:
     """Return the status of this machine's gateway, or {} if it does not answer."""
     return dict(_run_admin("--status"))
 
@@ -110,15 +110,17 @@ def restore_server(move_backup: str | None, missing: MissingNodes) -> None:
                 "no nodes connected; check that the domain points to this server and that the port for nodes is open"
             )
         )
-    is_empty = DatabaseEmpty.code in status()["warning_codes"]
+    is_empty = DatabaseEmpty.code in get_status()["warning_codes"]
     if is_empty and move_backup:
         machine.wait_for(
-            tr("Waiting for a node that has the final backup…"), lambda: _backup_time(move_backup), CONNECT_TIMEOUT_S
+            tr("Waiting for a node that has the final backup…"),
+            lambda: _get_backup_time(move_backup),
+            CONNECT_TIMEOUT_S,
         )
         machine.run_cli("admin", "move", "--from", move_backup, "--yes")
     elif is_empty:
         _restore_latest(missing)
-    if (mode := status()["mode"]) == "moving":
+    if (mode := get_status()["mode"]) == "moving":
         print(
             tr(
                 "This server is using the old server's database. Stop the gateways on the old server, then run this "
@@ -166,12 +168,12 @@ def _allow_writes(move_backup: str | None, missing: MissingNodes) -> None:
     # A restore marks every node as offline, and the comparison only waits for online nodes.
     machine.wait_for(
         tr("Waiting for the nodes to reconnect…"),
-        lambda: status()["can_write"] if move_backup else not missing.can_connect(_offline_node_ids()),
+        lambda: get_status()["can_write"] if move_backup else not missing.can_connect(_list_offline_node_ids()),
         NODES_TIMEOUT_S,
     )
     machine.wait_for(tr("Comparing the nodes with the backup…"), _is_compared, COMPARE_TIMEOUT_S)
     report = _run_admin("reconcile")
-    if move_backup and _backup_time(move_backup) != report.get("backup_made_at"):
+    if move_backup and _get_backup_time(move_backup) != report.get("backup_made_at"):
         raise SetupFailed(
             reason=tr(
                 "this server was restored from a backup other than {backup}; start again on an empty server",
@@ -225,7 +227,7 @@ def _is_blocked_by_lost_nodes(report: dict[str, Any], missing: MissingNodes) -> 
     """Return whether only lost nodes are keeping the server read-only. `report` is `admin reconcile` output."""
     unchecked_ids = report.get("nodes_waiting")
     if not unchecked_ids or not missing.confirm_lost(
-        set(unchecked_ids) & _offline_node_ids(), report["backup_made_at"]
+        set(unchecked_ids) & _list_offline_node_ids(), report["backup_made_at"]
     ):
         return False
 
@@ -240,7 +242,7 @@ def _is_blocked_by_lost_nodes(report: dict[str, Any], missing: MissingNodes) -> 
     return machine.wait_for(tr("Waiting for the server to accept changes…"), is_rest_checked, NODES_TIMEOUT_S)
 
 
-def _backup_time(name: str) -> str:
+def _get_backup_time(name: str) -> str:
     return next(
         (backup["made_at"] for backup in _run_admin("backups").get("backups", ()) if backup["name"] == name), ""
     )
@@ -252,10 +254,10 @@ def _is_latest_known(missing: MissingNodes) -> bool:
 
 
 def _is_compared() -> bool:
-    return set(_run_admin("reconcile").get("nodes_waiting", ())) <= _offline_node_ids()
+    return set(_run_admin("reconcile").get("nodes_waiting", ())) <= _list_offline_node_ids()
 
 
-def _offline_node_ids() -> set[str]:
+def _list_offline_node_ids() -> set[str]:
     return {node["node_id"] for node in _run_admin("--nodes") if node["status"] == "offline"}
 
 

@@ -52,7 +52,7 @@ def open_kit(path: Path) -> dict[str, bytes]:
     """Return the lost server's keys and settings from the --recover path. A sealed kit needs the recovery code."""
     if path is not OWN_DISKS:
         return recovery_kit.open_kit(path)
-    folders = [*(mount.point for mount in disks.candidate_mounts()), COPIED_CHUNKS_FOLDER]
+    folders = [*(mount.point for mount in disks.list_candidate_mounts()), COPIED_CHUNKS_FOLDER]
     stores = [store for folder in folders for store in folder.glob(f"{node.STORE_PREFIX}*")]
     # Only search through other files if no disk has a node folder at its top level.
     return recovery_kit.open_newest(stores or [*MOUNT_FOLDERS, COPIED_CHUNKS_FOLDER, HOME])
@@ -60,12 +60,12 @@ def open_kit(path: Path) -> dict[str, bytes]:
 
 def is_key_saved(config: Config) -> bool:
     with as_user():
-        return bool(secrets_backup.saved_fingerprints(_with_service_data_folder(config)))
+        return bool(secrets_backup.read_saved_fingerprints(_with_service_data_folder(config)))
 
 
 def has_code(config: Config) -> bool:
     with as_user():
-        return SealingKeys(secrets_folder(_with_service_data_folder(config))).confirmed_key() is not None
+        return SealingKeys(secrets_folder(_with_service_data_folder(config))).load_confirmed_key() is not None
 
 
 def _with_service_data_folder(config: Config) -> Config:

@@ -22,7 +22,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.doctor.checks_ports import listening_program
+from cloudgrpc.doctor.checks_ports import find_listening_program
 from cloudgrpc.errors import CloudError, DatabaseInUse, SetupFailed, UpgradeUndone
 from cloudgrpc.meta.backups import database_reset, snapshots
 from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS, lock_data_folder
@@ -101,12 +101,12 @@ def switch_release(switch: ReleaseSwitch) -> None:
         machine.write(UNITS / gateways.FIRST_UNIT, (machine.FILES / gateways.FIRST_UNIT).read_bytes())
 
     takes_files = False
-    if switch.has_gateway and recovery.status():
+    if switch.has_gateway and recovery.get_status():
         takes_files = smoke_test.can_store_files(settings_file.load_installed())
         with as_user():
             BACKUPS.mkdir(mode=0o700, exist_ok=True)
         machine.run_cli("admin", "backup", "--force", str(switch.new_backup))
-    running_nodes = [service for service, port in machine.node_ports().items() if listening_program(port)]
+    running_nodes = [service for service, port in machine.read_node_ports().items() if find_listening_program(port)]
 
     try:
         _start_guard()
@@ -152,7 +152,7 @@ def _prepare(switch: ReleaseSwitch) -> None:
 
     # The journal mustn't reach the disk before the files it refers to.
     os.sync()
-    previous = RELEASES.linked("previous") or switch.earlier
+    previous = RELEASES.resolve_link("previous") or switch.earlier
     machine.write(JOURNAL, json.dumps([str(switch.earlier), str(previous)]).encode())
 
 
@@ -172,7 +172,7 @@ def _save_snapshot() -> None:
 
 def _reserve_space(*, has_gateway: bool) -> None:
     """Reserve space for a rollback, and check that enough is left for the migration. Raises: SetupFailed."""
-    snapshot_bytes = _snapshot_bytes() if has_gateway else 0
+    snapshot_bytes = _measure_snapshot_bytes() if has_gateway else 0
     has_postgres = has_gateway and bool(settings_file.load_installed().database.host)
     rollback_bytes = POSTGRES_GROWTH * snapshot_bytes if has_postgres else 0
     # A migration may rewrite a table, and the database log then contains another copy of it.
@@ -200,7 +200,7 @@ def _test_target(switch: ReleaseSwitch, baseline: UpgradeBaseline) -> None:
     units = machine.SetupPlan()
     if switch.has_gateway:
         gateways.add_units(units, settings_file.load_installed())
-    if machine.node_ports():
+    if machine.read_node_ports():
         node.add_units(units)
     units.apply()
     if switch.is_back:
@@ -218,17 +218,17 @@ def _test_target(switch: ReleaseSwitch, baseline: UpgradeBaseline) -> None:
                 tr("The server wasn't accepting files before switching releases, so only the web app will be checked.")
             )
 
-    for service, port in machine.node_ports().items():
+    for service, port in machine.read_node_ports().items():
         if service not in baseline.running_nodes:
             print(tr("{service} wasn't running before switching releases, so it won't be checked.", service=service))
-        elif not machine.wait_for_service(service, partial(listening_program, port), node.JOIN_TIMEOUT_S):
+        elif not machine.wait_for_service(service, partial(find_listening_program, port), node.JOIN_TIMEOUT_S):
             raise SetupFailed(
                 reason=tr("{service} failed to start; for details, run: sudo journalctl -u {service}", service=service)
             )
 
 
 def _start_gateways() -> None:
-    migration_s = _snapshot_bytes() / MIGRATION_BYTES_PER_S
+    migration_s = _measure_snapshot_bytes() / MIGRATION_BYTES_PER_S
     smoke_test.start_gateways(settings_file.load_installed(), gateways.START_TIMEOUT_S + migration_s)
 
 
@@ -238,7 +238,7 @@ def _start_gateways_from(backup: Path) -> None:
         keys = snapshots.read_keys()
         database_reset.reset("PostgreSQL")
     _start_gateways()
-    smoke_test.admin("restore", str(backup), "--yes")
+    smoke_test.run_admin_command("restore", str(backup), "--yes")
     with open_database():
         snapshots.add_keys(keys)
 
@@ -263,7 +263,7 @@ def _restore_release_files(release: Path) -> None:
 
 def _restart_nodes() -> None:
     machine.run("systemctl", "daemon-reload")
-    for service in machine.node_ports():
+    for service in machine.read_node_ports():
         machine.try_run("systemctl", "restart", service)
 
 
@@ -324,7 +324,7 @@ def _bring_online() -> None:
     os.sync()
     machine.run("systemctl", "daemon-reload")
     try:
-        gateways.rolling_restart(config, settings_file.PATH, server_setup.DOTENV)
+        gateways.restart_one_by_one(config, settings_file.PATH, server_setup.DOTENV)
     except SetupFailed as error:
         # Raising would make `GUARD_UNIT` retry forever, and retrying wouldn't fix the problem.
         print(translate(error))
@@ -355,7 +355,7 @@ def open_database() -> Iterator[Config]:
         yield config
 
 
-def _snapshot_bytes() -> int:
+def _measure_snapshot_bytes() -> int:
     return sum(path.stat().st_size for path in SNAPSHOT.iterdir())
 
 

@@ -45,7 +45,7 @@ class Releases:
 
     root: Path
 
-    def linked(self, name: str = "current") -> Path | None:
+    def resolve_link(self, name: str = "current") -> Path | None:
         """Return the folder of the "current" or "previous" release, or None if there isn't one."""
         link = self.root / name
         return link.readlink() if (link / NAME).exists() else None
@@ -86,7 +86,7 @@ class Releases:
 
     def prune(self) -> None:
         """Delete all releases except the current and previous ones."""
-        kept = {self.linked(), self.linked("previous")}
+        kept = {self.resolve_link(), self.resolve_link("previous")}
         for folder in set(self.root.glob("releases/*")) - kept:
             # Delete the executable first, so that a partly deleted folder doesn't count as a release.
             (folder / NAME).unlink(missing_ok=True)

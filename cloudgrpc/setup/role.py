@@ -10,7 +10,7 @@ from cloudgrpc.errors import LocalFile, UsageWrong
 from cloudgrpc.setup import handover, machine, node, server_setup, takeover, uninstall, upgrade
 from cloudgrpc.terminal import language, terminal
 from cloudgrpc.terminal.language import tr
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     import argparse
@@ -44,7 +44,7 @@ def run(_load: object, args: argparse.Namespace) -> int | None:
     try:
         return {"setup": _set_up, "upgrade": upgrade.run, "uninstall": uninstall.run}[args.role](args)
     except OSError as error:
-        raise LocalFile(path=error.filename or args.role, reason=system_reason(error)) from error
+        raise LocalFile(path=error.filename or args.role, reason=describe_os_error(error)) from error
 
 
 def _set_up(args: argparse.Namespace) -> None:

@@ -48,12 +48,12 @@ def _start(args: argparse.Namespace) -> None:
     config = settings_file.load_installed()
     moved = json.loads(machine.run_cli("admin", "move", "--yes", "--json"))
     if local_nodes.read_installed():
-        print(*_steps_with_disks(config, moved["backup"]), sep="\n")
+        print(*_build_steps_with_disks(config, moved["backup"]), sep="\n")
     else:
-        print(*_next_steps(server_setup.host_names(config), moved["backup"]), sep="\n")
+        print(*_build_next_steps(server_setup.format_host_names(config), moved["backup"]), sep="\n")
 
 
-def _steps_with_disks(config: Config, backup: str) -> list[str]:
+def _build_steps_with_disks(config: Config, backup: str) -> list[str]:
     """Return the instructions for moving a server that has local nodes.
 
     Those nodes can only reach a gateway on their own machine, so their disks must move too.
@@ -63,7 +63,7 @@ def _steps_with_disks(config: Config, backup: str) -> list[str]:
     copies = [store.parent / disk_readme.PROGRAM_FOLDER / NAME for store in stores]
     program = next(filter(os.path.isfile, copies), NAME)
     command = f"sudo {program} setup --recover {KIT.name} --moved {backup}"
-    host = config.cluster.gateway_host or server_setup.host_names(config)
+    host = config.cluster.gateway_host or server_setup.format_host_names(config)
     lines = [
         tr("The server is now read-only, and its final backup is on its disks. Next steps:"),
         tr("  1. Copy the recovery kit to the new machine:  {kit}", kit=KIT),
@@ -92,9 +92,9 @@ def _steps_with_disks(config: Config, backup: str) -> list[str]:
     ]
 
 
-def _next_steps(names: str, backup: str) -> list[str]:
+def _build_next_steps(names: str, backup: str) -> list[str]:
     # A server that runs its own nodes still stores chunks after the move.
-    if machine.node_ports():
+    if machine.read_node_ports():
         last = tr(
             "  4. KEEP the old server until its nodes are drained, because they still store files. Once the new "
             "server is accepting changes, drain each of those nodes:  {cloudgrpc:admin node drain ID}"

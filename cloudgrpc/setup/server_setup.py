@@ -72,18 +72,18 @@ def set_up(args: argparse.Namespace) -> None:
     kit = _open_recovery_kit(args)
     # Caddy's site file is the last file that the first run writes.
     is_first_run = not (SITE.exists() or REMOVED_SITE.exists())
-    settings, answers = _collect_settings(args, kit, is_first_run=is_first_run)
-    new_nodes = answers.new_nodes
+    settings, wizard = _collect_settings(args, kit, is_first_run=is_first_run)
+    new_nodes = wizard.new_nodes
     config = settings.load()
     outcome = final_summary.SetupOutcome(
-        before=settings.saved().load([]),
+        before=settings.copy_original().load([]),
         is_first_run=is_first_run or PENDING_ACCOUNT_FILE.exists(),
         is_recovery=bool(args.recover),
-        has_new_export=answers.export_destination not in {None, nightly_export.read_installed()},
+        has_new_export=wizard.export_destination not in {None, nightly_export.read_installed()},
         damaged_folders=[new_node.disk.folder for new_node in new_nodes if new_node.is_damaged],
     )
     site = _build_site(settings.load(), args.acme_url)
-    plan = _build_plan(settings, answers, is_first_run=is_first_run, is_recovery=bool(args.recover))
+    plan = _build_plan(settings, wizard, is_first_run=is_first_run, is_recovery=bool(args.recover))
     proxy = machine.SetupPlan()
     had_nginx = takeover.replace_nginx(proxy)
     proxy.file(SITE, site)
@@ -113,7 +113,7 @@ def set_up(args: argparse.Namespace) -> None:
         with as_user():
             unmoved_sqlite.mark_replaced(HOME / Path(config.data.folder).expanduser())
     machine.run_cli("certs", "init", "--name", config.cluster.gateway_host or address.get_host(config), "--yes")
-    gateways.rolling_restart(config, settings_file.PATH, DOTENV)
+    gateways.restart_one_by_one(config, settings_file.PATH, DOTENV)
     if args.recover:
         local_nodes.start(config, new_nodes, only_earlier=True)
         lost_ids = (args.lost or "").replace(",", " ").split()
@@ -139,7 +139,7 @@ def set_up(args: argparse.Namespace) -> None:
 
 
 def _build_plan(
-    settings: SettingsFile, answers: interview.SetupWizard, *, is_first_run: bool, is_recovery: bool
+    settings: SettingsFile, wizard: interview.SetupWizard, *, is_first_run: bool, is_recovery: bool
 ) -> machine.SetupPlan:
     """Plan the packages, files and systemd units for everything except the proxy."""
     config = settings.load()
@@ -162,10 +162,10 @@ def _build_plan(
     plan.file(DOTENV, settings.dotenv, is_private=True)
     local_hostname.add_step(plan, settings)
     gateways.add_units(plan, config)
-    local_nodes.add_steps(plan, answers.new_nodes)
-    disk_program.add_steps(plan, answers.new_nodes)
-    nightly_export.add_steps(plan, config, answers.export_destination, is_chosen=answers.has_chosen_export)
-    new_folders = [new_node.disk.folder for new_node in answers.new_nodes]
+    local_nodes.add_steps(plan, wizard.new_nodes)
+    disk_program.add_steps(plan, wizard.new_nodes)
+    nightly_export.add_steps(plan, config, wizard.export_destination, is_chosen=wizard.has_chosen_export)
+    new_folders = [new_node.disk.folder for new_node in wizard.new_nodes]
     hotplug.add_step(plan, [*node.list_disks(), *new_folders])
     if not (config.site.sells or is_recovery or gateways.has_run()):
         description = tr("create the account {email}", email=config.alerts.emails[0])
@@ -232,8 +232,8 @@ def _collect_settings(
     settings.put_missing("http", port=9090)
     is_asking = terminal.can_ask() and not args.yes and not (args.recover and text)
     before = settings.load([])
-    questions = interview.SetupWizard(args, settings, kit, is_asking=is_asking, is_new=not text)
-    questions.run(is_first_run=is_first_run)
+    wizard = interview.SetupWizard(args, settings, kit, is_asking=is_asking, is_new=not text)
+    wizard.run(is_first_run=is_first_run)
     config = settings.load([])
     old_domain = address.get_host(before)
     domain = address.get_host(config)
@@ -245,11 +245,11 @@ def _collect_settings(
     # Only set the number of gateway processes on a new server. One that has run before has its firewall open for a
     # single gateway, so leave the choice to the admin.
     if config.database.host and is_public and not gateways.has_run():
-        settings.put_missing("gateway", processes=gateways.recommended_count())
-    return settings, questions
+        settings.put_missing("gateway", processes=gateways.compute_recommended_count())
+    return settings, wizard
 
 
-def host_names(config: Config) -> str:
+def format_host_names(config: Config) -> str:
     return ", ".join(dict.fromkeys([address.get_host(config), *config.web.former_hosts]))
 
 
@@ -279,7 +279,7 @@ def render_site(config: Config, acme_url: str) -> str:
         # On a server that isn't public, pass X-Forwarded-For on unchanged. plain.caddy has already replaced any value
         # that didn't come from this machine.
         forwarded_for="" if is_public else "header_up X-Forwarded-For {header.X-Forwarded-For}",
-        domain=host_names(config),
+        domain=format_host_names(config),
         email=config.alerts.emails[0],
         acme_url=acme_url,
         grpc_port=config.gateway.port,
@@ -330,7 +330,7 @@ def write_kit() -> None:
 
 def _renew_kit(*, is_recovered: bool) -> None:
     """Write a new recovery kit if the settings have changed since the last one."""
-    digest = machine.digest(settings_file.PATH, DOTENV)
+    digest = machine.compute_digest(settings_file.PATH, DOTENV)
     record = RECORDS / KIT.name
     if machine.read(record) != digest and not is_recovered:
         write_kit()

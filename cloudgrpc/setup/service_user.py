@@ -38,9 +38,9 @@ ROOT_SUBCOMMANDS = frozenset({("secrets", "backup"), ("secrets", "restore"), ("s
 INHERITED_VARIABLES = ("PATH", "LANG", "LC_ALL", "TERM", "COLORTERM", "NO_COLOR", "TZ")
 
 
-def process_options() -> dict[str, Any]:
+def build_process_options() -> dict[str, Any]:
     """Return the `subprocess` arguments that start a program the same way the services do."""
-    return {"user": USER, "group": USER, "extra_groups": [], "cwd": HOME, "env": _environment(), "umask": 0o077}
+    return {"user": USER, "group": USER, "extra_groups": [], "cwd": HOME, "env": _build_environment(), "umask": 0o077}
 
 
 @contextmanager
@@ -63,7 +63,7 @@ def as_user() -> Iterator[None]:
     os.setegid(HOME.stat().st_gid)
     os.seteuid(HOME.stat().st_uid)
     try:
-        with _importing_as_root():
+        with _import_as_root():
             yield
     finally:
         os.seteuid(0)
@@ -73,7 +73,7 @@ def as_user() -> Iterator[None]:
 
 
 @contextmanager
-def _importing_as_root() -> Iterator[None]:
+def _import_as_root() -> Iterator[None]:
     """Import modules with root privileges during the block.
 
     `setup` usually runs from the admin's home folder, which the service user can't enter. Any call might import a
@@ -135,7 +135,7 @@ def rerun_as_user(args: argparse.Namespace, argv: Sequence[str]) -> None:
     os.setgroups([])
     os.setgid(account.pw_gid)
     os.setuid(account.pw_uid)
-    os.execve(PROGRAM, [str(PROGRAM), *argv], _environment())  # noqa: S606 - our own program
+    os.execve(PROGRAM, [str(PROGRAM), *argv], _build_environment())  # noqa: S606 - our own program
 
 
 def _enter_home() -> Invocation:
@@ -146,7 +146,7 @@ def _enter_home() -> Invocation:
         importlib.import_module(parser)
     owner = (int(os.environ.get("SUDO_UID", "0")), int(os.environ.get("SUDO_GID", "0")))
     invocation = Invocation(Path.cwd(), as_user, HOME, owner)
-    environment = _environment()
+    environment = _build_environment()
     del environment["SWITCHED_TO"]
     environment[deployment.STAYS_ROOT_VARIABLE] = "yes"
     os.environ.clear()
@@ -161,7 +161,7 @@ def _suggest_sudo() -> None:
     print(advice, file=sys.stderr, flush=True)
 
 
-def _environment() -> dict[str, str]:
+def _build_environment() -> dict[str, str]:
     return {
         "HOME": str(HOME),
         "SWITCHED_TO": USER,

@@ -42,7 +42,7 @@ class SettingsFile:
         self._saved_text = self.text
         self._before = _parse_values(self.text, path)
 
-    def saved(self) -> SettingsFile:
+    def copy_original(self) -> SettingsFile:
         """Return the settings as they were before any change."""
         return SettingsFile(self._saved_text, self.dotenv, self.path)
 
@@ -90,7 +90,7 @@ class SettingsFile:
             section, key, value = parts.groups()
             if not isinstance(getattr(getattr(config.Config(), section, None), key, ""), str):
                 with suppress(ValueError):
-                    value = json.loads(value, parse_float=numbers.float_or_text)
+                    value = json.loads(value, parse_float=numbers.parse_float_or_text)
             self.put(section, **{key: clean_value(section, key, value)})
 
     def load(self, tolerated: list[str] | None = None) -> config.Config:

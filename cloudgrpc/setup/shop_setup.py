@@ -35,7 +35,7 @@ def ask(answers: SetupAnswers, settings: SettingsFile, *, is_new: bool) -> None:
         settings.put("site", sells=sells)
     if is_new and not sells:
         server_defaults.put_family(settings)
-    elif sells and has_shared_quotas(settings.saved().load([])):
+    elif sells and has_shared_quotas(settings.copy_original().load([])):
         _disable_shared_quotas(settings)
     else:
         _keep_chosen_quota(settings)
@@ -47,14 +47,14 @@ def _keep_chosen_quota(settings: SettingsFile) -> None:
     That release's `setup` calculated the quota from the nodes' capacity. Without `shared_space`, the admin's chosen
     quota could be mistaken for such a value (see `is_measured_quota`).
     """
-    saved = settings.saved().load([])
+    saved = settings.copy_original().load([])
     if is_legacy_shared_space(saved) and settings.load([]).drive.new_account_mb != saved.drive.new_account_mb:
         settings.put("drive", shared_space=True)
 
 
 def _disable_shared_quotas(settings: SettingsFile) -> None:
     """Reset the quota settings meant for a family server, except for values that --set changed in this run."""
-    saved = settings.saved().load([]).drive
+    saved = settings.copy_original().load([]).drive
     current = settings.load([]).drive
     if current.shared_space:
         settings.put("drive", shared_space=False)

@@ -19,7 +19,7 @@ from cloudgrpc.errors import SetupFailed
 from cloudgrpc.integrations.http_transport import HttpFailure, HttpResponse, HttpTransport
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
 from cloudgrpc.setup import gateways, machine, recovery
-from cloudgrpc.setup.service_user import PROGRAM, as_user, process_options
+from cloudgrpc.setup.service_user import PROGRAM, as_user, build_process_options
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ LIVENESS_KEYS = ("last_heartbeat", "last_answer")
 def can_store_files(config: Config) -> bool:
     """Return whether the running server accepts files, in which case the new release must accept them too."""
     _wait_for_node_status(config)
-    status = recovery.status()
+    status = recovery.get_status()
     return status.get("mode") == "open" and bool(status.get("can_write"))
 
 
@@ -65,10 +65,10 @@ def _wait_for_node_status(config: Config) -> None:
 
 def have_all_reported(earlier: NodeListing, later: NodeListing) -> bool:
     """Return whether each online node in `later` has sent a heartbeat and answered a probe since `earlier`."""
-    return not _liveness_timestamps(earlier) & _liveness_timestamps(later)
+    return not _collect_liveness_timestamps(earlier) & _collect_liveness_timestamps(later)
 
 
-def _liveness_timestamps(listing: NodeListing) -> set[tuple[str, str, str]]:
+def _collect_liveness_timestamps(listing: NodeListing) -> set[tuple[str, str, str]]:
     """Return (node ID, key, timestamp) for each online node's last heartbeat and last probe response."""
     online = [node for node in listing if node["status"] != "offline"]
     # Gateways running release 0.4.0 don't report "last_answer".
@@ -104,9 +104,9 @@ def use_normal_ports(config: Config) -> None:
         path.unlink(missing_ok=True)
 
 
-def admin(*words: str) -> str:
-    """Run an `admin` subcommand against the gateway under test. Raises: SetupFailed."""
-    options = process_options()
+def run_admin_command(*words: str) -> str:
+    """Run an `run_admin_command` subcommand against the gateway under test. Raises: SetupFailed."""
+    options = build_process_options()
     options["env"] |= PORTS
     return machine.run(str(PROGRAM), "admin", *words, **options)
 
@@ -116,7 +116,7 @@ def start_gateways(config: Config, timeout_s: float) -> None:
 
     The first gateway migrates the database.
     """
-    services = [gateways.FIRST_UNIT, *gateways.additional_services(config)]
+    services = [gateways.FIRST_UNIT, *gateways.list_additional_services(config)]
     for service, host in zip(services, config.gateway.hosts, strict=True):
         machine.run("systemctl", "start", service)
         if not machine.wait_for_service(service, partial(_is_web_app_up, host), timeout_s):
@@ -134,7 +134,7 @@ def check_files(config: Config, *, is_testing_upgrade: bool = True) -> bool:
     Return False if the nodes are full. If `is_testing_upgrade` is false, the gateways are expected on their usual
     ports.
     """
-    run_admin = admin if is_testing_upgrade else partial(machine.run_cli, "admin")
+    run_admin = run_admin_command if is_testing_upgrade else partial(machine.run_cli, "admin")
     port = WEB_PORT if is_testing_upgrade else config.web.port
     email = f"check-{secrets.token_hex(4)}@{smoke_test_account.DOMAIN}"
     run_admin("user", "add", email, "Server check", "--quota", "1MB", "--no-mail", "--yes")

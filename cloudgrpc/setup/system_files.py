@@ -29,7 +29,7 @@ def check(path: Path, candidate: Path) -> None:
 
     Only new errors count, so that a mistake in the admin's own lines doesn't block `setup`.
     """
-    find_errors = _parser_for(path)
+    find_errors = _get_parser(path)
     errors = find_errors(candidate) if find_errors else []
     if find_errors and errors and path.exists():
         known_errors = find_errors(path)
@@ -40,7 +40,7 @@ def check(path: Path, candidate: Path) -> None:
         )
 
 
-def _parser_for(path: Path) -> Callable[[Path], list[str]] | None:
+def _get_parser(path: Path) -> Callable[[Path], list[str]] | None:
     if path == FSTAB:
         return find_invalid_lines
     if path.is_relative_to(UNITS) and shutil.which("systemd-analyze"):

@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import partial
 from pathlib import Path
 
-from cloudgrpc.doctor.checks_ports import listening_program
+from cloudgrpc.doctor.checks_ports import find_listening_program
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup import gateways, machine
 from cloudgrpc.setup.service_user import HOME, RECORDS
@@ -21,7 +21,7 @@ def check() -> None:
     """Reject an installation that `setup` couldn't stop or back up. Raises: SetupFailed."""
     has_installation = (HOME / "config.toml").exists() or (HOME / "cloudgrpc-data").exists()
     is_managed_by_setup = RECORDS.is_dir()
-    has_services = machine.is_enabled(gateways.FIRST_UNIT) or bool(machine.node_ports())
+    has_services = machine.is_enabled(gateways.FIRST_UNIT) or bool(machine.read_node_ports())
     if has_installation and not is_managed_by_setup and not has_services:
         raise SetupFailed(
             reason=tr(
@@ -34,7 +34,7 @@ def check() -> None:
 
 def has_nginx() -> bool:
     """Return whether nginx is serving CloudGrpc, as it does after a documented manual installation."""
-    return NGINX_SITE.exists() and listening_program(443).startswith("nginx ")
+    return NGINX_SITE.exists() and find_listening_program(443).startswith("nginx ")
 
 
 def replace_nginx(plan: machine.SetupPlan) -> bool:

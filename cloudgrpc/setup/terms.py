@@ -8,7 +8,7 @@ from cloudgrpc.terminal.language import tr
 
 def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:
     """Ask each question, defaulting to the current setting. `answer(flag, question, default)` supplies the value."""
-    for key, question in _questions().items():
+    for key, question in _build_questions().items():
         current = getattr(settings.load([]).site, key)
         value = answer(key, question, current)
         if value != current:
@@ -18,7 +18,7 @@ def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:
             return
 
 
-def _questions() -> dict[str, str]:
+def _build_questions() -> dict[str, str]:
     """Return the questions by key. Each key is both a `[site]` setting and a `setup` flag."""
     return {
         "server_countries": tr(

@@ -56,25 +56,25 @@ def _build_plan() -> machine.SetupPlan:
     """Plan to stop the services, remove the Caddy site, and delete the units and program, in that order."""
     plan = machine.SetupPlan()
     units = sorted(path for path in machine.UNITS.glob("cloudgrpc-*") if path.is_file())
-    for service in _services_to_stop(units):
+    for service in _list_services_to_stop(units):
         plan.add(
             tr("stop {service}", service=service), partial(machine.try_run, "systemctl", "disable", "--now", service)
         )
     if server_setup.SITE.exists():
         plan.add(tr("remove {path} from Caddy", path=server_setup.SITE), _remove_site)
-    for path in [*units, *hotplug.read_installed(), *_program_paths()]:
+    for path in [*units, *hotplug.read_installed(), *_list_program_paths()]:
         plan.add(tr("delete {path}", path=path), partial(_delete, path))
     return plan
 
 
-def _services_to_stop(units: list[Path]) -> list[str]:
+def _list_services_to_stop(units: list[Path]) -> list[str]:
     """Return the services to stop: plain units, and instances of templates such as cloudgrpc-node@.service."""
     plain = {unit.name for unit in units if "@." not in unit.name}
-    instances = {service for service in [*gateways.services(), *machine.node_ports()] if "@" in service}
+    instances = {service for service in [*gateways.list_services(), *machine.read_node_ports()] if "@" in service}
     return sorted(plain | instances)
 
 
-def _program_paths() -> list[Path]:
+def _list_program_paths() -> list[Path]:
     """Return the symlinks to the program, followed by the releases they point to."""
     root = machine.RELEASES.root
     links = [machine.PATH_SYMLINK, PROGRAM, root / "current", root / "previous"]

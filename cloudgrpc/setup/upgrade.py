@@ -24,7 +24,7 @@ from cloudgrpc.setup import (
     settings_file,
     upgrade_messages,
 )
-from cloudgrpc.setup.handover import hand_over, is_upgrade_due, read_schema_report, upgrade_lock
+from cloudgrpc.setup.handover import hand_over, is_upgrade_due, lock_releases, read_schema_report
 from cloudgrpc.setup.machine import RELEASES
 from cloudgrpc.setup.release_switch import BACKUPS, ReleaseSwitch
 from cloudgrpc.setup.releases import NAME
@@ -48,7 +48,7 @@ def run(args: argparse.Namespace) -> int | None:
     upgrade. `setup` passes `--revive-gateway` to include an uninstalled gateway. Raises: SetupFailed, UpgradeUndone.
     """
     revives_gateway = args.revive_gateway
-    if not (release_switch.has_server(revives_gateway=revives_gateway) or machine.node_ports()):
+    if not (release_switch.has_server(revives_gateway=revives_gateway) or machine.read_node_ports()):
         raise SetupFailed(
             reason=tr("no CloudGrpc services are installed on this machine; to get started, run: {cloudgrpc:setup}")
         )
@@ -63,11 +63,11 @@ def run(args: argparse.Namespace) -> int | None:
 
     # Paths in the settings are relative to this folder.
     os.chdir(HOME)
-    with rollback_space.explain_full_disk(), upgrade_lock():
+    with rollback_space.explain_full_disk(), lock_releases():
         # An earlier upgrade may have been interrupted.
         release_switch.finalise()
         if not args.resume:
-            target = RELEASES.linked("previous") if args.back else RELEASES.folder_for(source)
+            target = RELEASES.resolve_link("previous") if args.back else RELEASES.folder_for(source)
             _switch_to(target, args)
     return None
 
@@ -159,7 +159,7 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Release
         )
     # Don't restore a backup during or after a server move. The backup has no record of the move, so this server would
     # accept changes as well as the new one.
-    if recovery.status().get("mode") == "moving":
+    if recovery.get_status().get("mode") == "moving":
         raise SetupFailed(
             reason=tr(
                 "this installation is moving or has moved to another server; to keep it on this machine, run: "
@@ -191,7 +191,7 @@ def _finish(switch: ReleaseSwitch) -> None:
 
     version = release_switch.get_version(switch.target)
     print(tr("\nAll services on this machine are running {version}.", version=version))
-    for line in upgrade_messages.next_steps(switch):
+    for line in upgrade_messages.build_next_steps(switch):
         print(line)
 
 

@@ -112,7 +112,7 @@ def _describe_lost_sales(backup_step: str) -> list[str]:
     ]
 
 
-def next_steps(switch: ReleaseSwitch) -> list[str]:
+def build_next_steps(switch: ReleaseSwitch) -> list[str]:
     """Return the hints shown after a switch: how to roll back, or recover changes discarded by a restore."""
     if not switch.has_gateway:
         return [] if switch.is_back else [tr("To roll back:  {cloudgrpc:upgrade --back}")]

@@ -77,14 +77,14 @@ class Shell:
         self._line = 0
         self._store = store
         self._key = SignIn(ACCESS_KEY_LABEL, key) if key else None
-        self._user = StdinPrompts()
+        self._prompts = StdinPrompts()
         self._outages = OutageWaiter(
-            gateway, self._retry_s(), self._user.tell, math.inf if can_ask() else DEFAULT_RETRY_S
+            gateway, self._retry_s(), self._prompts.tell, math.inf if can_ask() else DEFAULT_RETRY_S
         )
-        self._sign_in = SignInFlow(gateway, store, self._user)
+        self._sign_in = SignInFlow(gateway, store, self._prompts)
         # Each user's current folder, keyed by email address.
         self._folders: dict[str, WorkingFolder] = {}
-        self.commands = CommandTable(self._command_groups())
+        self.commands = CommandTable(self._build_command_groups())
 
     @property
     def who(self) -> str:
@@ -95,7 +95,7 @@ class Shell:
     def where(self) -> str:
         """The current folder's path, shortened if necessary, or "" if no one is signed in."""
         saved = self._find_sign_in()
-        path = self._working_folder(saved.email).path if saved else ""
+        path = self._get_working_folder(saved.email).path if saved else ""
         return render.printable(path if len(path) <= MAX_PROMPT_PATH_LENGTH else f"...{path[-MAX_PROMPT_PATH_LENGTH:]}")
 
     def places(self, *, waits_for_connection: bool = True) -> Places:
@@ -107,7 +107,7 @@ class Shell:
 
         sign_in = self._require_sign_in()
         session = self._session() if waits_for_connection else Session(self.gateway, sign_in.session_token)
-        return Places(session, self._working_folder(sign_in.email))
+        return Places(session, self._get_working_folder(sign_in.email))
 
     def _retry_s(self) -> float | None:
         """Return how many seconds to keep retrying, even if the gateway hasn't responded yet, or None if unset.
@@ -119,7 +119,7 @@ class Shell:
         is_known_gateway = not self._key and self._find_sign_in() and not rpc.are_loopback(self.gateway.address)
         return math.inf if chosen_s is None and can_ask() and is_known_gateway else chosen_s
 
-    def _working_folder(self, email: str) -> WorkingFolder:
+    def _get_working_folder(self, email: str) -> WorkingFolder:
         from cloudgrpc.client.places import WorkingFolder
 
         return self._folders.setdefault(email, WorkingFolder())
@@ -224,9 +224,9 @@ class Shell:
             saved = self._store.known(self.gateway.address)
             if saved is None:
                 self._check_gateway()
-            if saved is None or error.is_disabled or not self._user.is_interactive:
+            if saved is None or error.is_disabled or not self._prompts.is_interactive:
                 raise
-            self._user.tell("You've been signed out. Sign in again to continue.")
+            self._prompts.tell("You've been signed out. Sign in again to continue.")
             self._sign_in.login(saved.email)
             self._run(words)
 
@@ -263,102 +263,104 @@ class Shell:
         """Return the current session. Raises: SessionEnded if no one is signed in."""
         return RetryingSession(self.gateway, self._require_sign_in().session_token, self._outages)
 
-    def _command_groups(self) -> list[CommandGroup]:
+    def _build_command_groups(self) -> list[CommandGroup]:
         """Return the command groups and their `help` headings. Each group is imported lazily."""
         loaders = {
-            "session": self._session_commands,
-            "account": self._account_commands,
-            "keys": self._key_commands,
-            "look": self._look_commands,
-            "find": self._find_commands,
-            "overview": self._overview_commands,
-            "transfer": self._transfer_commands,
-            "change": self._change_commands,
-            "history": self._history_commands,
-            "sharing": self._sharing_commands,
-            "links": self._link_commands,
-            "pay": self._pay_commands,
-            "local": self._local_commands,
-            "gateway": self._gateway_commands,
-            "own": self._builtin_commands,
+            "session": self._load_session_commands,
+            "account": self._load_account_commands,
+            "keys": self._load_key_commands,
+            "look": self._load_browse_commands,
+            "find": self._load_find_commands,
+            "overview": self._load_overview_commands,
+            "transfer": self._load_transfer_commands,
+            "change": self._load_change_commands,
+            "history": self._load_history_commands,
+            "sharing": self._load_sharing_commands,
+            "links": self._load_link_commands,
+            "pay": self._load_pay_commands,
+            "local": self._load_local_commands,
+            "gateway": self._load_gateway_commands,
+            "own": self._load_builtin_commands,
         }
         return [CommandGroup(heading, NAMES[key], loaders[key]) for heading, keys in HEADINGS.items() for key in keys]
 
-    def _session_commands(self) -> list[Command]:
+    def _load_session_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.sessions import SessionCommands
 
-        return SessionCommands(self.gateway, self._store, self._sign_in, self._user).commands()
+        return SessionCommands(self.gateway, self._store, self._sign_in, self._prompts).commands()
 
-    def _account_commands(self) -> list[Command]:
+    def _load_account_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.account import AccountCommands
 
-        return AccountCommands(self._session, self._sign_in, self._user).commands()
+        return AccountCommands(self._session, self._sign_in, self._prompts).commands()
 
-    def _key_commands(self) -> list[Command]:
+    def _load_key_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.keys import KeyCommands
 
-        return KeyCommands(self._session).commands()
+        return KeyCommands(self._session).build_commands()
 
-    def _look_commands(self) -> list[Command]:
+    def _load_browse_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.browse import BrowseCommands
 
-        return BrowseCommands(self._session, self.places).commands()
+        return BrowseCommands(self._session, self.places).build_commands()
 
-    def _find_commands(self) -> list[Command]:
+    def _load_find_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.find import FindCommands
 
         return FindCommands(self._session, self.places).commands()
 
-    def _overview_commands(self) -> list[Command]:
+    def _load_overview_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.overview import OverviewCommands
 
-        return OverviewCommands(self._session, self.places).commands()
+        return OverviewCommands(self._session, self.places).build_commands()
 
-    def _transfer_commands(self) -> list[Command]:
+    def _load_transfer_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.transfer import TransferCommands
 
-        return TransferCommands(self._session, self.places, lambda: self.is_prompting or bool(self._line)).commands()
+        return TransferCommands(
+            self._session, self.places, lambda: self.is_prompting or bool(self._line)
+        ).build_commands()
 
-    def _change_commands(self) -> list[Command]:
+    def _load_change_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.change import ChangeCommands
 
-        return ChangeCommands(self._session, self.places, lambda: self.is_prompting).commands()
+        return ChangeCommands(self._session, self.places, lambda: self.is_prompting).build_commands()
 
-    def _history_commands(self) -> list[Command]:
+    def _load_history_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.history import HistoryCommands
 
-        return HistoryCommands(self._session, self.places).commands()
+        return HistoryCommands(self._session, self.places).build_commands()
 
-    def _sharing_commands(self) -> list[Command]:
+    def _load_sharing_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.sharing import SharingCommands
 
-        return SharingCommands(self._session, self.places, lambda: bool(self._line)).commands()
+        return SharingCommands(self._session, self.places, lambda: bool(self._line)).build_commands()
 
-    def _link_commands(self) -> list[Command]:
+    def _load_link_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.links import LinkCommands
 
-        return LinkCommands(self._session, self.places).commands()
+        return LinkCommands(self._session, self.places).build_commands()
 
-    def _pay_commands(self) -> list[Command]:
+    def _load_pay_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.pay import PayCommands
 
-        return PayCommands(self.gateway, self._store, self._sign_in, self._user).commands()
+        return PayCommands(self.gateway, self._store, self._sign_in, self._prompts).build_commands()
 
-    def _local_commands(self) -> list[Command]:
+    def _load_local_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.local import LocalCommands
 
-        return LocalCommands().commands()
+        return LocalCommands().build_commands()
 
-    def _gateway_commands(self) -> list[Command]:
+    def _load_gateway_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.gateways import GatewayCommands
 
-        return GatewayCommands(self._store, self.gateway.address).commands()
+        return GatewayCommands(self._store, self.gateway.address).build_commands()
 
-    def _builtin_commands(self) -> list[Command]:
+    def _load_builtin_commands(self) -> list[Command]:
         return [
-            Command("List all commands.", _help_parser(), self._help),
-            Command("Exit the shell.", _exit_parser("exit"), self._exit),
-            Command("Same as exit.", _exit_parser("quit"), self._exit),
+            Command("List all commands.", _build_help_parser(), self._help),
+            Command("Exit the shell.", _build_exit_parser("exit"), self._exit),
+            Command("Same as exit.", _build_exit_parser("quit"), self._exit),
         ]
 
     def _help(self, args: argparse.Namespace) -> None:
@@ -395,11 +397,11 @@ class ShellExit(Exception):
     """Raised by a command to exit the shell."""
 
 
-def _help_parser() -> CommandParser:
+def _build_help_parser() -> CommandParser:
     parser = CommandParser("help", "List all commands, or show help for one.", "help\nhelp upload")
     COMMAND.apply_to(parser.add_argument("command", metavar="COMMAND", nargs="?", help="command to show help for"))
     return parser
 
 
-def _exit_parser(name: str) -> CommandParser:
+def _build_exit_parser(name: str) -> CommandParser:
     return CommandParser(name, "Exit the shell. You can also press Ctrl-D.", name)

@@ -65,7 +65,7 @@ def wait_for_result(future: Future[T]) -> T:
     return future.result()
 
 
-def shell_command(command: str, *, is_interactive: bool) -> str | list[str]:
+def build_shell_command(command: str, *, is_interactive: bool) -> str | list[str]:
     """Return `subprocess` arguments that run `command` in the system shell, or open the shell for "".
 
     `is_interactive` means that a user typed the command, so their own $SHELL is used instead of /bin/sh.

@@ -38,9 +38,9 @@ def visitor_queue_name(account_id: str) -> str:
 class Share:
     """The amount of a semaphore held by one operation, until `release` is called or its `with` block ends."""
 
-    def __init__(self, turns: FairSemaphore, account: str) -> None:
+    def __init__(self, semaphore: FairSemaphore, account: str) -> None:
         self.amount = 0
-        self.turns = turns
+        self.turns = semaphore
         self._account = account
 
     def try_grow(self, amount: int) -> bool:
@@ -55,11 +55,11 @@ class Share:
         self.amount += amount
         self.turns.count(amount, self._account)
 
-    async def move_to(self, turns: FairSemaphore) -> None:
+    async def move_to(self, semaphore: FairSemaphore) -> None:
         """Acquire the same amount from another semaphore, then release it from the current one."""
-        acquired = await turns.take(self.amount, self._account)
+        acquired = await semaphore.take(self.amount, self._account)
         self.release()
-        self.turns = turns
+        self.turns = semaphore
         self.amount = acquired.amount
 
     def release(self, *_: object) -> None:
@@ -155,7 +155,7 @@ class FairSemaphore:
 
     def can_acquire(self, amount: int, account: str) -> bool:
         """Return whether the account can acquire the amount now, within both limits and without queue-jumping."""
-        if account in self._queues or self._next_account() is not None:
+        if account in self._queues or self._find_next_account() is not None:
             return False
         return self._fits_capacity(amount) and self._fits_account_limit(amount, account)
 
@@ -168,7 +168,7 @@ class FairSemaphore:
 
     def wake_waiters(self) -> None:
         """Grant waiting requests in fair order, until the next one doesn't fit."""
-        while (account := self._next_account()) is not None:
+        while (account := self._find_next_account()) is not None:
             queue = self._queues[account]
             waiter = queue[0]
             if not waiter.granted.cancelled():
@@ -184,7 +184,7 @@ class FairSemaphore:
             if queue:
                 self._queues[account] = queue
 
-    def _next_account(self) -> str | None:
+    def _find_next_account(self) -> str | None:
         """Return the waiting account that holds the least, skipping accounts blocked by their own limit."""
         # An account that holds nothing always comes first. This shortcut avoids comparing every account when many are
         # waiting.

@@ -178,11 +178,11 @@ def set_time(what: Path | int, state: os.stat_result, modified_ns: int) -> None:
         windows.set_time(what, modified_ns)
 
 
-def changed_ns(path: Path, state: os.stat_result) -> int:
+def get_changed_ns(path: Path, state: os.stat_result) -> int:
     """Return when a file last changed in any way, or 0. On Windows, `st_ctime` is the creation time."""
     if sys.platform == "win32":
         with suppress(OSError):
-            return windows.changed_ns(path)
+            return windows.get_changed_ns(path)
         return 0
     return state.st_ctime_ns
 

@@ -94,7 +94,7 @@ def _has_syscall_filter() -> bool:
 
 
 @functools.cache
-def clock_id() -> str:
+def read_clock_id() -> str:
     """Return an ID shared by all processes that use the same clock, even in different containers."""
     try:
         name = Path("/proc/sys/kernel/random/boot_id").read_bytes()

@@ -11,17 +11,17 @@ from contextlib import suppress
 from pathlib import Path
 
 
-def usable_bytes(root: Path = Path("/")) -> int:
+def read_usable_bytes(root: Path = Path("/")) -> int:
     """Return the machine's total memory or this process's lowest cgroup limit, whichever is smaller."""
     limits = [os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")]
-    for file in _limit_files(root):
+    for file in _list_limit_files(root):
         # If a cgroup has no limit, the file is missing or contains "max".
         with suppress(OSError, ValueError):
             limits.append(int(file.read_bytes()))
     return min(limits)
 
 
-def _limit_files(root: Path) -> list[Path]:
+def _list_limit_files(root: Path) -> list[Path]:
     """Return the files that may contain a memory limit for this process's cgroups and their ancestors."""
     try:
         memberships = (root / "proc/self/cgroup").read_text(encoding="utf-8").splitlines()

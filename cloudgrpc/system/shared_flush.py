@@ -70,7 +70,7 @@ def _can_use_syncfs(handles: Sequence[int], max_unwritten_kib: int) -> bool:
     The files must all be on the same file system, which must support `syncfs`. The call also waits for other programs'
     writes, so the machine's unwritten data must not exceed `max_unwritten_kib`.
     """
-    if sys.platform != "linux" or _libc() is None:
+    if sys.platform != "linux" or _find_libc() is None:
         return False
     device, *others = {os.fstat(handle).st_dev for handle in handles}
     try:
@@ -84,7 +84,7 @@ def _can_use_syncfs(handles: Sequence[int], max_unwritten_kib: int) -> bool:
 
 
 @functools.cache
-def _libc() -> Any:
+def _find_libc() -> Any:
     """Return the C library if a reliable `syncfs` is available, otherwise None."""
     if sys.platform != "linux":
         return None
@@ -101,5 +101,5 @@ def _libc() -> Any:
 def _syncfs(handle: int) -> None:
     import ctypes
 
-    if _libc().syncfs(handle):
+    if _find_libc().syncfs(handle):
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))

@@ -68,7 +68,7 @@ def open_file(path: str | Path, access: int, share: int, creation: int = OPEN_EX
         raise ValueError("embedded null character")
     handle = _kernel.CreateFileW(name, wintypes.DWORD(access), share, None, creation, flags, None)
     if handle == wintypes.HANDLE(-1).value:
-        raise _last_error(name)
+        raise _build_last_error(name)
     return msvcrt.open_osfhandle(handle, os.O_NOINHERIT)
 
 
@@ -78,7 +78,7 @@ def read_at(descriptor: int, buffer: memoryview, offset: int) -> int:
     overlapped = ctypes.byref(_Overlapped(offset=offset))
     is_read = _kernel.ReadFile(_handle(descriptor), memory, len(buffer), ctypes.byref(count), overlapped)
     if not is_read and ctypes.get_last_error() != END_OF_FILE:
-        raise _last_error()
+        raise _build_last_error()
     return count.value
 
 
@@ -87,14 +87,14 @@ def set_time(what: Path | int, modified_ns: int) -> None:
     if not isinstance(what, int):
         os.utime(what, ns=(what.stat().st_atime_ns, modified_ns))
     elif not _kernel.SetFileTime(_handle(what), None, None, ctypes.byref(ticks)):
-        raise _last_error()
+        raise _build_last_error()
 
 
-def changed_ns(path: Path) -> int:
+def get_changed_ns(path: Path) -> int:
     info = _BasicInfo()
     with _open_temporarily(path, READ_ATTRIBUTES) as descriptor:
         if not _kernel.GetFileInformationByHandleEx(_handle(descriptor), 0, ctypes.byref(info), ctypes.sizeof(info)):
-            raise _last_error(os.fspath(path))
+            raise _build_last_error(os.fspath(path))
     return int(info.changed - EPOCH_TICKS) * TICK_NS
 
 
@@ -154,7 +154,7 @@ def _handle(descriptor: int) -> wintypes.HANDLE:
     return wintypes.HANDLE(msvcrt.get_osfhandle(descriptor))
 
 
-def _last_error(name: str | None = None) -> OSError:
+def _build_last_error(name: str | None = None) -> OSError:
     code = ctypes.get_last_error()
     # Python replaces the errno with the one that corresponds to the Windows error code.
     return OSError(errno.EIO, ctypes.FormatError(code).rstrip("."), name, code)

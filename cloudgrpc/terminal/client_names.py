@@ -26,7 +26,7 @@ SYSTEMS = {
 }
 
 
-def client_name(client: str) -> str:
+def format_client_name(client: str) -> str:
     """Return a name such as "Chrome, Android" for a browser, or the user agent itself for other clients."""
     if not client.startswith("Mozilla/"):
         return printable(client)

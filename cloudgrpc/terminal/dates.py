@@ -103,7 +103,7 @@ def _parse_date(value: str, now: datetime) -> date | None:
     with suppress(ValueError):
         return date.fromisoformat(value)
     candidates = {}
-    for year, month, day in _candidate_dates(text):
+    for year, month, day in _list_candidate_dates(text):
         with suppress(ValueError):
             valid = date(year, month, day)
             candidates[f"{day} {valid:%B} {year}"] = valid
@@ -137,7 +137,7 @@ def _strip_accents(word: str) -> str:
     return re.sub(r"\W", "", unicodedata.normalize("NFD", word.lower()))
 
 
-def _candidate_dates(text: str) -> list[tuple[int, int, int]]:
+def _list_candidate_dates(text: str) -> list[tuple[int, int, int]]:
     """Return every (year, month, day) that the text could mean, including invalid dates."""
     if match := YEAR_FIRST.fullmatch(text):
         return [(int(match[1]), int(match[2]), int(match[3]))]

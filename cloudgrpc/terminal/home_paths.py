@@ -28,7 +28,7 @@ def expand_flag_value(arg: str) -> str:
     return match[1] + expand_home(match[2]) if match else arg
 
 
-def setting_path(arg: str) -> str:
+def resolve_setting_path(arg: str) -> str:
     """Return the path given in a flag that overrides a setting, in a form that won't be expanded later.
 
     `~/data` is expanded here, as it is in the settings file, because service managers don't expand it. Taken literally,

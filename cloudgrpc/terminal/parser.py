@@ -61,7 +61,7 @@ class Command(Struct, frozen=True):
         return self.parser.prog
 
 
-def version_number(value: str) -> int:
+def parse_version_number(value: str) -> int:
     """Convert an argument to a version number, which is at least 1."""
     number = int(value) if value.isascii() and value.isdigit() else 0
     if not 1 <= number < 1 << 31:
@@ -69,21 +69,21 @@ def version_number(value: str) -> int:
     return number
 
 
-def version_or_none(value: str) -> int:
+def parse_version_or_none(value: str) -> int:
     """Convert an argument to a version number, or to 0, which means that no version exists."""
-    return 0 if value == "0" else version_number(value)
+    return 0 if value == "0" else parse_version_number(value)
 
 
-def whole_number(value: str) -> int:
+def parse_whole_number(value: str) -> int:
     number = int(value) if value.isascii() and value.isdigit() else -1
     if not 0 <= number < 1 << 31:
         raise argparse.ArgumentTypeError(f"{value} isn't a whole number")
     return number
 
 
-def positive_int32(value: str) -> int:
+def parse_positive_int32(value: str) -> int:
     """Parse a count that fits in a 32-bit field. The gateway enforces the actual limit."""
-    if not 1 <= (number := whole_number(value)) < 1 << 31:
+    if not 1 <= (number := parse_whole_number(value)) < 1 << 31:
         raise argparse.ArgumentTypeError("must be at least 1" if number < 1 else "is too large")
     return number
 
@@ -100,6 +100,6 @@ def _indent(text: str) -> str:
     return "\n".join(f"  {line}" for line in inspect.cleandoc(text).splitlines())
 
 
-def add_if_version(parser: CommandParser, help_text: str, number: Callable[[str], int] = version_number) -> None:
-    """Add the --if-version option. `number` is its converter: `version_number` or `version_or_none`."""
+def add_if_version(parser: CommandParser, help_text: str, number: Callable[[str], int] = parse_version_number) -> None:
+    """Add the --if-version option. `number` is its converter: `parse_version_number` or `parse_version_or_none`."""
     parser.add_argument("--if-version", metavar="N", type=number, help=help_text)

@@ -77,7 +77,7 @@ class _ProgressBar:
         self._files = files
         self._done = 0
         self._title = title
-        self._task = progress.add_task(self._description(), total=size)
+        self._task = progress.add_task(self._format_description(), total=size)
 
     def moved(self, count: int) -> None:
         self._speed_meter.moved(count)
@@ -89,9 +89,9 @@ class _ProgressBar:
     def file_done(self) -> None:
         self._done += 1
         if self._files > 1:
-            self._progress.update(self._task, description=self._description())
+            self._progress.update(self._task, description=self._format_description())
 
-    def _description(self) -> str:
+    def _format_description(self) -> str:
         if self._files == 1:
             return self._title
         return f"{self._title} {current_locale().number(self._done)}/{current_locale().number(self._files)}"

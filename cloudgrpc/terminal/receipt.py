@@ -25,7 +25,7 @@ UNCLEAR_MESSAGE = "We don't know yet whether you were charged. Don't pay again."
 
 
 def show(payment: pb.PaymentRecord) -> None:
-    for label, value in _receipt_lines(payment):
+    for label, value in _format_receipt_lines(payment):
         print(f"{render.styled(label.ljust(LABEL_WIDTH), render.BOLD)}{render.printable(value)}")
 
 
@@ -36,7 +36,7 @@ def format_status(payment: pb.PaymentRecord) -> str:
     return "unclear" if payment.is_unclear and payment.status in OPEN else payment.status
 
 
-def confirmation_message(payment: pb.PaymentRecord) -> str:
+def format_confirmation_message(payment: pb.PaymentRecord) -> str:
     """Return the message that tells the customer how to confirm the payment."""
     code = payment.ussd_code or USSD.get(payment.provider, "")
     dial = f". If you don't get a prompt, dial {code}" if code else ""
@@ -119,7 +119,7 @@ def to_json(payment: pb.PaymentRecord) -> dict[str, object]:
     }
 
 
-def _heading_lines(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
+def _format_heading_lines(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
     if payment.receipt_number:
         yield "Receipt", f"No. {payment.receipt_number}"
     if payment.completed_at and payment.seller_name:
@@ -128,8 +128,8 @@ def _heading_lines(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
             yield "Tax number", payment.seller_tax_id
 
 
-def _receipt_lines(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
-    yield from _heading_lines(payment)
+def _format_receipt_lines(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
+    yield from _format_heading_lines(payment)
     yield "Payment", payment.payment_id
     yield "Status", format_status(payment)
     yield "Plan", f"{_format_tier(payment)}, {format_size(payment.storage_bytes)}"

@@ -19,7 +19,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import tr, translate
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 from cloudgrpc.trust import recovery_kit_sealing, sealed_recovery_kit, secrets_backup
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ def open_kit(search_path: Path) -> dict[str, bytes]:
     try:
         is_sealed = search_path.is_dir() or sealed_recovery_kit.read(search_path).startswith(sealed_recovery_kit.MAGIC)
     except OSError as error:
-        raise LocalFile(path=search_path, reason=system_reason(error)) from error
+        raise LocalFile(path=search_path, reason=describe_os_error(error)) from error
     return open_newest([search_path]) if is_sealed else secrets_backup.read(search_path)
 
 
@@ -89,7 +89,7 @@ def _read_intact_kits(places: Sequence[Path]) -> Iterator[tuple[sealed_recovery_
         try:
             sealed = sealed_recovery_kit.read(path)
         except OSError as error:
-            _warn(translate(LocalFile(path=path, reason=system_reason(error))))
+            _warn(translate(LocalFile(path=path, reason=describe_os_error(error))))
             continue
         if label := sealed_recovery_kit.parse_label(sealed):
             yield label, path, sealed

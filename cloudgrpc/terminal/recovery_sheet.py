@@ -40,7 +40,7 @@ Then run this command, inside the container if you use one:
             title=title,
             groups=groups,
             numbers=numbers,
-            command="cloudgrpc serve --recover" if deployment.served_folder() else "cloudgrpc secrets restore DISK",
+            command="cloudgrpc serve --recover" if deployment.get_serve_folder() else "cloudgrpc secrets restore DISK",
         )
     return tr(
         """CLOUDGRPC SERVER RECOVERY CODE

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal.language import translate, translate_advice
 from cloudgrpc.text.invisible_characters import JOINERS as JOINERS  # noqa: PLC0414 - a released name of this module
-from cloudgrpc.text.invisible_characters import is_displayable, visible_form
+from cloudgrpc.text.invisible_characters import is_displayable, normalise_invisible
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -42,7 +42,9 @@ def printable(text: str) -> str:
     """
     if text.isprintable():
         return text
-    return "".join(char if is_displayable(char) else "\N{REPLACEMENT CHARACTER}" for char in visible_form(text) or text)
+    return "".join(
+        char if is_displayable(char) else "\N{REPLACEMENT CHARACTER}" for char in normalise_invisible(text) or text
+    )
 
 
 def local_time(rfc3339: str) -> str:

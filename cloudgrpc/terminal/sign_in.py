@@ -59,10 +59,10 @@ class SignInPrompts(Protocol):
 class SignInFlow:
     """Signs users in at one gateway."""
 
-    def __init__(self, gateway: Gateway, store: SessionStore, user: SignInPrompts) -> None:
+    def __init__(self, gateway: Gateway, store: SessionStore, prompts: SignInPrompts) -> None:
         self._gateway = gateway
         self._store = store
-        self._user = user
+        self._prompts = prompts
 
     def enroll(self, email: str, full_name: str) -> SignIn:
         """Create an account and sign in to it.
@@ -82,15 +82,15 @@ class SignInFlow:
         terms = pb.TermsResponse()
         with suppress(NotOffered):
             terms = self._gateway.call(self._gateway.auth.GetTerms, pb.GetTermsRequest(language=language))
-        if not terms.version or not self._user.is_interactive:
+        if not terms.version or not self._prompts.is_interactive:
             return ""
         # Gateways up to 0.5.0 send only English and French.
         text = terms.text or (terms.french if language == "fr" else terms.english)
         for line in text.splitlines():
             for piece in textwrap.wrap(line, 78) or [""]:
-                self._user.tell(piece)
+                self._prompts.tell(piece)
         with suppress(EOFError):
-            if yes_no.read(self._user.ask("Do you accept these terms? [y/N] ")):
+            if yes_no.read(self._prompts.ask("Do you accept these terms? [y/N] ")):
                 return terms.version
         raise TermsDeclined
 
@@ -119,7 +119,7 @@ class SignInFlow:
         Raises: SignInLeft if the user cancelled, AccountUnknown, and other gateway errors.
         """
         if has_pairing_code:
-            self._user.tell("Enter the code shown under Account in the web app.")
+            self._prompts.tell("Enter the code shown under Account in the web app.")
             token = self._prompt_until_verified(email, PAIRING_TYPO_HINT)
         else:
             token = self.verify_email(email)
@@ -127,7 +127,7 @@ class SignInFlow:
         try:
             reply = self._gateway.call(self._gateway.auth.Login, request)
         except AccountUnknown as error:
-            if may_enroll and self._user.is_interactive:
+            if may_enroll and self._prompts.is_interactive:
                 new_sign_in = self._offer_account(email, request.verification_token)
                 if new_sign_in:
                     return new_sign_in
@@ -142,10 +142,12 @@ class SignInFlow:
 
     def _offer_account(self, email: str, verification_token: str) -> SignIn | None:
         """Offer to create an account with the unused token from a rejected login. Return None if declined."""
-        self._user.tell(f"There's no account for {email} yet. Enter your name to create one, or press Enter to cancel.")
+        self._prompts.tell(
+            f"There's no account for {email} yet. Enter your name to create one, or press Enter to cancel."
+        )
         while True:
             try:
-                full_name = self._user.ask("Your name: ")
+                full_name = self._prompts.ask("Your name: ")
                 if not full_name or full_name in EXIT_WORDS:
                     return None
                 version = self._ask_for_terms()
@@ -153,7 +155,7 @@ class SignInFlow:
             except EOFError:
                 return None
             except InvalidField as error:
-                self._user.tell(f"The name {error.reason}." if "reason" in error.facts else str(error))
+                self._prompts.tell(f"The name {error.reason}." if "reason" in error.facts else str(error))
 
     def change_email(self, session_token: str, email: str, new_email: str) -> SignIn:
         """Verify both email addresses, switch the account to the new one, and store the session under it.
@@ -161,9 +163,9 @@ class SignInFlow:
         Raises: SignInLeft if the user cancelled, EmailTaken, and other gateway errors.
         """
         request = pb.ChangeEmailRequest(session_token=session_token, new_email=new_email)
-        self._user.tell(f"Step 1 of 2: verify {email}")
+        self._prompts.tell(f"Step 1 of 2: verify {email}")
         request.verification_token = self.verify_email(email)
-        self._user.tell(f"Step 2 of 2: verify {new_email}")
+        self._prompts.tell(f"Step 2 of 2: verify {new_email}")
         request.new_verification_token = self.verify_email(new_email)
         return self._store_session(self._gateway.call(self._gateway.auth.ChangeEmail, request).email, session_token)
 
@@ -182,57 +184,57 @@ class SignInFlow:
                 self._send_code(email, "In the meantime, you can still use your most recent code.")
                 continue
             # The device token identifies this computer to the gateway, so that other people can't use up its codes.
-            request = pb.VerifyOTPRequest(email=email, otp=code, device_token=self._device_token())
+            request = pb.VerifyOTPRequest(email=email, otp=code, device_token=self._get_device_token())
             try:
                 reply = self._gateway.call(self._gateway.auth.VerifyOTP, request)
             except CodeWrong as error:
-                self._user.tell(str(error))
+                self._prompts.tell(str(error))
             except (OperatorLinkEnded, PairingCodeEnded) as error:
-                self._user.tell(f"{error} {error.advice}")
+                self._prompts.tell(f"{error} {error.advice}")
             except CodeSpent as error:
-                self._user.tell(str(error))
+                self._prompts.tell(str(error))
                 self._send_code(email, "After the wait, press Enter to get a new code.")
             except TooManyTries as error:
-                if not self._user.is_interactive:
+                if not self._prompts.is_interactive:
                     raise
-                self._user.tell(f"{error} Wait and try again, or press Ctrl-D to cancel.")
+                self._prompts.tell(f"{error} Wait and try again, or press Ctrl-D to cancel.")
             else:
                 self._store.remember_device(self._gateway.address, reply.device_token)
                 return reply.verification_token
 
-    def _device_token(self) -> str:
+    def _get_device_token(self) -> str:
         return self._store.device_token(self._gateway.address)
 
     def _send_code(self, email: str, wait_advice: str) -> None:
         """Send a code. `wait_advice` is the advice to show if the gateway won't send another code yet."""
-        request = pb.SendOTPRequest(email=email, accept_recent=True, device_token=self._device_token())
+        request = pb.SendOTPRequest(email=email, accept_recent=True, device_token=self._get_device_token())
         try:
             reply = self._gateway.call(self._gateway.auth.SendOTP, request, MAIL_TIMEOUT_S)
         except TooManyCodes as error:
-            self._user.tell(f"{error} {wait_advice}")
+            self._prompts.tell(f"{error} {wait_advice}")
             return
         except NoCodeByMail as error:
-            self._user.tell(f"{error} {error.advice}")
+            self._prompts.tell(f"{error} {error.advice}")
             return
         if reply.wait_s:
             delivery = "printed in the gateway's terminal or log" if reply.is_printed else f"sent to {email}"
-            self._user.tell(f"A code was {delivery} a moment ago.")
-            self._user.tell(f"You can request another code in {reply.wait_s} s. {wait_advice}")
+            self._prompts.tell(f"A code was {delivery} a moment ago.")
+            self._prompts.tell(f"You can request another code in {reply.wait_s} s. {wait_advice}")
         elif reply.accounts_only:
-            self._user.tell(reply.message)
+            self._prompts.tell(reply.message)
         elif reply.is_printed:
-            self._user.tell(
+            self._prompts.tell(
                 f"This gateway doesn't send email. Your {CODE_DIGITS}-digit code was printed in its terminal or log."
             )
-            self._user.tell("Check there, or ask the admin for it. Press Enter to get a new code.")
+            self._prompts.tell("Check there, or ask the admin for it. Press Enter to get a new code.")
         else:
-            self._user.tell(f"A {CODE_DIGITS}-digit code was sent to {email}. Press Enter to get a new code.")
+            self._prompts.tell(f"A {CODE_DIGITS}-digit code was sent to {email}. Press Enter to get a new code.")
 
     def _read_code(self, typo_hint: str) -> str:
         """Prompt until the user enters six digits or a sign-in link. Return that, or `NEW_CODE` to resend."""
         while True:
             try:
-                typed = self._user.ask("Code: ")
+                typed = self._prompts.ask("Code: ")
             except EOFError:
                 raise SignInLeft from None
             answer = "".join(typed.split()).lower()
@@ -245,7 +247,7 @@ class SignInFlow:
             # Check the format here, because the gateway only allows a few attempts and a typo would waste one.
             if len(answer) == CODE_DIGITS and answer.isascii() and answer.isdigit():
                 return answer
-            self._user.tell(typo_hint)
+            self._prompts.tell(typo_hint)
 
     def _store_session(self, email: str, session_token: str) -> SignIn:
         sign_in = SignIn(email=email, session_token=session_token)

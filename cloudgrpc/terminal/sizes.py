@@ -30,7 +30,7 @@ def parse_size(value: str) -> int:
     """Parse a size into bytes. 10k, 10kb, 10 ko and 10KiB all mean 10 * 1024, as in the program's output."""
     match = SIZE.fullmatch(clean_number(value))
     bytes_ = -1
-    numbers = _candidate_values(match[1], has_prefix=bool(match[2])) if match else None
+    numbers = _list_candidate_values(match[1], has_prefix=bool(match[2])) if match else None
     if match and numbers:
         try:
             # A number such as 1,500 is ambiguous, so a user at a terminal is asked which value they mean.
@@ -54,7 +54,7 @@ def join_units(words: Sequence[str], options: Container[str]) -> list[str]:
     return joined
 
 
-def _candidate_values(text: str, *, has_prefix: bool) -> list[float]:
+def _list_candidate_values(text: str, *, has_prefix: bool) -> list[float]:
     """Return the values that a number could mean: "1,500" may be 1.5 or 1500.
 
     A single dot is always a decimal point. Without a unit prefix such as k or M (`has_prefix`), the number counts whole

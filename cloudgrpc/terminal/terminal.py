@@ -69,7 +69,7 @@ def can_hint() -> bool:
     return sys.stdout.isatty()
 
 
-def hint(*lines: str) -> None:
+def print_hint(*lines: str) -> None:
     if can_hint():
         for line in lines:
             print(render.styled(render.printable(line), render.DIM))
@@ -120,18 +120,18 @@ def choose(title: str, choices: Sequence[str]) -> int | None:
 
     Pressing Enter selects the first option. Return None if the user pressed Ctrl-D.
     """
-    user = StdinPrompts()
-    user.tell(title)
+    prompts = StdinPrompts()
+    prompts.tell(title)
     for number, choice in enumerate(choices, 1):
-        user.tell(f"{number:3}  {choice}")
+        prompts.tell(f"{number:3}  {choice}")
     while True:
         try:
-            answer = user.ask(tr("Your choice [1]: ")) or "1"
+            answer = prompts.ask(tr("Your choice [1]: ")) or "1"
         except EOFError:
             return None
         if answer.isascii() and answer.isdigit() and 1 <= int(answer) <= len(choices):
             return int(answer) - 1
-        user.tell(tr("Enter a number from 1 to {count}, or press Ctrl-D to cancel.", count=len(choices)))
+        prompts.tell(tr("Enter a number from 1 to {count}, or press Ctrl-D to cancel.", count=len(choices)))
 
 
 class ProgressLine:

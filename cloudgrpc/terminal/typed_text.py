@@ -9,7 +9,7 @@ from pathlib import Path
 
 from cloudgrpc.errors import InvalidField, LocalFile
 from cloudgrpc.text import text_files
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 MAX_BYTES = 2 << 20
 
@@ -41,7 +41,7 @@ def from_file(name: str, field: str) -> str:
         with Path(name).open("rb") as file:
             return _decode(file.read(MAX_BYTES + 1), field)
     except OSError as error:
-        raise LocalFile(path=name, reason=system_reason(error)) from error
+        raise LocalFile(path=name, reason=describe_os_error(error)) from error
 
 
 def _decode(content: bytes, field: str) -> str:

@@ -73,7 +73,7 @@ def path_key(path: str) -> list[str]:
     return [sort_key(name) for name in path.split("/")]
 
 
-def key_parts(text: str) -> list[str]:
+def split_key_parts(text: str) -> list[str]:
     """Split search text into runs of letters or digits that can be looked for in sort keys.
 
     If a name contains `text`, its `sort_key` contains all of these runs, in order.

@@ -26,7 +26,7 @@ _PLAIN_TEXT = str.maketrans(
 )
 
 
-def visible_form(text: str) -> str:
+def normalise_invisible(text: str) -> str:
     """Return the text as a reader would type it: with plain spaces, and without direction marks."""
     return text if text.isascii() else text.translate(_VISIBLE_FORM)
 
@@ -50,12 +50,12 @@ def is_displayable(char: str) -> bool:
 
 def is_one_line(text: str) -> bool:
     """Return whether the text has no control characters, making it suitable for a name or label."""
-    return all(map(is_displayable, visible_form(text)))
+    return all(map(is_displayable, normalise_invisible(text)))
 
 
 def clean_number(text: str) -> str:
     """Normalise spaces and hyphens in a pasted number, date or size, and remove invisible characters."""
-    visible = (char for char in visible_form(text) if unicodedata.category(char) != "Cf")
+    visible = (char for char in normalise_invisible(text) if unicodedata.category(char) != "Cf")
     return "".join(map(_normalise_char, visible)).strip()
 
 

@@ -12,7 +12,7 @@ _SEPARATED = re.compile(r"[+-]?\d+([.,'\s]\d+)+")
 _DECIMAL = re.compile(r"[+-]?\d+\.\d+")
 
 
-def ambiguity_reason(text: str) -> str:
+def describe_ambiguity(text: str) -> str:
     """Return the reason for rejecting a number such as 2.000 or 1,5, or "" for any other text."""
     number = text.strip()
     if _THOUSANDS.fullmatch(number):
@@ -24,11 +24,11 @@ def ambiguity_reason(text: str) -> str:
 
 def parse_decimal(value: str) -> float:
     """Parse a flag's value as a decimal number. Raises: ArgumentTypeError, ValueError."""
-    if reason := ambiguity_reason(value):
+    if reason := describe_ambiguity(value):
         raise argparse.ArgumentTypeError(reason)
     return float(value)
 
 
-def float_or_text(literal: str) -> float | str:
+def parse_float_or_text(literal: str) -> float | str:
     """Parse a TOML or JSON float, leaving an ambiguous one as a string so that its setting can reject it."""
-    return literal if ambiguity_reason(literal) else float(literal)
+    return literal if describe_ambiguity(literal) else float(literal)

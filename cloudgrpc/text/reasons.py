@@ -21,7 +21,7 @@ SYSTEM_REASONS = {
 }
 
 
-def system_reason(error: OSError) -> str:
+def describe_os_error(error: OSError) -> str:
     """Return the reason for an operating system error, without the error number or path."""
     # Windows and some libraries give more specific messages for the same error numbers.
     if error.errno in SYSTEM_REASONS and error.strerror == os.strerror(error.errno):

@@ -45,7 +45,7 @@ def to_pem(certificates: Iterable[Certificate]) -> bytes:
 
 def authority_id(certificate: Certificate) -> str:
     """Return the CA's ID, which doesn't change when its certificate is renewed with the same key."""
-    return key_digest(certificate.public_key())[:CA_ID_LENGTH]
+    return compute_key_digest(certificate.public_key())[:CA_ID_LENGTH]
 
 
 def issuer_id(certificate: Certificate) -> str:
@@ -60,23 +60,23 @@ def find_issuer(certificate: Certificate, trusted: Iterable[Certificate]) -> Cer
     """Return the CA in `trusted` that actually signed the certificate, or None if none of them did."""
     from cryptography.exceptions import InvalidSignature
 
-    for authority in trusted:
+    for ca in trusted:
         try:
-            certificate.verify_directly_issued_by(authority)
+            certificate.verify_directly_issued_by(ca)
         except (InvalidSignature, ValueError, TypeError):
             continue
-        return authority
+        return ca
     return None
 
 
-def key_digest(key: CertificatePublicKeyTypes) -> str:
+def compute_key_digest(key: CertificatePublicKeyTypes) -> str:
     """Return the hex SHA-256 digest that identifies a public key."""
     from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
     return hashlib.sha256(key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)).hexdigest()
 
 
-def bundle_digest(bundle: bytes) -> str:
+def compute_bundle_digest(bundle: bytes) -> str:
     """Return a digest for checking whether two machines trust the same CAs in the same order.
 
     Return "" if the bundle is corrupt.

@@ -22,7 +22,7 @@ from cloudgrpc.trust.ca_bundle import (
     CA_ID_LENGTH,
     SUBJECT_PREFIX,
     authority_id,
-    key_digest,
+    compute_key_digest,
     parse_bundle,
     to_pem,
 )
@@ -130,7 +130,7 @@ class CertificateAuthority:
                     raise SettingsWrong(
                         faults=f"{folder / CA_FILE}: the private key for this certificate authority is missing"
                     )
-                keys = _key_pem(_new_key())
+                keys = _encode_key_pem(_generate_key())
                 private_files.write(folder / KEY_FILE, keys)
             if not (folder / CA_FILE).exists():
                 # Reuse the existing key, so that certificates signed with it stay valid.
@@ -186,22 +186,22 @@ class CertificateAuthority:
         self._reload()
         signer = self._trusted[0]
         request = parse_csr(csr_pem)
-        key = self._signing_key(signer)
+        key = self._load_signing_key(signer)
         now = self._clock()
         lifetime_s = self._days * DAY_S
         # A certificate never outlives its CA. The extra second compensates for `_to_datetime` rounding down.
         expires = min(_to_datetime(now + lifetime_s) + dt.timedelta(seconds=1), signer.not_valid_after_utc)
-        names = [x509.DNSName(identity.host), *map(general_name, dict.fromkeys(extra_names))]
+        names = [x509.DNSName(identity.host), *map(to_general_name, dict.fromkeys(extra_names))]
         certificate = (
             x509.CertificateBuilder()
-            .subject_name(_common_name(identity.host))
+            .subject_name(_build_common_name(identity.host))
             .issuer_name(signer.subject)
             .public_key(request.public_key())
             .serial_number(x509.random_serial_number())
             .not_valid_before(_to_datetime(now - min(CLOCK_SKEW_S, lifetime_s)))
             .not_valid_after(expires)
             .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
-            .add_extension(_key_usage(digital_signature=True), critical=True)
+            .add_extension(_build_key_usage(digital_signature=True), critical=True)
             .add_extension(
                 x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH]),
                 critical=False,
@@ -229,7 +229,7 @@ class CertificateAuthority:
         """Create a new CA, which is trusted but doesn't sign certificates yet, and return its ID."""
         with private_files.lock_folder(self._folder):
             self._reload()
-            key = _new_key()
+            key = _generate_key()
             certificate = self._create_root_certificate(key)
             # Write the key first: a key without its certificate is harmless, but the reverse isn't.
             self._write_keys([*self._keys.values(), key])
@@ -243,7 +243,7 @@ class CertificateAuthority:
             self._reload()
             chosen = self._find(ca_id)
             # Fail before changing any files if the CA's private key is missing.
-            self._signing_key(chosen)
+            self._load_signing_key(chosen)
             self._write_trusted([chosen, *(cert for cert in self._trusted if cert is not chosen)])
         self._reload()
 
@@ -266,7 +266,7 @@ class CertificateAuthority:
                 return cert
         raise AuthorityUnknown(authority_id=ca_id)
 
-    def _signing_key(self, certificate: Certificate) -> EllipticCurvePrivateKey:
+    def _load_signing_key(self, certificate: Certificate) -> EllipticCurvePrivateKey:
         key = self._keys.get(authority_id(certificate))
         if key is None:
             path = self._folder / KEY_FILE
@@ -276,7 +276,7 @@ class CertificateAuthority:
         return key
 
     def _write_keys(self, keys: Iterable[EllipticCurvePrivateKey]) -> None:
-        private_files.write(self._folder / KEY_FILE, b"".join(map(_key_pem, keys)))
+        private_files.write(self._folder / KEY_FILE, b"".join(map(_encode_key_pem, keys)))
 
     def _write_trusted(self, trusted: Iterable[Certificate]) -> None:
         private_files.write(self._folder / CA_FILE, to_pem(trusted))
@@ -322,7 +322,7 @@ class CertificateAuthority:
 
         now = self._clock()
         public_key = key.public_key()
-        name = _common_name(f"{SUBJECT_PREFIX}{key_digest(public_key)[:CA_ID_LENGTH]}")
+        name = _build_common_name(f"{SUBJECT_PREFIX}{compute_key_digest(public_key)[:CA_ID_LENGTH]}")
         return (
             x509.CertificateBuilder()
             .subject_name(name)
@@ -332,7 +332,7 @@ class CertificateAuthority:
             .not_valid_before(_to_datetime(now - CLOCK_SKEW_S))
             .not_valid_after(_to_datetime(now + CA_DAYS * DAY_S))
             .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-            .add_extension(_key_usage(key_cert_sign=True, crl_sign=True), critical=True)
+            .add_extension(_build_key_usage(key_cert_sign=True, crl_sign=True), critical=True)
             .add_extension(x509.SubjectKeyIdentifier.from_public_key(public_key), critical=False)
             .sign(key, SHA256())
         )
@@ -355,12 +355,12 @@ def parse_csr(csr_pem: bytes) -> CertificateSigningRequest:
     return request
 
 
-def csr_key_digest(csr_pem: bytes) -> str:
+def compute_csr_key_digest(csr_pem: bytes) -> str:
     """Return the digest of the public key in a CSR. Raises: InvalidField."""
-    return key_digest(parse_csr(csr_pem).public_key())
+    return compute_key_digest(parse_csr(csr_pem).public_key())
 
 
-def general_name(name: str) -> GeneralName:
+def to_general_name(name: str) -> GeneralName:
     """Convert a hostname or IP address to an X.509 general name. Raises: InvalidField."""
     from cryptography import x509
 
@@ -377,7 +377,7 @@ def general_name(name: str) -> GeneralName:
     return x509.DNSName(name.lower().rstrip("."))
 
 
-def _key_usage(**allowed: bool) -> Any:
+def _build_key_usage(**allowed: bool) -> Any:
     """Build a KeyUsage extension that allows only the given uses. Its constructor requires all nine flags."""
     from cryptography import x509
 
@@ -398,7 +398,7 @@ def _key_usage(**allowed: bool) -> Any:
     return x509.KeyUsage(**(defaults | allowed))
 
 
-def _common_name(name: str) -> Any:
+def _build_common_name(name: str) -> Any:
     from cryptography import x509
     from cryptography.x509.oid import NameOID
 
@@ -406,13 +406,13 @@ def _common_name(name: str) -> Any:
     return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name[:64])])
 
 
-def _new_key() -> EllipticCurvePrivateKey:
+def _generate_key() -> EllipticCurvePrivateKey:
     from cryptography.hazmat.primitives.asymmetric import ec
 
     return ec.generate_private_key(ec.SECP256R1())
 
 
-def _key_pem(key: EllipticCurvePrivateKey) -> bytes:
+def _encode_key_pem(key: EllipticCurvePrivateKey) -> bytes:
     from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
     return key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
@@ -429,7 +429,9 @@ def _parse_keys(path: Path, pem: bytes) -> dict[str, EllipticCurvePrivateKey]:
     except (ValueError, TypeError) as error:
         raise SettingsWrong(faults=f"{path}: file is damaged: {error}") from error
     return {
-        key_digest(key.public_key())[:CA_ID_LENGTH]: key for key in keys if isinstance(key, EllipticCurvePrivateKey)
+        compute_key_digest(key.public_key())[:CA_ID_LENGTH]: key
+        for key in keys
+        if isinstance(key, EllipticCurvePrivateKey)
     }
 
 

@@ -17,9 +17,16 @@ from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import CloudError, PapersRefused, SettingsWrong
 from cloudgrpc.network.rpc import Tls
 from cloudgrpc.trust import private_files
-from cloudgrpc.trust.ca_bundle import CA_FILE, bundle_digest, find_issuer, key_digest, parse_bundle, to_pem
+from cloudgrpc.trust.ca_bundle import (
+    CA_FILE,
+    compute_bundle_digest,
+    compute_key_digest,
+    find_issuer,
+    parse_bundle,
+    to_pem,
+)
 from cloudgrpc.trust.certificate_authority import CLOCK_SKEW_S, KEY_FILE
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, RESERVED_DOMAIN, dns_names, get_identity, serial_hex
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY, RESERVED_DOMAIN, get_identity, read_dns_names, serial_hex
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -87,33 +94,33 @@ class Credentials:
     @property
     def tls(self) -> Tls:
         """The current key, certificate and CA bundle. Cheap enough to read for every connection."""
-        snapshot = self._current_snapshot()
+        snapshot = self._get_current_snapshot()
         return Tls(snapshot.key_pem, to_pem([snapshot.certificate]), to_pem(snapshot.trusted))
 
     @property
     def bundle(self) -> bytes:
-        return to_pem(self._current_snapshot().trusted)
+        return to_pem(self._get_current_snapshot().trusted)
 
     @property
     def serial(self) -> str:
-        return serial_hex(self._current_snapshot().certificate)
+        return serial_hex(self._get_current_snapshot().certificate)
 
     @property
     def expires_at(self) -> float:
         """The certificate's expiry time, as a Unix timestamp."""
-        return self._current_snapshot().certificate.not_valid_after_utc.timestamp()
+        return self._get_current_snapshot().certificate.not_valid_after_utc.timestamp()
 
     @property
     def renew_at(self) -> float:
         """The Unix time to renew the certificate at, or 0 (immediately) if the signing CA has changed."""
-        snapshot = self._current_snapshot()
+        snapshot = self._get_current_snapshot()
         if find_issuer(snapshot.certificate, snapshot.trusted[:1]) is None:
             return 0
         return self.expires_at - lifetime_s(snapshot.certificate) / RENEWAL_DIVISOR
 
     def is_valid(self, now: float) -> bool:
         """Return whether `now` is within the certificate's validity period."""
-        return self._current_snapshot().certificate.not_valid_before_utc.timestamp() <= now <= self.expires_at
+        return self._get_current_snapshot().certificate.not_valid_before_utc.timestamp() <= now <= self.expires_at
 
     def is_renewal_due(self, now: float) -> bool:
         """Return whether the certificate is due for renewal.
@@ -121,13 +128,13 @@ class Credentials:
         A gateway also replaces a certificate that it signed while its clock was ahead. A node doesn't, because its own
         clock says nothing about whether the certificate's dates are wrong.
         """
-        is_early = now < self._current_snapshot().certificate.not_valid_before_utc.timestamp()
+        is_early = now < self._get_current_snapshot().certificate.not_valid_before_utc.timestamp()
         return self.renew_at <= now or (is_early and self.identity == GATEWAY_IDENTITY)
 
     @property
     def names(self) -> list[str]:
         """The hostnames and IP addresses in the certificate, excluding the identity's own name."""
-        return certificate_names(self._current_snapshot().certificate)
+        return read_certificate_names(self._get_current_snapshot().certificate)
 
     @property
     def pending_key_digest(self) -> str:
@@ -138,7 +145,7 @@ class Credentials:
             cert_pem is not None and _key_matches(self._next_key, pem, self._parse_certificate(cert_pem))
         ):
             return ""
-        return _public_key_digest(self._next_key, pem)
+        return _compute_public_key_digest(self._next_key, pem)
 
     def create_csr(self) -> bytes:
         """Save a new key to disk and return a certificate signing request (PEM) for it.
@@ -195,7 +202,7 @@ class Credentials:
             # This write activates the pending key, because readers pick whichever key matches the certificate.
             private_files.write(self._certificate, certificate)
             self._install_pending_key()
-        self._current_snapshot()
+        self._get_current_snapshot()
 
     def update_bundle(self, bundle: bytes) -> bool:
         """Trust the CAs in `bundle` from now on, and return whether anything changed.
@@ -208,7 +215,7 @@ class Credentials:
             raise PapersRefused(
                 name=self.identity.name, reason=f"the CA certificates can't be read: {error}"
             ) from error
-        if bundle_digest(trusted) == bundle_digest(self.bundle):
+        if compute_bundle_digest(trusted) == compute_bundle_digest(self.bundle):
             return False
         with private_files.lock_folder(self._folder):
             return self._store_bundle(trusted)
@@ -232,14 +239,14 @@ class Credentials:
         ):
             private_files.rename(self._next_key, self._key)
 
-    def _current_snapshot(self) -> _Snapshot:
+    def _get_current_snapshot(self) -> _Snapshot:
         """Return the current credentials, reloading the files if they have changed.
 
         If the changed files are invalid, log a single warning and keep the previous credentials.
 
         Raises: SettingsWrong if valid credentials have never been loaded.
         """
-        file_state = self._current_file_state()
+        file_state = self._read_file_state()
         if self._snapshot is None:
             self._snapshot, self._file_state = self._read()
         elif file_state != self._file_state:
@@ -250,7 +257,7 @@ class Credentials:
                 log.warning("%s (still using the previous version)", error)
         return self._snapshot
 
-    def _current_file_state(self) -> object:
+    def _read_file_state(self) -> object:
         return tuple(map(private_files.change_token, (self._key, self._next_key, self._certificate, self._trusted)))
 
     def _read(self) -> tuple[_Snapshot, object]:
@@ -259,11 +266,11 @@ class Credentials:
         Raises: SettingsWrong, LocalFile.
         """
         while True:
-            file_state = self._current_file_state()
+            file_state = self._read_file_state()
             try:
                 return self._read_once(), file_state
             except SettingsWrong:
-                if self._current_file_state() == file_state:
+                if self._read_file_state() == file_state:
                     raise
                 # Another process replaced the files while we were reading, so the key didn't match the certificate. Try
                 # again.
@@ -316,21 +323,21 @@ def lifetime_s(certificate: Certificate) -> float:
     return span_s - CLOCK_SKEW_S if span_s > 2 * CLOCK_SKEW_S else span_s / 2
 
 
-def certificate_names(certificate: Certificate) -> list[str]:
+def read_certificate_names(certificate: Certificate) -> list[str]:
     """Return the hostnames and IP addresses in a certificate, excluding names reserved for the cluster."""
     from cryptography import x509
 
     names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     addresses = [str(address) for address in names.get_values_for_type(x509.IPAddress)]
-    return [*(name for name in dns_names(certificate) if not name.endswith(RESERVED_DOMAIN)), *addresses]
+    return [*(name for name in read_dns_names(certificate) if not name.endswith(RESERVED_DOMAIN)), *addresses]
 
 
 def _key_matches(path: Path, key_pem: bytes, certificate: Certificate) -> bool:
-    return _public_key_digest(path, key_pem) == key_digest(certificate.public_key())
+    return _compute_public_key_digest(path, key_pem) == compute_key_digest(certificate.public_key())
 
 
-def _public_key_digest(path: Path, key_pem: bytes) -> str:
-    return key_digest(_parse_key(path, key_pem).public_key())  # type: ignore[arg-type]  # other kinds of keys cannot sign
+def _compute_public_key_digest(path: Path, key_pem: bytes) -> str:
+    return compute_key_digest(_parse_key(path, key_pem).public_key())  # type: ignore[arg-type]  # other kinds of keys cannot sign
 
 
 def _generate_key() -> bytes:

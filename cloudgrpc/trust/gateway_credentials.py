@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import InvalidField, LocalFile, SettingsWrong
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 from cloudgrpc.trust.ca_bundle import find_issuer, parse_bundle
-from cloudgrpc.trust.certificate_authority import CertificateAuthority, general_name
+from cloudgrpc.trust.certificate_authority import CertificateAuthority, to_general_name
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, dns_names
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY, read_dns_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -47,7 +47,7 @@ def open_gateway_credentials(config: Config, clock: Callable[[], float] = time.t
         return credentials
     if credentials is None:
         credentials = Credentials(folder, GATEWAY_IDENTITY)
-        certify(authority, credentials, default_names(config))
+        certify(authority, credentials, list_default_names(config))
     elif credentials.is_renewal_due(clock()):
         certify(authority, credentials, credentials.names)
     return credentials
@@ -60,7 +60,7 @@ def certify(authority: CertificateAuthority, credentials: Credentials, names: It
     return issued.serial
 
 
-def default_names(config: Config) -> list[str]:
+def list_default_names(config: Config) -> list[str]:
     """Return the names to put in the gateway's certificate if the admin hasn't chosen any."""
     names = [
         *LOOPBACK_NAMES,
@@ -79,7 +79,7 @@ def guess_gateway_host(config: Config, credentials: Credentials) -> str:
     return (custom_names or external_names or [socket.gethostname()])[0]
 
 
-def public_certificate(config: Config, credentials: Credentials) -> tuple[bytes, str]:
+def load_public_certificate(config: Config, credentials: Credentials) -> tuple[bytes, str]:
     """Return the certificate (DER) to trust on the gateway's main port, and the hostname to expect.
 
     Raises: SettingsWrong, LocalFile.
@@ -99,18 +99,18 @@ def public_certificate(config: Config, credentials: Credentials) -> tuple[bytes,
     try:
         custom_certificate = x509.load_pem_x509_certificate(path.read_bytes())
     except OSError as error:
-        raise LocalFile(path=path, reason=system_reason(error)) from error
+        raise LocalFile(path=path, reason=describe_os_error(error)) from error
     except ValueError as error:
         raise SettingsWrong(faults=f"[tls] certificate_file: {path} isn't a valid certificate") from error
     # Trust the certificate itself rather than its CA, because a public CA also signs other people's certificates.
-    name = next(iter(dns_names(custom_certificate)), config.gateway.host)
+    name = next(iter(read_dns_names(custom_certificate)), config.gateway.host)
     # Clients can't connect to a wildcard name, so substitute an arbitrary label.
     return custom_certificate.public_bytes(Encoding.DER), name.replace("*", "join")
 
 
 def _is_valid_name(name: str) -> bool:
     try:
-        general_name(name)
+        to_general_name(name)
     except InvalidField:
         return False
     return True

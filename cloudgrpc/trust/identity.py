@@ -58,7 +58,7 @@ def node_identity(node_id: str) -> CertificateIdentity:
 
 def get_identity(certificate: Certificate) -> CertificateIdentity | None:
     """Return the identity in a certificate, or None unless it has exactly one."""
-    matches = [match for name in dns_names(certificate) if (match := _HOST_PATTERN.fullmatch(name))]
+    matches = [match for name in read_dns_names(certificate) if (match := _HOST_PATTERN.fullmatch(name))]
     if len(matches) != 1 or not NODE_ID.match(matches[0]["name"]):
         return None
     return CertificateIdentity(matches[0]["role"], matches[0]["name"])
@@ -78,7 +78,7 @@ def serial_hex(certificate: Certificate) -> str:
     return f"{certificate.serial_number:x}"
 
 
-def dns_names(certificate: Certificate) -> list[str]:
+def read_dns_names(certificate: Certificate) -> list[str]:
     from cryptography import x509
 
     try:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.errors import LocalFile, SettingsWrong
 from cloudgrpc.system import files, locks
 from cloudgrpc.system.flushing import flush, flush_folder
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -38,7 +38,7 @@ def read(path: Path, *, is_secret: bool = True) -> bytes | None:
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as error:
-        raise LocalFile(path=path, reason=system_reason(error)) from error
+        raise LocalFile(path=path, reason=describe_os_error(error)) from error
 
 
 def write(path: Path, content: bytes) -> None:
@@ -50,7 +50,7 @@ def write(path: Path, content: bytes) -> None:
         files.write_private(path, [content])
         flush_folder(path.parent)
     except OSError as error:
-        raise LocalFile(path=path, reason=system_reason(error)) from error
+        raise LocalFile(path=path, reason=describe_os_error(error)) from error
 
 
 def write_new(path: Path, content: bytes, owner: tuple[int, int] | None = None) -> None:
@@ -65,7 +65,7 @@ def write_new(path: Path, content: bytes, owner: tuple[int, int] | None = None) 
     except FileExistsError:
         raise
     except OSError as error:
-        raise LocalFile(path=path, reason=system_reason(error)) from error
+        raise LocalFile(path=path, reason=describe_os_error(error)) from error
     try:
         with os.fdopen(descriptor, "wb") as file:
             if owner and sys.platform != "win32":
@@ -78,7 +78,7 @@ def write_new(path: Path, content: bytes, owner: tuple[int, int] | None = None) 
         flush_folder(path.absolute().parent)
     except OSError as error:
         path.unlink(missing_ok=True)
-        raise LocalFile(path=path, reason=system_reason(error)) from error
+        raise LocalFile(path=path, reason=describe_os_error(error)) from error
 
 
 def rename(source: Path, target: Path) -> None:
@@ -87,7 +87,7 @@ def rename(source: Path, target: Path) -> None:
         source.replace(target)
         flush_folder(target.parent)
     except OSError as error:
-        raise LocalFile(path=source, reason=system_reason(error)) from error
+        raise LocalFile(path=source, reason=describe_os_error(error)) from error
 
 
 def delete(path: Path) -> None:
@@ -96,7 +96,7 @@ def delete(path: Path) -> None:
         path.unlink(missing_ok=True)
         flush_folder(path.parent)
     except OSError as error:
-        raise LocalFile(path=path, reason=system_reason(error)) from error
+        raise LocalFile(path=path, reason=describe_os_error(error)) from error
 
 
 def change_token(path: Path) -> tuple[int, int, int] | None:
@@ -120,7 +120,7 @@ def make_folder(folder: Path) -> None:
             folder.mkdir(mode=0o700, exist_ok=True)
             flush_folder(folder.parent)
     except OSError as error:
-        raise LocalFile(path=folder, reason=system_reason(error)) from error
+        raise LocalFile(path=folder, reason=describe_os_error(error)) from error
     check_folder(folder)
 
 
@@ -134,7 +134,7 @@ def check_folder(folder: Path) -> None:
     except FileNotFoundError:
         return
     except OSError as error:
-        raise LocalFile(path=folder, reason=system_reason(error)) from error
+        raise LocalFile(path=folder, reason=describe_os_error(error)) from error
     command = shlex.join(["chmod", "700", str(folder)])
     _check_permissions(folder, file_stat, f"other users can access this secrets folder; to fix this, run: {command}")
 
@@ -152,7 +152,7 @@ def lock_folder(folder: Path) -> Iterator[None]:
         try:
             stack.enter_context(locks.lock_file(folder / LOCK_FILE))
         except OSError as error:
-            raise LocalFile(path=folder, reason=system_reason(error)) from error
+            raise LocalFile(path=folder, reason=describe_os_error(error)) from error
         yield
 
 

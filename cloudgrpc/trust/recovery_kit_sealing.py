@@ -41,16 +41,16 @@ class SealingKey(msgspec.Struct, frozen=True):
 
 
 def derive_sealing_key(code: str, made_at: int) -> SealingKey:
-    return SealingKey(_private_key(code).public_key().public_bytes_raw(), _hmac_key(code), made_at)
+    return SealingKey(_derive_private_key(code).public_key().public_bytes_raw(), _derive_hmac_key(code), made_at)
 
 
-def kit_id(files: Mapping[str, bytes], key: SealingKey) -> bytes:
+def compute_kit_id(files: Mapping[str, bytes], key: SealingKey) -> bytes:
     return hmac.digest(key.hmac_key, b"kit id\n" + _encode_files(files), "sha256")[:KIT_ID_BYTES]
 
 
 def seal(files: Mapping[str, bytes], key: SealingKey, now_us: int) -> bytes:
     """Return a sealed kit containing `files`, a mapping of names to contents."""
-    header = MAGIC + LABEL.pack(key.made_at, now_us, kit_id(files, key))
+    header = MAGIC + LABEL.pack(key.made_at, now_us, compute_kit_id(files, key))
     recipient = X25519PublicKey.from_public_bytes(key.public_key)
     message = header + _suite().encrypt(zlib.compress(_encode_files(files)), recipient, info=header)
     authenticated = message + hmac.digest(key.hmac_key, message, "sha256")
@@ -61,10 +61,10 @@ def unseal(sealed: bytes, code: str) -> dict[str, bytes] | None:
     """Return the kit's files by name, or None if it is corrupt, forged or sealed with a different code."""
     authenticated = sealed[:-DIGEST_BYTES]
     message = authenticated[:-DIGEST_BYTES]
-    if not hmac.compare_digest(hmac.digest(_hmac_key(code), message, "sha256"), authenticated[-DIGEST_BYTES:]):
+    if not hmac.compare_digest(hmac.digest(_derive_hmac_key(code), message, "sha256"), authenticated[-DIGEST_BYTES:]):
         return None
     header = message[: len(MAGIC) + LABEL.size]
-    compressed = _suite().decrypt(message[len(header) :], _private_key(code), info=header)
+    compressed = _suite().decrypt(message[len(header) :], _derive_private_key(code), info=header)
     return msgspec.msgpack.decode(zlib.decompress(compressed), type=dict[str, bytes])
 
 
@@ -76,11 +76,11 @@ def _suite() -> hpke.Suite:
     return hpke.Suite(hpke.KEM.X25519, hpke.KDF.HKDF_SHA256, hpke.AEAD.AES_256_GCM)
 
 
-def _private_key(code: str) -> X25519PrivateKey:
+def _derive_private_key(code: str) -> X25519PrivateKey:
     return X25519PrivateKey.from_private_bytes(_derive_key(code, b"encryption"))
 
 
-def _hmac_key(code: str) -> bytes:
+def _derive_hmac_key(code: str) -> bytes:
     return _derive_key(code, b"authentication")
 
 

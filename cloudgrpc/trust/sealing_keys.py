@@ -34,12 +34,12 @@ class SealingKeys:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
 
-    def confirmed_key(self) -> SealingKey | None:
+    def load_confirmed_key(self) -> SealingKey | None:
         return self._read(CONFIRMED_FILE)
 
-    def active_key(self) -> SealingKey | None:
+    def load_current_key(self) -> SealingKey | None:
         """Return the key for sealing new kits. A confirmed code is used until its replacement is confirmed."""
-        return self.confirmed_key() or self._read(UNCONFIRMED_FILE)
+        return self.load_confirmed_key() or self._read(UNCONFIRMED_FILE)
 
     def create_code(self, *, only_first: bool = False) -> str:
         """Create a new recovery code, replacing any unconfirmed code.
@@ -48,9 +48,9 @@ class SealingKeys:
         """
         code = recovery_code.generate(secrets.choice)
         with private_files.lock_folder(self._folder):
-            if only_first and self.confirmed_key():
+            if only_first and self.load_confirmed_key():
                 raise RecoveryCodeExists
-            previous = self.active_key()
+            previous = self.load_current_key()
             made_at = max(int(time.time()), previous.made_at + 1 if previous else 0)
             private_files.write(self._folder / UNCONFIRMED_FILE, msgspec.json.encode(derive_sealing_key(code, made_at)))
         return code
@@ -62,7 +62,7 @@ class SealingKeys:
         been confirmed.
         """
         with private_files.lock_folder(self._folder):
-            if only_first and self.confirmed_key() and not self._matches_code(CONFIRMED_FILE, code):
+            if only_first and self.load_confirmed_key() and not self._matches_code(CONFIRMED_FILE, code):
                 raise RecoveryCodeExists
             if self._matches_code(UNCONFIRMED_FILE, code):
                 private_files.rename(self._folder / UNCONFIRMED_FILE, self._folder / CONFIRMED_FILE)
@@ -73,7 +73,7 @@ class SealingKeys:
         """Restore the sealing key from a kit, unless this folder already has the key for a newer code."""
         restored = _decode_key(content)
         with private_files.lock_folder(self._folder):
-            current = self.confirmed_key()
+            current = self.load_confirmed_key()
             if restored and (current is None or current.made_at < restored.made_at):
                 private_files.write(self._folder / CONFIRMED_FILE, content)
 

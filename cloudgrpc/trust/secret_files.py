@@ -18,8 +18,8 @@ from cloudgrpc.trust.secrets import (
     MASTER,
     SECRET_NAMES,
     describe_secret_source,
-    new_master_key,
-    new_secret,
+    generate_master_key,
+    generate_secret,
     secret_path,
     secrets_folder,
 )
@@ -63,7 +63,7 @@ def list_statuses(config: Config) -> list[SecretStatus]:
         text = text_files.decode_leniently(private_files.read(path) or b"") if path else _configured_secret(config, key)
         lines = rotation.parse_lines("\n".join([text, *_old_secrets(config, key)]))
         source = path or "[{}] {}".format(*key)
-        fingerprints = [rotation.line_fingerprint(line, is_key=key == MASTER, place=source) for line in lines]
+        fingerprints = [rotation.compute_line_fingerprint(line, is_key=key == MASTER, place=source) for line in lines]
         changed_at = path.stat().st_mtime if path and lines else None
         statuses.append(SecretStatus(name, describe_secret_source(config, key), fingerprints, changed_at))
     return statuses
@@ -86,7 +86,7 @@ class SecretFile:
 
     def fingerprints(self) -> list[str]:
         """Return the fingerprints of all the secrets, active one first. Raises: SettingsWrong, LocalFile."""
-        return [self._fingerprint(line) for line in self._read_lines()]
+        return [self._compute_fingerprint(line) for line in self._read_lines()]
 
     def add(self, line: str = "") -> tuple[str, bool]:
         """Add an accepted secret, and return its fingerprint and whether it was new.
@@ -96,7 +96,7 @@ class SecretFile:
         Raises: SettingsWrong, LocalFile.
         """
         line = line or self._generate()
-        fingerprint = self._fingerprint(line)
+        fingerprint = self._compute_fingerprint(line)
         with private_files.lock_folder(self._folder):
             lines = self._read_lines()
             if line in lines:
@@ -143,11 +143,11 @@ class SecretFile:
     def _write(self, lines: Lines) -> None:
         private_files.write(self.path, "".join(f"{line}\n" for line in lines).encode())
 
-    def _fingerprint(self, line: str) -> str:
-        return rotation.line_fingerprint(line, is_key=self._key == MASTER, place=self.path)
+    def _compute_fingerprint(self, line: str) -> str:
+        return rotation.compute_line_fingerprint(line, is_key=self._key == MASTER, place=self.path)
 
     def _generate(self) -> str:
-        return new_master_key() if self._key == MASTER else new_secret()
+        return generate_master_key() if self._key == MASTER else generate_secret()
 
 
 def _configured_secret(config: Config, key: Key) -> str:

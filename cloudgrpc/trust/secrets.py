@@ -84,17 +84,17 @@ def describe_secret_source(config: Config, section_key: Key) -> str:
     return f"in {path}" if path else "as configured in [{}] {}".format(*section_key)
 
 
-def shared_secret(config: Config, section_key: Key) -> str:
+def ensure_shared_secret(config: Config, section_key: Key) -> str:
     """Return a secret from the settings or the data folder, creating it if necessary.
 
     Raises: SettingsWrong if the file is corrupt or accessible to other users; LocalFile.
     """
     return rotation.parse_secrets(
-        _read_secret(config, section_key, new_secret), describe_secret_source(config, section_key)
+        _read_secret(config, section_key, generate_secret), describe_secret_source(config, section_key)
     )[0]
 
 
-def cluster_secret(config: Config, clock: Callable[[], float] = time.monotonic) -> SharedSecret:
+def ensure_cluster_secret(config: Config, clock: Callable[[], float] = time.monotonic) -> SharedSecret:
     """Return the cluster secret from the settings or the data folder, creating it if necessary.
 
     Raises: SettingsWrong, LocalFile.
@@ -104,28 +104,28 @@ def cluster_secret(config: Config, clock: Callable[[], float] = time.monotonic) 
         lines = rotation.parse_secrets(_read_secret(config, CLUSTER, generate), describe_secret_source(config, CLUSTER))
         return tuple(dict.fromkeys([*lines, *config.cluster.old_secrets]))
 
-    read(new_secret)
+    read(generate_secret)
     return SharedSecret(WatchedFile(secret_path(config, CLUSTER), read, clock))
 
 
-def master_keys(config: Config) -> MasterKeys:
+def ensure_master_keys(config: Config) -> MasterKeys:
     """Return the master keys from the settings or the data folder, creating a key if there are none.
 
     If encryption at rest is off, no key is created and the result may be empty.
 
     Raises: SettingsWrong, LocalFile.
     """
-    return watched_master_keys(config).value
+    return watch_master_keys(config).value
 
 
-def existing_master_keys(config: Config) -> MasterKeys:
-    """Load the master keys like `master_keys`, but don't create the key file if it's missing."""
+def load_existing_master_keys(config: Config) -> MasterKeys:
+    """Load the master keys like `ensure_master_keys`, but don't create the key file if it's missing."""
     key_file = secret_path(config, MASTER)
-    return NO_KEYS if key_file and not key_file.exists() else master_keys(config)
+    return NO_KEYS if key_file and not key_file.exists() else ensure_master_keys(config)
 
 
-def watched_master_keys(config: Config, clock: Callable[[], float] = time.monotonic) -> WatchedFile[MasterKeys]:
-    """Return the master keys like `master_keys` does, but reload them when the file changes."""
+def watch_master_keys(config: Config, clock: Callable[[], float] = time.monotonic) -> WatchedFile[MasterKeys]:
+    """Return the master keys like `ensure_master_keys` does, but reload them when the file changes."""
     path = secret_path(config, MASTER)
     source = describe_secret_source(config, MASTER)
 
@@ -140,7 +140,7 @@ def watched_master_keys(config: Config, clock: Callable[[], float] = time.monoto
     # `read` uses `allow_missing`. On the first read, the key may only be missing if encryption at rest is off. After
     # that, it may only be missing if it was missing on the first read.
     allow_missing = not config.encryption.at_rest
-    allow_missing = read(new_master_key) is NO_KEYS
+    allow_missing = read(generate_master_key) is NO_KEYS
     return WatchedFile(path, read, clock)
 
 
@@ -181,9 +181,9 @@ def _create_secret_file(path: Path, generate: Callable[[], str]) -> None:
             private_files.write(path, f"{generate()}\n".encode())
 
 
-def new_secret() -> str:
+def generate_secret() -> str:
     return secrets.token_urlsafe(32)
 
 
-def new_master_key() -> str:
+def generate_master_key() -> str:
     return base64.b64encode(secrets.token_bytes(MASTER_KEY_BYTES)).decode()

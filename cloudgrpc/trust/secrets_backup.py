@@ -30,7 +30,7 @@ import msgspec
 
 from cloudgrpc import deployment
 from cloudgrpc.errors import LocalFile, NameTaken, SecretsBackupWrong, SecretsThere
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.sealing_keys import CONFIRMED_FILE, SealingKeys
 from cloudgrpc.trust.secret_files import list_statuses
@@ -123,7 +123,7 @@ def build_kit(config: Config, config_file: Path | None = None, key: SealingKey |
         if content is not None:
             files[name] = content
     files |= _read_settings_files(config_file)
-    if sealing_key := key or SealingKeys(secrets_folder(config)).confirmed_key():
+    if sealing_key := key or SealingKeys(secrets_folder(config)).load_confirmed_key():
         files[SEALING_KEY_FILE] = msgspec.json.encode(sealing_key)
     return RecoveryKit(files, fingerprints)
 
@@ -148,7 +148,7 @@ def _read_secret_files(config: Config) -> dict[str, bytes]:
 def _read_settings_files(config_file: Path | None) -> dict[str, bytes]:
     """Return the contents of the existing, non-empty settings files, keyed by their names in a backup."""
     config_name, env_name = SETTINGS_FILES
-    folder = deployment.served_folder() or Path()
+    folder = deployment.get_serve_folder() or Path()
     paths = {
         config_name: config_file or Path(os.environ.get("CLOUDGRPC_CONFIG") or folder / config_name),
         env_name: folder / env_name,
@@ -211,7 +211,7 @@ def read(path: Path) -> dict[str, bytes]:
             members = {member.name: _read_member(tar, member) for member in tar.getmembers()}
         digests = msgspec.json.decode(members.pop(MANIFEST), type=dict[str, str])
     except OSError as error:
-        raise LocalFile(path=path, reason=system_reason(error)) from error
+        raise LocalFile(path=path, reason=describe_os_error(error)) from error
     except (tarfile.TarError, KeyError, ValueError) as error:
         raise SecretsBackupWrong(path=path, reason="it's damaged or isn't the right type of file") from error
     files = {
@@ -236,12 +236,12 @@ def read_last_backup(config: Config) -> SecretsBackupRecord:
     return NO_BACKUP if _is_setup_kit(config, Path(saved.file)) else saved
 
 
-def sealed_fingerprints(config: Config) -> set[str]:
+def read_sealed_fingerprints(config: Config) -> set[str]:
     """Return the fingerprints of the secrets that the confirmed code can recover from a node.
 
     Raises: SettingsWrong, LocalFile.
     """
-    key = SealingKeys(secrets_folder(config)).confirmed_key()
+    key = SealingKeys(secrets_folder(config)).load_confirmed_key()
     content = private_files.read(secrets_folder(config) / DELIVERY_RECORD_FILE, is_secret=False)
     try:
         delivered = msgspec.json.decode(content or b"", type=DeliveredRecoveryKit)
@@ -250,9 +250,9 @@ def sealed_fingerprints(config: Config) -> set[str]:
     return set(delivered.fingerprints) if key and key.made_at == delivered.code_made_at else set()
 
 
-def saved_fingerprints(config: Config) -> set[str]:
+def read_saved_fingerprints(config: Config) -> set[str]:
     """Return the fingerprints of the secrets that the admin can recover with their code or kit file."""
-    return sealed_fingerprints(config) | set(read_last_backup(config).fingerprints)
+    return read_sealed_fingerprints(config) | set(read_last_backup(config).fingerprints)
 
 
 def watch_unsaved(config: Config, ids: Callable[[], Collection[str]]) -> Callable[[], bool]:
@@ -261,7 +261,7 @@ def watch_unsaved(config: Config, ids: Callable[[], Collection[str]]) -> Callabl
     That is the case if the key was generated here and hasn't been backed up. `ids` returns the IDs of the keys in use.
     """
     # Watching the folder is enough: each record is replaced with a rename, which modifies the folder.
-    saved = WatchedFile(secrets_folder(config), lambda: saved_fingerprints(config))
+    saved = WatchedFile(secrets_folder(config), lambda: read_saved_fingerprints(config))
     return lambda: is_generated(config, MASTER) and not set(ids()) <= saved.value
 
 

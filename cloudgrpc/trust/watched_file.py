@@ -39,7 +39,7 @@ class WatchedFile(Generic[Value]):
         self._read = read
         self._clock = clock
         # Record the file's state before reading it, so that a change between the two steps isn't missed.
-        self._seen = self._file_state()
+        self._seen = self._read_file_state()
         self._value = read()
         self._check_at = clock() + CHECK_INTERVAL_S
 
@@ -51,7 +51,7 @@ class WatchedFile(Generic[Value]):
         return self._value
 
     def _reload_if_changed(self) -> None:
-        state = self._file_state()
+        state = self._read_file_state()
         if state == self._seen:
             return
         self._seen = state
@@ -64,7 +64,7 @@ class WatchedFile(Generic[Value]):
             self._value = value
             log.info("reloaded %s because it changed", self._path)
 
-    def _file_state(self) -> tuple[int, int] | None:
+    def _read_file_state(self) -> tuple[int, int] | None:
         """Return the file's ctime and inode, which together detect any change to the file or its mode."""
         try:
             file_stat = self._path.stat() if self._path is not None else None

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc.core.accounts.access_keys import is_access_key
-from cloudgrpc.core.accounts.sessions import renewal_us
+from cloudgrpc.core.accounts.sessions import get_renewal_us
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.transfers.tickets import (
     KEY_ROTATION_MS,
@@ -14,7 +14,7 @@ from cloudgrpc.core.transfers.tickets import (
     WRITE,
     DirectAccess,
     ForwardingHop,
-    keys_at,
+    derive_current_keys,
     parse_hop,
     sign_acknowledgement,
 )
@@ -26,7 +26,7 @@ BEFORE_MIDNIGHT_MS = 10 * KEY_ROTATION_MS - 1
 
 def make_node(later_ms=0, secret=b"secret"):
     clock_ms = BEFORE_MIDNIGHT_MS + later_ms
-    return DirectAccess("node", 9001, keys_at(secret, clock_ms), clock_ms)
+    return DirectAccess("node", 9001, derive_current_keys(secret, clock_ms), clock_ms)
 
 
 def test_ticket_allows_one_method_chunk_and_node_until_it_expires():
@@ -63,7 +63,7 @@ def test_node_forwards_chunk_only_to_signed_address():
     [("lea@example.org", True, 30), ("lea@example.org", False, 400), ("lea@no-mail.invalid", True, 400)],
 )
 def test_session_lasts_over_a_year_only_if_user_cannot_receive_codes(email, gives_codes, days):
-    assert renewal_us(email, gives_codes=gives_codes) == days * DAY_US
+    assert get_renewal_us(email, gives_codes=gives_codes) == days * DAY_US
 
 
 def test_session_token_with_key_prefix_is_not_an_access_key():

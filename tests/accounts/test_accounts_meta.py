@@ -234,7 +234,7 @@ def test_account_reopened_just_before_removal_keeps_its_data(database: Meta, ali
     due = database.read(closed_accounts.list_due, 10)
     database.run(closed_accounts.reopen, alice, visitor())
     assert [database.run(closed_accounts.remove, account_id) for account_id in due] == [False]
-    assert len(database.read(exports.entries, alice, None, 10)[0]) == 2
+    assert len(database.read(exports.list_entries, alice, None, 10)[0]) == 2
 
 
 # Export

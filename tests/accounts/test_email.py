@@ -380,7 +380,7 @@ def test_connections_are_released_after_timeout(clock: MovedClock, server: SmtpS
             stuck = [asyncio.create_task(mailer.send_code(ALICE, CODE)) for _ in range(email_sender.MAX_CONNECTIONS)]
             await async_wait_until(
                 lambda: (
-                    [delivery.step for delivery in mailer._under_way]
+                    [delivery.step for delivery in mailer._in_flight]
                     == ["sending the email"] * email_sender.MAX_CONNECTIONS
                 )
             )

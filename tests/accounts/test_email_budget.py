@@ -10,7 +10,7 @@ import pytest
 from cloudgrpc.core.accounts import notifications as kinds
 from cloudgrpc.core.accounts.email_priority import EmailBudget, EmailPriority
 from cloudgrpc.core.accounts.email_topics import ANNOUNCEMENTS
-from cloudgrpc.core.nodes.peers import PeerInfo, email_mark
+from cloudgrpc.core.nodes.peers import PeerInfo, hash_device_email
 from cloudgrpc.errors import MailBudgetSpent
 from cloudgrpc.meta.accounts import email_budget, notification_lists, notifications
 from cloudgrpc.meta.accounts.email_budget import EmailGrant
@@ -31,7 +31,7 @@ def request_codes(
     database: Meta, email: str, device: str, *, is_known: bool = False, count: int = 10, host: str = "192.0.2.1"
 ) -> list[EmailGrant]:
     """Request `count` emails concurrently from one device, and return the grants that weren't rejected."""
-    visitor = PeerInfo(host=host, device=device, email_marks=(email_mark(device, email),) if is_known else ())
+    visitor = PeerInfo(host=host, device=device, email_marks=(hash_device_email(device, email),) if is_known else ())
     results = database.race([lambda: email_budget.take_for_code(BUDGET, new_id(), email, visitor)] * count)
     return [result for result in results if not isinstance(result, MailBudgetSpent)]
 

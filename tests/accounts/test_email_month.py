@@ -20,7 +20,7 @@ from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.notifications import PaymentReceipt, PlanExpiredNotification, PlanExpiring
 from cloudgrpc.core.accounts.site import DEFAULTS
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo, email_mark
+from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo, hash_device_email
 from cloudgrpc.core.payments.plans import REMINDER_DAYS
 from cloudgrpc.errors import TooMany
 from cloudgrpc.meta.accounts.accounts import create
@@ -72,7 +72,7 @@ class Drive:
     async def request_code(self, email, host, *, is_own_device=False):
         """Request a code, and return it if the email arrived."""
         device = f"{self.dice.getrandbits(64):x}"
-        marks = (email_mark(device, email),) if is_own_device else ()
+        marks = (hash_device_email(device, email),) if is_own_device else ()
         VISITOR.set(PeerInfo(host=host or device, device=device, email_marks=marks))
         with suppress(TooMany):
             await self.accounts.send_code(email, language="fr")

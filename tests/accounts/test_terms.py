@@ -91,9 +91,9 @@ def test_terms_template_lists_seller_services_and_periods_but_no_secrets():
     ],
 )
 def test_terms_accepted_in_an_earlier_release_stay_accepted_until_they_change(site, config, version):
-    assert version in terms.equivalent_versions(site, config)
-    assert version not in terms.equivalent_versions(site, replace(config, drive=Drive(trash_days=3)))
-    assert version not in terms.equivalent_versions(replace(site, terms_en="Our own terms."), config)
+    assert version in terms.list_equivalent_versions(site, config)
+    assert version not in terms.list_equivalent_versions(site, replace(config, drive=Drive(trash_days=3)))
+    assert version not in terms.list_equivalent_versions(replace(site, terms_en="Our own terms."), config)
 
 
 def test_existing_client_keeps_file_access_and_each_terms_version_is_due(anna):

@@ -10,7 +10,7 @@ from google.protobuf.message_factory import GetMessageClass
 
 from cloudgrpc.api.grpc.admin.service import AdminService
 from cloudgrpc.api.grpc.services import auth, direct, file, history, join, payment, sharing, storage, upload
-from cloudgrpc.network.rpc_rules import is_read_only, rules
+from cloudgrpc.network.rpc_rules import is_read_only, load_rules
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.every_rpc import METHODS, RULES, methods_by_rule
 
@@ -24,7 +24,8 @@ SERVICERS = (
 
 def test_the_proto_declares_the_rules_that_the_tests_expect() -> None:
     declared = {
-        name: (pb.Rule.Callers.Name(rule.callers), pb.Rule.Effect.Name(rule.effect)) for name, rule in rules().items()
+        name: (pb.Rule.Callers.Name(rule.callers), pb.Rule.Effect.Name(rule.effect))
+        for name, rule in load_rules().items()
     }
     assert declared == RULES
 
@@ -36,7 +37,7 @@ def test_rpc_without_complete_rule_is_rejected(rule: pb.Rule | None) -> None:
     if rule is not None:
         method.options.Extensions[pb.rule].CopyFrom(rule)
     with pytest.raises(ValueError, match="NoteService/AddNote"):
-        rules(descriptor_pool.DescriptorPool().AddSerializedFile(proto.SerializeToString()))
+        load_rules(descriptor_pool.DescriptorPool().AddSerializedFile(proto.SerializeToString()))
 
 
 def test_clients_retry_exactly_the_read_only_rpcs() -> None:

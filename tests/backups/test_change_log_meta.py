@@ -16,7 +16,7 @@ from cloudgrpc.meta.accounts.models import SiteSetting
 from cloudgrpc.meta.backups import backup, change_log, change_marks, change_triggers, log_compaction, node_backups
 from cloudgrpc.meta.backups.restoring import read_parts
 from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.models import key_of
+from cloudgrpc.meta.models import get_primary_key
 from support.metadata.backups import another_database, find_faults, restore
 from support.metadata.meta_database import visitor
 from support.metadata.purchases import buy
@@ -81,7 +81,7 @@ def test_every_table_has_change_triggers_unless_explicitly_excluded(database, lo
     existing = set(database.run(database.database.engine.get_tables)) - {"schema_step", "sqlite_sequence"}
     assert set(database.read(schema.list_change_triggers).values()) == existing - left_out
     for table in backup.TABLES_WITH_KEYS:
-        key = key_of(table)
+        key = get_primary_key(table)
         assert 1 <= len(key) <= len(change_triggers.KEY_FIELDS), table
         assert {field.field_type for field in key} <= {"TEXT", "INT", "BIGINT", "AUTO"}, table
         database.sql(
@@ -155,7 +155,7 @@ def test_log_tracks_which_nodes_have_every_segment_and_whether_it_lags(database,
         return position
 
     def complete_nodes():
-        return change_log.nodes_complete_since(database.read(change_log.get_state), start)
+        return change_log.find_nodes_complete_since(database.read(change_log.get_state), start)
 
     start = database.read(change_log.get_state).chain_start
     database.run(change_log.record_failure, "no node answers")
@@ -163,7 +163,7 @@ def test_log_tracks_which_nodes_have_every_segment_and_whether_it_lags(database,
     end = ship_to("steady", "late")
     state = database.read(change_log.get_state)
     assert (state.first_name, state.last_name, state.behind_since_at, state.failure) == (start, end, None, "")
-    assert database.run(change_log.position_for_backup, "a further backup") == end
+    assert database.run(change_log.ensure_position_for_backup, "a further backup") == end
     assert complete_nodes() == {"steady"}
     database.run(change_log.record_caught_up, ["away", "late"], start, middle)
     assert complete_nodes() == {"steady", "late"}

@@ -68,7 +68,7 @@ class BackupGateway:
             registry,
             settings,
             shipper=self.shipper,
-            keeper=self.maintenance,
+            log_maintenance=self.maintenance,
             key_repair=LiveKeyRepair(db, self.store),
             timelines=timelines,
             trial=reject_test_restore,

@@ -11,7 +11,7 @@ import requests
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX, next_name
+from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX, make_next_name
 from cloudgrpc.errors import BackupUnreadable, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
@@ -255,5 +255,5 @@ def test_customer_removed_after_newest_backup_stays_removed_in_older_restore(mak
 def test_backup_names_always_increase_regardless_of_clock(times_s):
     last = ""
     for time_s in times_s:
-        assert (name := next_name(last, time_s, "0000")) > last
+        assert (name := make_next_name(last, time_s, "0000")) > last
         assert len(last := name) == 12

@@ -138,7 +138,7 @@ def test_copy_marked_for_deletion_is_kept_after_restore_in_case_it_is_last(
         assert (chunk_id, "n2") in [
             (copy.chunk_id, copy.node_id) for copy in meta.read(copies.find_recheck_candidates, 10)
         ]
-        assert meta.run(copies.add_good, chunk_id, "n2")
+        assert meta.run(copies.record_good_copy, chunk_id, "n2")
 
 
 @pytest.mark.lengthy
@@ -200,7 +200,7 @@ def test_uncertain_payments_are_rechecked_after_restore(
     with another_database(request, "postgres" if database.is_postgres else "sqlite", tmp_path) as meta:
         restore(meta, data)
         uncertain = {pending, processing, failed, cancelled}
-        due = meta.read(restore_mode.payments_to_recheck, "demo")
+        due = meta.read(restore_mode.list_payments_to_recheck, "demo")
         assert due is not None
         assert set(due) == uncertain
         assert set(meta.run(payments.take_due, "demo", HOUR, 99)) == uncertain
@@ -208,7 +208,7 @@ def test_uncertain_payments_are_rechecked_after_restore(
         assert meta.rows(f"SELECT state FROM payment WHERE payment_id = '{pending}' AND is_unclear") == [
             ("processing",)
         ]
-        assert meta.read(restore_mode.payments_to_recheck, "sandbox") == [elsewhere]
+        assert meta.read(restore_mode.list_payments_to_recheck, "sandbox") == [elsewhere]
         assert read_reconciliation(meta, sells=True).payments_waiting == 3
 
 
@@ -230,7 +230,7 @@ def test_reopening_waits_for_comparison_with_campay_history(database: Meta) -> N
     ]
     assert database.run(restore_mode.record_comparison, transactions, "demo") == [lost]
     assert database.run(restore_mode.record_comparison, transactions, "demo") == [], "once"
-    assert database.read(restore_mode.payments_to_recheck, "demo") is None
+    assert database.read(restore_mode.list_payments_to_recheck, "demo") is None
     (unknown,) = read_reconciliation(database, sells=True).payments_unknown
     assert unknown == f"500 XAF from an unknown number with reference r3 (payment {lost})"
     assert database.events("payment.unknown") == 1

@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from cloudgrpc.servers.restore_folders import scratch_folder
+from cloudgrpc.servers.restore_folders import create_scratch_folder
 from support.clients.admin_cli import admin
 from support.program import FAULTS, ClusterProcess
 from support.settings import UNHURRIED
@@ -58,7 +58,7 @@ def test_gateway_startup_removes_database_left_by_killed_restore_test(cluster, r
 
 
 def test_restore_test_does_not_wait_for_running_test_or_remove_its_folder(cluster, restore_test_args):
-    with scratch_folder(cluster.data) as running:
+    with create_scratch_folder(cluster.data) as running:
         assert cluster.run(*restore_test_args).returncode == 0
         assert list_scratch_folders(cluster) == [running]
     assert not list_scratch_folders(cluster)

@@ -13,7 +13,7 @@ import pytest
 from cloudgrpc.actions.sharing.sharing import REMOVAL_BATCH_SIZE, ShareManager
 from cloudgrpc.admin.commands.restored_access import format_revocations
 from cloudgrpc.core.accounts.site import SiteSettings
-from cloudgrpc.core.backups.revocations import RevocationKind, stricter_terms
+from cloudgrpc.core.backups.revocations import RevocationKind, intersect_link_options
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.link_policy import LinkOptions, LinkPolicy
 from cloudgrpc.meta import schema
@@ -448,7 +448,7 @@ def test_revocation_record_expires_after_ninety_days(database):
     ],
 )
 def test_restored_link_gets_stricter_of_earlier_and_later_terms(restored, later, wanted):
-    terms = stricter_terms(replace(OPEN_TERMS, **restored), replace(OPEN_TERMS, **later))
+    terms = intersect_link_options(replace(OPEN_TERMS, **restored), replace(OPEN_TERMS, **later))
     assert terms == (wanted and replace(OPEN_TERMS, **wanted))
 
 
@@ -590,4 +590,4 @@ def test_revocation_is_newer_than_the_previous_one_even_if_clock_went_back(datab
     tomorrow = database.run(now) + DAY_US
     database.run(revocations.store, RevocationKind.LINK, "link", tomorrow)
     database.run(revocations.record, RevocationKind.LINK, "link")
-    assert database.run(revocations.recorded_at, RevocationKind.LINK, "link") > tomorrow
+    assert database.run(revocations.get_recorded_at, RevocationKind.LINK, "link") > tomorrow

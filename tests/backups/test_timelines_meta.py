@@ -78,7 +78,7 @@ def test_replaced_server_stays_stopped_unless_forced_and_then_outranks_its_repla
     database.run(rollback.resume, "boss", GRACE_US, force=True)
     assert database.run(restore_mode.get_state).generation > LATER_GENERATION
     assert database.run(receipt_numbers.get_highest) >= receipt_numbers.SKIP_MARGIN
-    assert database.run(abandoned_timelines.intact_names) == [LATER_POSITION]
+    assert database.run(abandoned_timelines.list_restorable_names) == [LATER_POSITION]
 
 
 def test_reopened_server_outranks_every_generation_on_the_nodes(database):
@@ -101,16 +101,16 @@ def test_chunks_are_kept_from_end_of_earliest_timeline_that_has_not_expired(data
     for index, made_at in enumerate(ends):
         find_timeline(database, f"e000000{index}0000", generation=-1, made_at=made_at)
     for made_at in ends:
-        assert database.run(abandoned_timelines.deletion_cutoff, GRACE_US) == made_at
+        assert database.run(abandoned_timelines.get_deletion_cutoff, GRACE_US) == made_at
         database.age("abandoned_timeline", "expires_at", GRACE_US + DAY_US, f"made_at = {made_at}")
-    assert started_at <= database.run(abandoned_timelines.deletion_cutoff, GRACE_US) + GRACE_US <= database.run(now)
+    assert started_at <= database.run(abandoned_timelines.get_deletion_cutoff, GRACE_US) + GRACE_US <= database.run(now)
 
 
 def test_timeline_expires_a_grace_period_after_reopening_by_a_confirmed_clock(database):
     def expired_after(days):
         database.age("abandoned_timeline", "expires_at", days * DAY_US)
         database.run(rollback.expire_timelines)
-        return database.run(abandoned_timelines.expired_positions)
+        return database.run(abandoned_timelines.list_expired_positions)
 
     find_timeline(database)
     assert not expired_after(30)
@@ -119,7 +119,7 @@ def test_timeline_expires_a_grace_period_after_reopening_by_a_confirmed_clock(da
     assert expired_after(2) == {LATER_POSITION}
     database.run(distrust_clock)
     assert not expired_after(0)
-    assert database.run(abandoned_timelines.deletion_cutoff, GRACE_US) <= 0
+    assert database.run(abandoned_timelines.get_deletion_cutoff, GRACE_US) <= 0
 
 
 def test_timeline_warning_stays_until_its_payments_and_revocations_are_replayed(database):

@@ -450,5 +450,5 @@ def test_file_system_type_comes_from_nearest_mount(tmp_path: Path) -> None:
     )
     (tmp_path / "a b" / "c" / "d").mkdir(parents=True)
     (tmp_path / "a bc").mkdir()
-    kinds = [checks_folder.file_system_type(tmp_path / name, mounts) for name in ("a b", "a b/c/d", "a bc")]
+    kinds = [checks_folder.detect_file_system(tmp_path / name, mounts) for name in ("a b", "a b/c/d", "a bc")]
     assert kinds == ["tmpfs", "xfs", "ext4"]

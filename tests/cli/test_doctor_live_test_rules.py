@@ -5,7 +5,7 @@ import json
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.doctor.live_test.allow_list import UNLISTED, json_shape, sanitise
+from cloudgrpc.doctor.live_test.allow_list import UNLISTED, describe_json_shape, sanitise
 from cloudgrpc.doctor.live_test.report import LiveTestReport
 from cloudgrpc.errors import Exit
 
@@ -29,7 +29,11 @@ PRIVATE_TEXTS = [
 @pytest.mark.parametrize("text", PRIVATE_TEXTS)
 def test_private_text_never_appears_in_report_as_value_or_key(text, tmp_path):
     report = LiveTestReport(tmp_path / "report.json", ["sms"])
-    report.steps["sms"].facts = {"status": text, "names": [text], "answer": json_shape({"data": [{text: text}]})}
+    report.steps["sms"].facts = {
+        "status": text,
+        "names": [text],
+        "answer": describe_json_shape({"data": [{text: text}]}),
+    }
     report.save()
     facts = json.loads(report.path.read_text())["steps"]["sms"]["facts"]
     assert facts == {"status": UNLISTED, "names": [UNLISTED], "answer": {"data": [{UNLISTED: "string"}]}}
@@ -45,7 +49,7 @@ def test_field_names_statuses_and_versions_are_allowed(text):
 def test_response_shape_contains_types_but_no_values():
     response = {"number": 237670000001, "cost": 1.5, "ok": True, "id": "", "error": None, "data": []}
     types = ["integer", "decimal", "boolean", "empty_string", "null", []]
-    assert sanitise(json_shape(response)) == dict(zip(response, types, strict=True))
+    assert sanitise(describe_json_shape(response)) == dict(zip(response, types, strict=True))
 
 
 @pytest.mark.parametrize("flag", ["--json", "--production", "--send-sms=+237670000001"])

@@ -27,7 +27,7 @@ def test_doctor_counts_each_missing_disk_once(tmp_path, monkeypatch, capsys, sub
     results = [
         *checks_folder.run_checks(Config()),
         *checks_ports.assess_copies(warnings, [], accepts_fewer=True),
-        findings.wrong("mail", "unrelated", ""),
+        findings.make_problem("mail", "unrelated", ""),
     ]
     role._print_summary(results, is_json=False, to_do=None)
     assert "3 problems found" in capsys.readouterr().out

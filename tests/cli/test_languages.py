@@ -210,7 +210,7 @@ def test_language_flag_overrides_system_and_other_commands_stay_english(
 
 def test_command_run_as_service_user_keeps_language() -> None:
     language.select("fr")
-    assert language.detect_system_language(service_user.process_options()["env"]) == "fr"
+    assert language.detect_system_language(service_user.build_process_options()["env"]) == "fr"
 
 
 @pytest.mark.parametrize(("answer", "is_yes"), [("oui", True), ("O", True), ("y", True), ("non", False), ("", False)])

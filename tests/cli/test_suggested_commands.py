@@ -163,8 +163,8 @@ def test_suggested_backup_test_uses_the_recovery_code_instead_of_the_data_folder
 
 
 def test_optional_command_needs_its_fact() -> None:
-    assert "remove" not in NodeOfflineWarning(node_id="a").full_advice(Locale())
-    assert NodeOfflineWarning(node_id="a", lost_id="a").full_advice(Locale()).endswith("remove --lost a")
+    assert "remove" not in NodeOfflineWarning(node_id="a").format_advice(Locale())
+    assert NodeOfflineWarning(node_id="a", lost_id="a").format_advice(Locale()).endswith("remove --lost a")
 
 
 @pytest.mark.usefixtures("kind")

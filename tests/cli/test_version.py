@@ -81,7 +81,12 @@ def test_every_package_has_licence_text() -> None:
 
 def test_every_bundled_shared_library_has_licence() -> None:
     report = {entry.name for entry in licences.gather()}
-    bundled = [file.name for package in licences.packages() for file in package.files or [] if ".libs/" in str(file)]
+    bundled = [
+        file.name
+        for package in licences.find_runtime_packages()
+        for file in package.files or []
+        if ".libs/" in str(file)
+    ]
     unknown = {name for name in bundled if LIBRARIES.get(re.split(r"[-.]", name)[0]) not in report}
     assert unknown == set()
     assert bundled

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.client.transfers.disk_names import fold_name, windows_name_error
+from cloudgrpc.client.transfers.disk_names import find_windows_name_error, fold_name
 from cloudgrpc.errors import Exit, NameUnfit
 from cloudgrpc.library.filesystem import DriveFileSystem
 from support.clients.file_transfers import new_user
@@ -131,4 +131,4 @@ def test_names_equal_on_macos_fold_to_same_form() -> None:
 
 @pytest.mark.parametrize("name", ["console.txt", "COM10", ".con", "a.nul", " a", ".a", "50% & more; #1 (2)"])
 def test_windows_allows_names_that_only_resemble_forbidden_ones(name: str) -> None:
-    assert not windows_name_error(name)
+    assert not find_windows_name_error(name)

@@ -8,7 +8,7 @@ import pytest
 
 from cloudgrpc.system import shared_flush
 
-pytestmark = [pytest.mark.quick, pytest.mark.skipif(shared_flush._libc() is None, reason="needs Linux 5.17")]
+pytestmark = [pytest.mark.quick, pytest.mark.skipif(shared_flush._find_libc() is None, reason="needs Linux 5.17")]
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ import pytest
 from cloudgrpc.config import load
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.text import text_files
-from cloudgrpc.trust.secrets import cluster_secret
+from cloudgrpc.trust.secrets import ensure_cluster_secret
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -30,7 +30,7 @@ def test_settings_and_secrets_are_read_in_supported_encodings(tmp_path: Path, en
         (tmp_path / name).chmod(0o600)
     config = load(environment={}, folder=tmp_path)
     assert (config.mail.sender_name, config.database.password, config.database.user) == ("Société", "été€", "u")
-    assert cluster_secret(config).accepted == ("s" * 20,)
+    assert ensure_cluster_secret(config).accepted == ("s" * 20,)
 
 
 @pytest.mark.parametrize(("value", "encoding"), [("пароль", "cp1251"), ("été", "cp850"), ("a", "utf-16-le")])

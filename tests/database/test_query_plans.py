@@ -212,7 +212,7 @@ def test_file_chunk_and_maintenance_queries_avoid_full_scans(database: Meta, sta
         ),
         partial(folder_lists.list_page, alice, "", with_trash=True, after=None, limit=10),
         partial(brief_lists.list_page, alice, "", ("file", "a", file_id), 10),
-        partial(small_downloads.first_chunks_from, database.read(files.find_file, alice, file_id), 10),
+        partial(small_downloads.find_first_chunks_from, database.read(files.find_file, alice, file_id), 10),
         partial(copies.get_holders, [chunk_id]),
         partial(upload_start.begin, upload_id, request, [planned], HOUR, LIMITS),
         partial(uploads.record_progress, upload_id, [stored], [], HOUR),
@@ -224,9 +224,9 @@ def test_file_chunk_and_maintenance_queries_avoid_full_scans(database: Meta, sta
         partial(uploads.find_expired, 10),
         partial(uploads.delete_old_records, HOUR),
         partial(copies.find_recheck_candidates, 10),
-        partial(copies.find_replaced_bad, 2, 10),
-        partial(copies.delete_bad, [(chunk_id, "pool")], 2),
-        partial(copies.add_good, chunk_id, "pool"),
+        partial(copies.find_replaced_bad_copies, 2, 10),
+        partial(copies.delete_bad_copies, [(chunk_id, "pool")], 2),
+        partial(copies.record_good_copy, chunk_id, "pool"),
         partial(orphans.mark_orphans_for_deletion, -HOUR, 10),
         partial(orphans.list_pending_deletions, "pool", 10),
         partial(nodes.record_inventory, "pool", is_collecting=True, files=1, unknown=0),
@@ -317,8 +317,8 @@ def test_file_and_folder_changes_avoid_full_scans(database: Meta, statements: Sq
         partial(purging.sweep, 3),
         partial(purging.sweep, 1000),
         partial(purging.sweep, 1000),
-        partial(exports.entries, alice, "0", 10),
-        partial(exports.versions, alice, ("0", 1), 10),
+        partial(exports.list_entries, alice, "0", 10),
+        partial(exports.list_versions, alice, ("0", 1), 10),
         partial(closed_accounts.list_due, 10),
         partial(closed_accounts.remove, alice.account_id),
         partial(closed_accounts.delete_emptied, 10),
@@ -462,7 +462,7 @@ def test_certificate_queries_other_than_listing_avoid_full_scans(database: Meta,
         partial(certificates.record_renewed, "a", renewed),
         partial(certificates.check, "a", "node4"),
         partial(certificates.revoke, "node4", "the test"),
-        certificates.revoked_serials,
+        certificates.list_revoked_serials,
         certificates.delete_expired,
     )
 
@@ -506,7 +506,7 @@ def test_admin_queries_scan_only_account_table(database: Meta, statements: SqlRe
         partial(account_admin.disable, alice.email, "", "a key", visitor()),
         partial(account_admin.enable, alice.email, "a key", visitor()),
     )
-    account_queries = (overview.overview, overview.node_records, partial(users.list_page, "", None, 10))
+    account_queries = (overview.get_overview, overview.list_node_records, partial(users.list_page, "", None, 10))
     for operation in (*account_queries, partial(users.list_page, "a", (1 << 60, "f"), 10)):
         statements.seen.clear()
         database.run(operation)

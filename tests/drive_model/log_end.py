@@ -12,8 +12,8 @@ from cloudgrpc.actions.backups.backup_reader import BackupReader
 from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.meta.backups.backup import TABLES_WITH_KEYS, get_column_names, get_table_name
 from cloudgrpc.meta.backups.restoring import read_parts
-from cloudgrpc.meta.models import key_of
-from cloudgrpc.servers.gateway.self_backup import sealing_keys
+from cloudgrpc.meta.models import get_primary_key
+from cloudgrpc.servers.gateway.self_backup import make_key_loader
 from drive_model.drive import NODE_IDS, InvariantViolation
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ def compare_tables(cluster: LocalCluster) -> None:
     with cluster.polling():
         for table in TABLES_WITH_KEYS:
             name, columns = get_table_name(table), get_column_names(table)
-            key_indexes = [columns.index(field.column_name) for field in key_of(table)]
+            key_indexes = [columns.index(field.column_name) for field in get_primary_key(table)]
             # The search index is rebuilt after a recovery, so its jobs must not be in the log.
             condition = " WHERE kind NOT IN ('indexing', 'ocr')" if name == "job" else ""
             for row in logged[name] ^ set(cluster.rows(f"SELECT {', '.join(columns)} FROM {name}{condition}")):
@@ -48,6 +48,6 @@ async def _read_newest(cluster: LocalCluster) -> io.BytesIO:
     async def disks():
         return [FolderReader(cluster.node_folder(box)) for box in NODE_IDS]
 
-    reader = BackupReader(disks, sealing_keys(config.Config(data=config.Data(folder=str(cluster.data)))))
+    reader = BackupReader(disks, make_key_loader(config.Config(data=config.Data(folder=str(cluster.data)))))
     newest = (await reader.find()).backups[0]
     return io.BytesIO(b"".join([piece async for piece in reader.read(newest)]))

@@ -19,7 +19,7 @@ from cloudgrpc.core.encryption.sealing import (
     Keyring,
     decrypt_text,
     encrypt_text,
-    master_id,
+    get_master_key_id,
 )
 from cloudgrpc.core.search.index_cipher import NONCE_BYTES, IndexCipher
 from cloudgrpc.errors import ChunkCorrupt, KeyDamaged, MasterKeyMissing
@@ -143,7 +143,7 @@ def test_malformed_encrypted_digest_is_rejected(text: str) -> None:
 
 def test_account_key_unwraps_with_original_master_key_after_rotation() -> None:
     wrapped = keyring(old=1).make_account_key(KEY)
-    assert master_id(wrapped) == "old"
+    assert get_master_key_id(wrapped) == "old"
     data_key = os.urandom(KEY_BYTES)
     text = keyring(old=1).account_key(wrapped).wrap(data_key)
     assert keyring(new=2, old=1).account_key(wrapped).unwrap(text) == data_key
@@ -152,7 +152,7 @@ def test_account_key_unwraps_with_original_master_key_after_rotation() -> None:
 def test_rewrap_changes_master_key_but_not_account_key() -> None:
     old = keyring(old=1).make_account_key(KEY)
     new = keyring(new=2, old=1).rewrap(old)
-    assert master_id(new) == "new"
+    assert get_master_key_id(new) == "new"
     text = keyring(old=1).account_key(old).wrap(KEY)
     assert keyring(new=2).account_key(new).unwrap(text) == KEY
 
@@ -188,7 +188,7 @@ def test_data_key_cannot_be_unwrapped_by_another_account() -> None:
 def test_derived_keys_and_photo_hashes_differ_between_accounts() -> None:
     first, second = AccountKey(KEY), AccountKey(KEY[::-1])
     assert len({first.derive(b"index"), first.derive(b"other"), second.derive(b"index")}) == 3
-    assert first.keyed_digest(DIGEST) != second.keyed_digest(DIGEST)
+    assert first.compute_digest(DIGEST) != second.compute_digest(DIGEST)
 
 
 # Nonces and associated data

@@ -13,7 +13,7 @@ import pytest
 
 from cloudgrpc.chunks.sealed_store import build_chunk
 from cloudgrpc.core.encryption.rotation import MasterKeys
-from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher, master_id
+from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher, get_master_key_id
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing, Missing
 from cloudgrpc.meta.accounts import accounts, closed_accounts, exports
@@ -92,7 +92,7 @@ def remove(database: Meta, person: Caller) -> None:
 def test_each_upload_gets_own_data_key_under_one_account_key(database: Meta, alice: Caller) -> None:
     assert account_key(database, alice) == ""
     first, second = database.put(alice, "one", 10), database.put(alice, "other", 10)
-    assert master_id(account_key(database, alice)) == MASTER_KEYS.current
+    assert get_master_key_id(account_key(database, alice)) == MASTER_KEYS.current
     assert key_fingerprint(find_file(database, alice, first).seal) != key_fingerprint(
         find_file(database, alice, second).seal
     )
@@ -188,7 +188,7 @@ def test_digest_is_decrypted_in_all_responses_but_encrypted_in_database(database
     everything = SearchFilter(None, "file", "", None, None)
     (found,), _ = database.read(file_search.search, alice, "", everything, "", 10)
     (content,), _ = database.read(versions.list_page, alice, file_id, None, 10)
-    (exported,), _ = database.read(exports.versions, alice, None, 10)
+    (exported,), _ = database.read(exports.list_versions, alice, None, 10)
     page = database.read(folder_lists.list_page, alice, "", with_trash=False, after=None, limit=10)
     resolved = database.read(files.resolve, alice, "", ["a"])
     trashed = database.read(files.find_including_trash, alice, file_id)
@@ -342,7 +342,7 @@ def test_master_keys_are_looked_up_on_every_use(database: Meta, alice: Caller, b
     now[0] = BOTH_KEYS
     database.put(bob, "b", 10)
     assert find_file(database, alice, first).digest == PLAIN_DIGEST
-    masters = [master_id(account_key(database, user)) for user in (alice, bob)]
+    masters = [get_master_key_id(account_key(database, user)) for user in (alice, bob)]
     assert masters == [MASTER_KEYS.current, BOTH_KEYS.current]
 
 
@@ -414,7 +414,7 @@ def test_damaged_key_does_not_break_read_ahead_for_another_file(database: Meta, 
     intact = database.put(alice, "a", 10)
     damaged = database.put(alice, "b", 10)
     database.sql(f"UPDATE version SET wrapped_key = 'AAAA' WHERE entry_id = '{damaged}'")
-    pieces = database.read(small_downloads.first_chunks_from, find_file(database, alice, intact), 10)
+    pieces = database.read(small_downloads.find_first_chunks_from, find_file(database, alice, intact), 10)
     assert {piece.chunk_id for piece in pieces} == {*database.chunks_of(intact), *database.chunks_of(damaged)}
 
 
@@ -425,7 +425,7 @@ def test_file_with_damaged_key_is_listed_without_checksum_alongside_others(datab
     assert [(file.file_id, file.digest) for file in page.files] == [(file_id, ""), (other, PLAIN_DIGEST)]
     contents, _ = database.read(versions.list_page, alice, file_id, None, 10)
     assert [content.digest for content in contents] == [""]
-    exported, _ = database.read(exports.versions, alice, None, 10)
+    exported, _ = database.read(exports.list_versions, alice, None, 10)
     assert {row["file_id"]: row["checksum"] for row in exported} == {file_id: "", other: PLAIN_DIGEST}
     resolved = database.read(files.resolve, alice, "", ["a"])
     assert resolved.entry.digest == ""

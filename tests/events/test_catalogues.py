@@ -108,5 +108,5 @@ def test_legacy_flagged_payment_gets_code_and_facts_from_its_text() -> None:
     flag = reasons.CampayRecordMismatch(difference=reasons.CurrencyMismatch(currency="EUR"))
     stored = "Campay's record does not match: it is in 'EUR', not in XAF"
     payment = Payment(state="processing", attention=stored, storage_bytes=1, email="", account_id="")
-    record = payment_serializers.admin_record(payment)
+    record = payment_serializers.serialize_admin_record(payment)
     assert {"code": record.attention_coded.code, "facts": record.attention_coded.facts} == flag.serialize()

@@ -232,7 +232,7 @@ def test_event_includes_actor(database: Meta, start_number: int) -> None:
             PlainEvent("file.uploaded", "another"),
             account_id=alice.account_id,
             actor_id=bob.account_id,
-            visitor=visitor(),
+            peer=visitor(),
             by=bob.email,
         )
     )

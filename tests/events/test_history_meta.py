@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.core import paging
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import event_lists, events, history
 from cloudgrpc.meta.events.history import MAX_EVENT_ID
@@ -152,7 +152,7 @@ def test_share_expiry_appears_in_message_and_details(database: Meta, alice: Call
     until = database.run(now) // HOUR * HOUR + HOUR
     database.run(sharing.share, alice, outer, bob.email, Terms("read", until))
     (created, *_) = read_history(database, alice)
-    assert created.details["until"] == rfc3339(until)
+    assert created.details["until"] == format_rfc3339(until)
     expiry_text = created.details["until"][:16].replace("T", " ")
     assert created.message == f"/private/outer was shared with {bob.email} for viewing until {expiry_text} UTC"
     database.run(changes.trash, alice, outer)
@@ -183,7 +183,7 @@ def test_ip_address_and_client_are_shown_only_to_actor(database: Meta, alice: Ca
                 PlainEvent("file.uploaded", "was done"),
                 account_id=alice.account_id,
                 actor_id=actor_id,
-                visitor=visitor(),
+                peer=visitor(),
                 by=bob.email,
             )
 

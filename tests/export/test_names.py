@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.client.transfers.disk_names import fold_name, windows_name_error
+from cloudgrpc.client.transfers.disk_names import find_windows_name_error, fold_name
 from cloudgrpc.export.names import NameRules
 
 pytestmark = pytest.mark.quick
@@ -19,7 +19,7 @@ def test_portable_names_are_valid_short_and_unique(names, max_bytes):
     on_disk = [substitutes.get(name, name) for name in names]
     assert len(set(map(fold_name, on_disk))) == len(names)
     for name in on_disk:
-        assert not windows_name_error(name)
+        assert not find_windows_name_error(name)
         assert not {"/", "\0"} & set(name)
         assert 0 < len(name.encode()) <= max_bytes
 

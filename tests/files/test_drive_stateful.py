@@ -215,7 +215,7 @@ class DriveStateMachine(RuleBasedStateMachine):
         caller, first = self.people[person], 0
         with suppress(Missing):  # sharing/test_content_leaks.py tests which versions are visible
             first = self.database.read(
-                lambda: shared_versions.first_visible_number(caller, tree.resolve_file(caller, file_id))
+                lambda: shared_versions.get_first_visible_number(caller, tree.resolve_file(caller, file_id))
             )
         newest, actual = self.run_on_both(
             lambda: self.model.restore_version(person, file_id, number, expected, first),

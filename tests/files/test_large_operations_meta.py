@@ -135,8 +135,8 @@ def test_large_copy_is_invisible_until_complete(database: Meta, alice: Caller, b
         assert database.read(file_search.list_recent, bob, None, 9)[0] == []
         assert database.read(trash.list_page, bob, None, 9)[0] == []
         assert database.read(storage_use.get_breakdown, bob).total_files == 0
-        assert [entry["id"] for entry in database.read(exports.entries, bob, None, MANY)[0]] == [bob.root_id]
-        assert database.read(exports.versions, bob, None, MANY)[0] == []
+        assert [entry["id"] for entry in database.read(exports.list_entries, bob, None, MANY)[0]] == [bob.root_id]
+        assert database.read(exports.list_versions, bob, None, MANY)[0] == []
         assert database.read(VersionFinder(bob).find_by_size, 1) == []
         assert database.used(bob.account_id)[0] > 0
         assert not database.run(consistency.check_accounts, "").faults

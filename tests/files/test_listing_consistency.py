@@ -132,7 +132,7 @@ def test_sync_deletes_nothing_while_source_keeps_changing(
     (tmp_path / "kept").touch()
     numbers = count()
     side = DriveSide(places, "/", MutatingExcludes("marker", lambda: user.mkdir(str(next(numbers)))), is_target=False)
-    with drive._new_operation() as operation:
+    with drive._create_operation() as operation:
         direction = sync.DownloadSync(operation.transfers, side, LocalSide(tmp_path))
         plan = sync.plan_sync(direction, UNWATCHED, [], is_deleting=True)
         result = sync.run_sync(direction, plan, lambda _title, size, _files: operation.begin(size))

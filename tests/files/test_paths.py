@@ -13,8 +13,8 @@ from cloudgrpc.core.files.paths import (
     MAX_PATH_BYTES,
     check_name,
     find_free_name,
+    make_numbered_name,
     name_key,
-    numbered_name,
     split_path,
 )
 from cloudgrpc.errors import InvalidField
@@ -142,11 +142,11 @@ def test_free_name_inserts_number_before_extension(name: str, free: str) -> None
 
 @given(NAMES, st.sets(st.integers(2, 40)))
 def test_free_name_is_valid_unused_and_found_with_few_lookups(name: str, numbers: set[int]) -> None:
-    taken = {numbered_name(name, number) for number in numbers}
+    taken = {make_numbered_name(name, number) for number in numbers}
     checked: list[str] = []
     free = find_free_name(name, lambda candidate: checked.append(candidate) or candidate in taken)
     assert free not in taken
     assert is_valid_name(free)
     assert len(checked) <= 14, "not one question for each that is taken"
     if numbers == set(range(2, len(numbers) + 2)):
-        assert free == numbered_name(name, len(numbers) + 2)
+        assert free == make_numbered_name(name, len(numbers) + 2)

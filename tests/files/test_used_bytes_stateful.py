@@ -146,7 +146,7 @@ class Drive(RuleBasedStateMachine):
         if is_repaired:
             for (chunk_id,) in self.database.run(rows, Copy.select(Copy.chunk).where(Copy.node == node_id)):
                 is_unreferenced = self.database.unreferenced_at(chunk_id) is not None
-                assert self.database.run(copies.add_good, chunk_id, node_id) is not is_unreferenced
+                assert self.database.run(copies.record_good_copy, chunk_id, node_id) is not is_unreferenced
 
     @rule(waits=st.booleans())
     def collect(self, waits: bool) -> None:

@@ -88,7 +88,7 @@ def make_old_backup(meta, tables):
 def check_previews_and_videos(meta):
     assert meta.read(queue.find_next_due, PREVIEW) == queue.DueJob("me", "photo")
     for expected in ("played", "linked"):
-        due = meta.read(video_copies.next_due, "", video_copies.VideoCopyLimits(100))
+        due = meta.read(video_copies.find_next_due, "", video_copies.VideoCopyLimits(100))
         assert meta.run(video_copies.claim, due).video.version_id == expected
     assert not meta.read(queue.is_any_due, VIDEO_COPY)
 

@@ -274,7 +274,7 @@ def test_daily_sms_limit_is_shared_round_robin_and_separate_from_email_budget(da
             database.run(sms.mark_sent, message)
     assert texted_ids[1:] == [*account_ids, account_ids[0]]
     assert database.rows("SELECT * FROM mailed_code") == []
-    assert database.read(sms.longest_wait_us) > 0
+    assert database.read(sms.get_longest_wait_us) > 0
 
     database.age("listed_notice", "created_at", 2 * DAY_US)
     pass_time(database, 2 * DAY_US)

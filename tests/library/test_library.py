@@ -187,7 +187,7 @@ def test_incremental_read_verifies_checksum(drive: Drive) -> None:
     place = drive._paths.file("a")
     assert place.file
     place.file.checksum = drive.write_bytes("b", b"other").checksum
-    with RemoteFile(drive._new_operation().transfers, place) as file:
+    with RemoteFile(drive._create_operation().transfers, place) as file:
         assert file.read(MIB) == bytes(MIB)
         with pytest.raises(errors.ContentDiffers):
             file.read(MIB)

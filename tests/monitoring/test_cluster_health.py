@@ -28,7 +28,7 @@ HEALTHY = ClusterHealthInputs(
     payments_attention=0,
     restored_at=None,
     is_key_unsaved=False,
-    endings=[],
+    expiring_certificates=[],
     nodes=[NODE, OTHER],
 )
 OFFLINE = replace(NODE, is_online=False, takes_chunks=False, score=0.0, problem=problems.OfflineProblem(age_s=20))
@@ -97,11 +97,11 @@ def test_a_healthy_cluster_has_no_warning() -> None:
             "you could lose every file: cloudgrpc secrets code",
         ),
         (
-            replace(HEALTHY, endings=[ExpiringCertificate(CertificateOwner.NODE, "node4", 0)]),
+            replace(HEALTHY, expiring_certificates=[ExpiringCertificate(CertificateOwner.NODE, "node4", 0)]),
             "certificate for node4 expires on 1970-01-01 00:00 UTC and hasn't been renewed",
         ),
         (
-            replace(HEALTHY, endings=[ExpiringCertificate(CertificateOwner.AUTHORITY, "0a1b2c3d", 0)]),
+            replace(HEALTHY, expiring_certificates=[ExpiringCertificate(CertificateOwner.AUTHORITY, "0a1b2c3d", 0)]),
             "authority 0a1b2c3d expires on 1970-01-01 00:00 UTC. To start replacing it",
         ),
         (replace(HEALTHY, payments_attention=1), "1 payment is waiting for an admin"),

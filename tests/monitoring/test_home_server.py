@@ -71,8 +71,10 @@ def test_ages_count_only_uptime_across_multiple_outages(database):
     for first_day, last_day in [(-30, -20), (-15, -2)]:
         start = ClockReading(today + last_day * DAY_US, None, 0, was_gateway_off=False, witnesses={})
         database.run(uptime.record_downtime, today + first_day * DAY_US, start)
-    assert [database.read(uptime.elapsed_since, today - days * DAY_US) // DAY_US for days in (1, 10, 40)] == [1, 2, 17]
-    assert [(today - database.read(uptime.time_before, today, days * DAY_US)) // DAY_US for days in (1, 3, 17)] == [
+    assert [database.read(uptime.measure_since, today - days * DAY_US) // DAY_US for days in (1, 10, 40)] == [1, 2, 17]
+    assert [
+        (today - database.read(uptime.compute_time_before, today, days * DAY_US)) // DAY_US for days in (1, 3, 17)
+    ] == [
         1,
         16,
         40,

@@ -23,7 +23,7 @@ DAY = 24 * HOUR
 
 
 def read_overview(database: Meta) -> ClusterOverview:
-    return database.read(overview.overview)
+    return database.read(overview.get_overview)
 
 
 def list_users(database: Meta, search: str = "", limit: int = 100) -> list[UserSummary]:
@@ -111,9 +111,9 @@ def test_draining_node_reports_remaining_copies(database: Meta) -> None:
     alice = database.enroll()
     database.add_node("node1")
     database.put(alice, "a", 1, 1, on=["node1"])
-    assert [node.copies_left for node in database.read(overview.node_records)] == [0, 0]
+    assert [node.copies_left for node in database.read(overview.list_node_records)] == [0, 0]
     database.sql("UPDATE node SET draining_at = 1 WHERE node_id = 'node1'")
-    left = {node.row.node_id: node.copies_left for node in database.read(overview.node_records)}
+    left = {node.row.node_id: node.copies_left for node in database.read(overview.list_node_records)}
     assert left == {"node1": 2, "pool": 0}
 
 

@@ -34,10 +34,10 @@ def test_server_accepts_keepalive_pings_during_idle_request() -> None:
 
     handler = grpc.method_handlers_generic_handler("Quiet", {"Slow": grpc.unary_unary_rpc_method_handler(slow)})
     with ThreadPoolExecutor(1) as threads:
-        server = grpc.server(threads, [handler], options=rpc.server_keepalive(ping_s))
+        server = grpc.server(threads, [handler], options=rpc.build_server_keepalive(ping_s))
         port = server.add_insecure_port(f"{HOST}:0")
         server.start()
-        options = [*rpc.CHANNEL_OPTIONS, *rpc.client_keepalive(ping_s)]
+        options = [*rpc.CHANNEL_OPTIONS, *rpc.build_client_keepalive(ping_s)]
         try:
             with grpc.insecure_channel(f"{HOST}:{port}", options) as channel:
                 assert channel.unary_unary("/Quiet/Slow")(b"answer") == b"answer"

@@ -81,7 +81,7 @@ def test_invitation_capacity_limits_joining_node(tmp_path: Path) -> None:
 
 
 def sellable_bytes(database: Any) -> int:
-    return int(database.read(overcommit.limit_bytes, TWO_COPIES))
+    return int(database.read(overcommit.compute_limit_bytes, TWO_COPIES))
 
 
 def send_heartbeat(database: Any, node: str, machine: str, offered_bytes: int = 0) -> None:
@@ -122,7 +122,7 @@ def test_sellable_storage_follows_heartbeats_and_does_not_grow_when_node_is_offl
 
 def test_zone_safe_storage_depends_on_machines_and_zones(database: Any) -> None:
     def safe_bytes() -> int:
-        return int(database.read(overcommit.safe_across_zones_bytes, TWO_COPIES))
+        return int(database.read(overcommit.get_zone_safe_bytes, TWO_COPIES))
 
     for node, capacity in (("a", 2000 * GB), ("b", 2000 * GB), ("c", 40 * GB)):
         database.add_node(node, capacity=capacity)
@@ -145,7 +145,7 @@ def test_offline_disk_keeps_zone_after_host_reboot_but_moved_disk_changes_zone(
         database.run(nodes.register, replace(node_registration(node), machine="" if is_released else machine), HOUR)
         facts = {"is_read_only": False, "machine": machine, "silence_us": HOUR}
         database.run(nodes.record_heartbeat, node, f"folder of {node}", 0, 0, **facts)
-        return [row.machine for row in database.read(nodes.all_nodes)]
+        return [row.machine for row in database.read(nodes.list_nodes)]
 
     for node in "abc":
         start(node, "first boot")
@@ -197,4 +197,4 @@ def test_distrusted_node_with_new_folder_is_trusted_only_once_old_copies_are_gon
     if is_disk_empty:
         database.sql("UPDATE copy SET state = 'bad'")
     database.run(nodes.record_inventory, "pool", is_collecting=True, files=0, unknown=0)
-    assert database.read(nodes.all_nodes)[0].trust.is_distrusted is not is_disk_empty
+    assert database.read(nodes.list_nodes)[0].trust.is_distrusted is not is_disk_empty

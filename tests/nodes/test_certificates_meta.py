@@ -34,7 +34,7 @@ from cloudgrpc.meta.nodes import certificates, node_admin
 from cloudgrpc.meta.nodes.certificates import NewCertificate
 from cloudgrpc.meta.nodes.models import Certificate, Invite
 from cloudgrpc.trust import key_proof
-from cloudgrpc.trust.ca_bundle import bundle_digest
+from cloudgrpc.trust.ca_bundle import compute_bundle_digest
 from cloudgrpc.trust.certificate_authority import CertificateAuthority
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.identity import PresentedCertificate, node_identity
@@ -147,7 +147,7 @@ def test_revoked_node_cannot_renew_or_join_with_old_code(database: Meta) -> None
     invite(database, "of another", "node5")
     join(database, "c3", "node5", "of another")
     assert database.run(certificates.revoke, "node4", "bob") == (["a1"], 1)
-    assert database.run(certificates.revoked_serials) == ["a1"]
+    assert database.run(certificates.list_revoked_serials) == ["a1"]
     with pytest.raises(CertificateRevoked):
         database.run(certificates.record_renewed, "a1", new_certificate(database, "b2"))
     for code in (CODE, "unused"):
@@ -185,7 +185,7 @@ def test_removing_node_revokes_certificate_atomically_and_marks_it_removed(datab
     join(database, "a1")
     invite(database, "unused", "node4")
     database.run(node_admin.remove, "node4", "bob", is_lost=False)
-    assert database.run(certificates.revoked_serials) == ["a1"]
+    assert database.run(certificates.list_revoked_serials) == ["a1"]
     assert database.run(certificates.is_removed, "a1")
     with pytest.raises(CertificateRevoked):
         database.run(certificates.record_renewed, "a1", new_certificate(database, "b2"))
@@ -206,9 +206,9 @@ def test_revoked_certificate_stays_listed_after_expiry_to_allow_for_clock_skew(d
     join(database, "a1")
     database.run(certificates.revoke, "node4", "bob")
     database.age("certificate", "expires_at", 90 * DAY + HOUR)
-    assert database.run(certificates.revoked_serials) == ["a1"]
+    assert database.run(certificates.list_revoked_serials) == ["a1"]
     database.age("certificate", "expires_at", DAY)
-    assert database.run(certificates.revoked_serials) == []
+    assert database.run(certificates.list_revoked_serials) == []
 
 
 def test_revoked_node_can_be_invited_again(database: Meta) -> None:
@@ -217,7 +217,7 @@ def test_revoked_node_can_be_invited_again(database: Meta) -> None:
     database.run(certificates.revoke, "node4", "bob")
     invite(database, "another code")
     join(database, "b2", digest="another code")
-    assert database.run(certificates.revoked_serials) == ["a1"]
+    assert database.run(certificates.list_revoked_serials) == ["a1"]
     database.run(certificates.check, "b2", "node4")
 
 
@@ -407,7 +407,7 @@ def test_node_renews_with_new_key_until_revoked(office: NodeJoinHarness) -> None
     credentials.accept(renewed.certificate, renewed.authorities)
     assert credentials.tls.key != before.key
     assert len(office.run(office.joining.revoke("bob", "node4"))[0]) == 2
-    assert set(office.run(office.joining.revoked_serials())) == {
+    assert set(office.run(office.joining.list_revoked_serials())) == {
         credentials.serial,
         serial_from_pem(before.certificate),
     }
@@ -420,13 +420,13 @@ def test_new_ca_is_sent_to_nodes_and_outdated_nodes_are_listed(office: NodeJoinH
     issued, _, _ = office.join(office.invite(), credentials)
     credentials.accept(issued.certificate, issued.authorities)
     assert office.authority is not None
-    assert office.joining.get_ca_update("node4", bundle_digest(credentials.bundle)) == b""
+    assert office.joining.get_ca_update("node4", compute_bundle_digest(credentials.bundle)) == b""
     assert office.run(office.joining.get_overview()).behind == []
     office.authority.add_ca()
     assert office.run(office.joining.get_overview()).behind == ["node4"]
-    assert credentials.update_bundle(office.joining.get_ca_update("node4", bundle_digest(credentials.bundle)))
+    assert credentials.update_bundle(office.joining.get_ca_update("node4", compute_bundle_digest(credentials.bundle)))
     assert office.run(office.joining.get_overview()).behind == ["node4"]  # the node hasn't reported the new CAs yet
-    assert office.joining.get_ca_update("node4", bundle_digest(credentials.bundle)) == b""
+    assert office.joining.get_ca_update("node4", compute_bundle_digest(credentials.bundle)) == b""
     assert office.run(office.joining.get_overview()).behind == []
     assert office.joining.get_ca_update("node9", "") == b""  # a node that does not use TLS
 

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from cloudgrpc.actions.nodes.node_stats import NodeStats
 from cloudgrpc.config import Cluster
 from cloudgrpc.core.nodes import problems
-from cloudgrpc.core.nodes.health import NodeHealth, NodeVitals, evaluate, offline
+from cloudgrpc.core.nodes.health import NodeHealth, NodeVitals, assess_offline, evaluate
 from cloudgrpc.errors import ChunkMissing, CloudError, DiskFailed, DiskFull, NodeUnavailable
 
 pytestmark = pytest.mark.quick
@@ -122,7 +122,7 @@ def test_draining_node_is_reported_as_draining_regardless_of_score() -> None:
 
 @pytest.mark.parametrize(("age_s", "words"), [(16, "16 s"), (600, "10 min"), (7200, "2 hours"), (900_000, "10 days")])
 def test_offline_node_scores_zero_and_reports_heartbeat_age(age_s: float, words: str) -> None:
-    result = offline(dataclasses.replace(HEALTHY, heartbeat_age_s=age_s))
+    result = assess_offline(dataclasses.replace(HEALTHY, heartbeat_age_s=age_s))
     assert (result.score, result.reason) == (0, f"offline: its last heartbeat was {words} ago")
 
 

@@ -38,7 +38,7 @@ from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
 from cloudgrpc.trust.gateway_credentials import certify
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
 from cloudgrpc.trust.join_record import JoinRecord, write_join_record
-from cloudgrpc.trust.secrets import CLUSTER, shared_secret
+from cloudgrpc.trust.secrets import CLUSTER, ensure_shared_secret
 from support.certificates import identity_from_pem
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S, rejected
@@ -198,14 +198,14 @@ def test_interrupted_second_join_replaces_old_credentials_on_retry(machine: Join
 
 def test_join_replaces_local_secret_with_cluster_secret(machine: JoiningMachine) -> None:
     cluster, alone = machine.cluster, machine.config
-    shared_secret(alone, CLUSTER)  # creates a secret, like a node that used to run without certificates
+    ensure_shared_secret(alone, CLUSTER)  # creates a secret, like a node that used to run without certificates
     code = cluster.invite("node3")
     machine.config = Config(data=alone.data, cluster=Settings(secret="another secret, given in the settings"))
     with pytest.raises(SettingsWrong, match="remove the setting"):
         machine.join(code, "node3")
     machine.config = alone
     assert machine.join(code, "node3")
-    assert shared_secret(alone, CLUSTER) == cluster_secret(cluster)
+    assert ensure_shared_secret(alone, CLUSTER) == cluster_secret(cluster)
 
 
 def test_two_nodes_can_join_from_same_folder(machine: JoiningMachine) -> None:

@@ -55,7 +55,7 @@ def remove(database: Meta, node_id: str, *, is_lost: bool = False) -> NodeRemova
 
 
 def draining_node_ids(database: Meta) -> set[str]:
-    return {node.node_id for node in database.read(nodes.all_nodes) if node.draining_at is not None}
+    return {node.node_id for node in database.read(nodes.list_nodes) if node.draining_at is not None}
 
 
 # Draining
@@ -144,7 +144,7 @@ def test_removing_empty_node_remembers_its_folder(database: Meta, alice: Caller)
     put(database, alice, "node1", "node2")
     lost = remove(database, "node3")
     assert (lost.copies, lost.chunks, lost.files, lost.names) == (0, 0, 0, [])
-    assert {node.node_id for node in database.read(nodes.all_nodes)} == {"node1", "node2"}
+    assert {node.node_id for node in database.read(nodes.list_nodes)} == {"node1", "node2"}
     assert database.run(RemovedNode.get).instance_id == "folder of node3"
     assert database.events("node.removed") == 1
     with pytest.raises(NodeUnknown):
@@ -246,7 +246,7 @@ def test_acknowledgement_from_removed_node_is_ignored(database: Meta, alice: Cal
         else:
             database.run(upload_commit.commit, upload_id, stored, "d", quorum, KEEP)
             assert [database.state(planned.chunk_id, node_id) for node_id in on] == [None, "good", "good"]
-    assert not database.run(copies.add_good, planned.chunk_id, "node1")
+    assert not database.run(copies.record_good_copy, planned.chunk_id, "node1")
     with pytest.raises(NodeUnknown):
         database.compare("node1", planned.chunk_id)
     database.check_consistency(alice)

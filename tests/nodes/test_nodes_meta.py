@@ -49,7 +49,7 @@ def put(database: Meta, person: Caller, *on: str, length: int = 10) -> str:
 
 
 def get_node(database: Meta, node_id: str) -> NodeState:
-    return next(state for state in database.read(nodes.all_nodes) if state.node_id == node_id)
+    return next(state for state in database.read(nodes.list_nodes) if state.node_id == node_id)
 
 
 def heartbeat(database: Meta, node_id: str, used: int = 0, *, is_read_only: bool = False, reason: str = "") -> bool:
@@ -79,7 +79,7 @@ def shortages(
 def test_node_capacity_is_added_to_pool_immediately_and_only_once(database: Meta) -> None:
     assert database.add_node("node1", capacity=GB) == GB
     assert database.add_node("node2", capacity=2 * GB) == 3 * GB
-    assert database.add_node("node2", capacity=3 * GB) == 4 * GB == database.read(nodes.pool_capacity)
+    assert database.add_node("node2", capacity=3 * GB) == 4 * GB == database.read(nodes.get_pool_capacity)
     assert database.events("node.joined") == 2
 
 
@@ -225,7 +225,7 @@ def test_registration_racing_removal_leaves_node_removed(database: Meta, alice: 
         database.race([again, functools.partial(remove, f"gone{attempt}"), again])
         with pytest.raises(NodeRemoved):
             database.run(again)
-        assert f"gone{attempt}" not in {state.node_id for state in database.read(nodes.all_nodes)}
+        assert f"gone{attempt}" not in {state.node_id for state in database.read(nodes.list_nodes)}
 
 
 def test_drain_survives_restart_and_is_reset_by_new_folder(database: Meta, alice: Caller) -> None:
@@ -257,11 +257,11 @@ def test_silent_node_is_marked_offline_once(database: Meta, alice: Caller) -> No
     database.age("node", "last_heartbeat_at", HOUR // 2, "node_id = 'node2'")
     results = database.race([functools.partial(nodes.mark_silent_offline, HOUR)] * 3)
     assert sorted(results) == [[], [], ["node1"]]
-    assert [state.is_online for state in database.read(nodes.all_nodes)] == [False, True, True]
+    assert [state.is_online for state in database.read(nodes.list_nodes)] == [False, True, True]
     assert get_node(database, "node1").offline_since_at is not None
     assert database.run(nodes.mark_silent_offline, HOUR) == []
     assert database.events("node.offline") == 1
-    assert database.read(nodes.pool_capacity) == 3 * GB  # offline nodes count, because quotas rely on them
+    assert database.read(nodes.get_pool_capacity) == 3 * GB  # offline nodes count, because quotas rely on them
 
 
 def test_lease_has_one_holder_until_it_expires(database: Meta) -> None:
@@ -277,12 +277,12 @@ def test_lease_has_one_holder_until_it_expires(database: Meta) -> None:
 
 
 def test_inventory_is_due_when_old_or_never_taken(database: Meta, alice: Caller) -> None:
-    assert sorted(database.read(nodes.due_for_inventory, HOUR)) == NODES
+    assert sorted(database.read(nodes.list_due_for_inventory, HOUR)) == NODES
     database.run(nodes.record_inventory, "node1", is_collecting=True, files=0, unknown=0)
     database.run(nodes.record_inventory, "node2", is_collecting=True, files=0, unknown=0)
     database.age("node", "inventory_at", 2 * HOUR, "node_id = 'node2'")
     database.set_offline("node3")
-    assert database.read(nodes.due_for_inventory, HOUR) == ["node2"]
+    assert database.read(nodes.list_due_for_inventory, HOUR) == ["node2"]
 
 
 # Copies
@@ -314,8 +314,8 @@ def test_mark_bad_is_idempotent_and_ignores_copy_marked_for_deletion(database: M
 def test_add_good_accepts_new_and_previously_bad_copies(database: Meta, alice: Caller) -> None:
     chunk_id = put(database, alice, "node1", "node2")
     database.mark_copy_bad(chunk_id, "node1")
-    assert database.run(copies.add_good, chunk_id, "node1")
-    assert database.run(copies.add_good, chunk_id, "node3")
+    assert database.run(copies.record_good_copy, chunk_id, "node1")
+    assert database.run(copies.record_good_copy, chunk_id, "node3")
     assert [database.state(chunk_id, node_id) for node_id in NODES] == ["good"] * 3
 
 
@@ -328,10 +328,10 @@ def test_add_good_rejects_copy_or_chunk_marked_for_deletion(database: Meta, alic
     )
     before = database.digest()
     for candidate_id, node_id in ((chunk_id, "node1"), (chunk_id, "node2"), (gone, "node2"), (new_id(), "node1")):
-        assert not database.run(copies.add_good, candidate_id, node_id)
+        assert not database.run(copies.record_good_copy, candidate_id, node_id)
     assert database.digest() == before
     # node3's stray file (a chunk file with no copy row) isn't marked for deletion, so it can become a copy.
-    assert database.run(copies.add_good, chunk_id, "node3")
+    assert database.run(copies.record_good_copy, chunk_id, "node3")
     assert database.run(Stray.select().where(Stray.node == "node3").count) == 0
 
 
@@ -449,17 +449,17 @@ def test_bad_copy_is_dropped_once_enough_good_copies_exist(database: Meta, alice
     database.mark_copy_bad(enough, "node1")
     database.mark_copy_bad(short, "node1")
     database.mark_copy_bad(short, "node2")
-    needless = database.read(copies.find_replaced_bad, 2, 10)
+    needless = database.read(copies.find_replaced_bad_copies, 2, 10)
     assert needless == [(enough, "node1")]
-    database.run(copies.delete_bad, [*needless, (short, "node1")], 2)
+    database.run(copies.delete_bad_copies, [*needless, (short, "node1")], 2)
     assert [database.state(enough, node_id) for node_id in NODES] == [None, "good", "good"]
     assert [database.state(short, node_id) for node_id in NODES] == ["bad", "bad", "good"]
-    assert database.read(copies.find_replaced_bad, 2, 10) == []
+    assert database.read(copies.find_replaced_bad_copies, 2, 10) == []
 
 
 def test_concurrent_add_good_and_mark_bad_each_take_effect_once(database: Meta, alice: Caller) -> None:
     chunk_id = put(database, alice, "node1")
-    operations = [functools.partial(copies.add_good, chunk_id, "node2")] * 3
+    operations = [functools.partial(copies.record_good_copy, chunk_id, "node2")] * 3
     operations += [functools.partial(copies.mark_bad, chunk_id, "node1", "damaged")] * 2
     results = database.race(operations)
     assert results[:3] == [True] * 3

@@ -37,24 +37,24 @@ ONE_COPY = overcommit.OvercommitPolicy(0, 1, 1)
 
 
 def is_online(database: Meta) -> bool:
-    return database.read(nodes.all_nodes)[0].is_online
+    return database.read(nodes.list_nodes)[0].is_online
 
 
 def test_unreachable_node_comes_back_only_after_responding(database: Meta) -> None:
     database.add_node("node1")
     assert database.run(nodes.mark_unreachable, "node1", HOUR, HOUR)
-    since = database.read(nodes.all_nodes)[0].offline_since_at
+    since = database.read(nodes.list_nodes)[0].offline_since_at
     assert not database.run(nodes.record_heartbeat, "node1", "folder of node1", 0, 0, is_read_only=False)
     database.add_node("node1")
     assert not database.run(nodes.record_probe_response, "node1", "another folder")
     with pytest.raises(NodeIdTaken):
         database.run(nodes.register, node_registration("node1", "another folder"), HOUR)
-    assert (is_online(database), database.read(nodes.all_nodes)[0].offline_since_at) == (False, since)
-    assert database.read(overcommit.limit_bytes, ONE_COPY) == 0
+    assert (is_online(database), database.read(nodes.list_nodes)[0].offline_since_at) == (False, since)
+    assert database.read(overcommit.compute_limit_bytes, ONE_COPY) == 0
 
     assert database.run(nodes.record_probe_response, "node1", "folder of node1")
     assert not database.run(nodes.mark_unreachable, "node1", HOUR, HOUR)
-    assert database.read(overcommit.limit_bytes, ONE_COPY) == GB
+    assert database.read(overcommit.compute_limit_bytes, ONE_COPY) == GB
     assert (database.events("node.unreachable"), database.events("node.returned")) == (1, 1)
 
 

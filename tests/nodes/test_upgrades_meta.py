@@ -17,7 +17,7 @@ def report(database, node_id, stage, version="1"):
 
 
 def upgrade_state(database, node_id):
-    return next(node.upgrade for node in database.read(nodes.all_nodes) if node.node_id == node_id)
+    return next(node.upgrade for node in database.read(nodes.list_nodes) if node.node_id == node_id)
 
 
 def request_upgrade(database, node_id, stage=ALLOWED):

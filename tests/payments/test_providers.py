@@ -132,7 +132,7 @@ def test_changed_price_unknown_method_or_rate_limit_creates_no_payment(make_cust
 
 
 def test_purchase_is_rejected_when_pool_is_sold_out(make_customer):
-    customer = make_customer(promise=OvercommitPolicy(QUOTA, 1, 1))
+    customer = make_customer(overcommit_policy=OvercommitPolicy(QUOTA, 1, 1))
     customer.database.sql("UPDATE node SET capacity_bytes = 1")
     with pytest.raises(SoldOut):
         customer.buy()

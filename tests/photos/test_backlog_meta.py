@@ -207,7 +207,7 @@ def test_upgrade_queues_previews_for_existing_photos(database, alice):
 
 
 def read_date(database, person, file):
-    return dates.text(database.read(files.find_file, person, file.file_id).media.taken_at)
+    return dates.format_iso(database.read(files.find_file, person, file.file_id).media.taken_at)
 
 
 def test_upgrade_rereads_undated_camcorder_videos_and_likely_motion_photos(database, alice):
@@ -306,9 +306,9 @@ def test_video_copy_queue_is_round_robin_and_short_videos_skip_ahead(database, a
     first, second = sorted([alice, bob], key=lambda person: person.account_id)
     long, short = request_video_copy(database, first, "a.mp4", 90_000), request_video_copy(database, second, "b.mp4")
     cursors = ("", long.account_id, short.account_id)
-    turns = [database.read(video_copies.next_due, after, video_copies.VideoCopyLimits(100)) for after in cursors]
+    turns = [database.read(video_copies.find_next_due, after, video_copies.VideoCopyLimits(100)) for after in cursors]
     assert turns == [long, short, long]
-    assert database.read(video_copies.next_due, "", video_copies.VideoCopyLimits(100, 60_000)) == short
+    assert database.read(video_copies.find_next_due, "", video_copies.VideoCopyLimits(100, 60_000)) == short
 
 
 def test_video_copy_is_claimed_by_one_gateway_and_fails_after_repeated_crashes(database, alice):

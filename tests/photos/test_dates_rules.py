@@ -43,7 +43,7 @@ CHANGED_NS, CHANGED = 1_710_490_000 * 10**9, "2024-03-15T08:06:40"
     ],
 )
 def test_date_in_file_name_takes_priority_over_modification_time(name, modified_ns, expected):
-    assert dates.text(dates.from_name(name, modified_ns, STORED_AT, UTC)) == expected
+    assert dates.format_iso(dates.from_name(name, modified_ns, STORED_AT, UTC)) == expected
 
 
 @pytest.mark.parametrize(
@@ -62,7 +62,7 @@ def test_date_in_file_name_takes_priority_over_modification_time(name, modified_
 )
 def test_embedded_date_is_used_only_if_plausible(written, name, expected):
     result = dates.from_content([written], name, STORED_AT, UTC)
-    assert (result and dates.text(result)) == expected
+    assert (result and dates.format_iso(result)) == expected
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ def test_media_kind_is_detected_from_mime_type_or_name(name, mime_type, kind):
 
 @given(st.sampled_from(list(media.CHUNKS_READ)), st.integers(1, 40 * CHUNK_BYTES))
 def test_decoder_gets_start_and_end_of_file_within_size_limit(kind, size):
-    parts = media.ranges_to_decode(kind, size)
+    parts = media.list_ranges_to_decode(kind, size)
     assert (parts[0][0], sum(parts[-1])) == (0, size)
     assert sum(length for _, length in parts) <= min(size, 64 << 20)
     assert all(offset % CHUNK_BYTES == 0 and length > 0 for offset, length in parts)
@@ -102,7 +102,7 @@ def test_utc_times_are_converted_to_owners_time_zone(zone, expected):
         dates.from_name("a.jpg", timestamp_s * 10**9, STORED_AT, zone),
         dates.from_name("a.jpg", None, timestamp_s * 10**6, zone),
     }
-    assert [dates.text(taken_at)[8:16] for taken_at in result] == [expected]
+    assert [dates.format_iso(taken_at)[8:16] for taken_at in result] == [expected]
 
 
 # The web app's rules are tested with the same cases.
@@ -111,8 +111,8 @@ SIDECAR_NAMES = json.loads((ROOT / "cloudgrpc/web/src/features/backup/takeout/si
 
 @pytest.mark.parametrize(("side", "name"), SIDECAR_NAMES["fitting"] + SIDECAR_NAMES["fittingWithoutEnding"])
 def test_sidecar_and_photo_names_match_in_both_directions(side, name):
-    assert side in takeout.sidecar_names(name, is_motion=name.endswith("MP4"))
-    assert any(first <= name < end for first, end in takeout.photo_ranges(side))
+    assert side in takeout.guess_sidecar_names(name, is_motion=name.endswith("MP4"))
+    assert any(first <= name < end for first, end in takeout.list_photo_ranges(side))
 
 
 def test_sidecar_is_recognised_by_name_only_if_it_includes_photo_extension():
@@ -122,4 +122,4 @@ def test_sidecar_is_recognised_by_name_only_if_it_includes_photo_extension():
 
 @pytest.mark.parametrize(("side", "name"), [*SIDECAR_NAMES["notFitting"], ("a.jpg.json", "a.mp4")])
 def test_sidecar_does_not_match_photo_with_similar_name(side, name):
-    assert side not in takeout.sidecar_names(name)
+    assert side not in takeout.guess_sidecar_names(name)

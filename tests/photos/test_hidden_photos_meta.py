@@ -135,8 +135,8 @@ def test_import_marks_existing_photos_but_keeps_owners_choices(database, alice, 
 
     assert (shown(database, alice), shown(database, bob)) == (["/chosen.jpg"], ["/theirs.jpg"])
     imported = read_entry(database, alice, plain)
-    assert (dates.text(imported.media.taken_at)[:7], imported.is_favourite) == ("2019-05", True)
-    exported = {row["file_id"]: row for row in database.read(exports.versions, alice, None, 9)[0]}
+    assert (dates.format_iso(imported.media.taken_at)[:7], imported.is_favourite) == ("2019-05", True)
+    exported = {row["file_id"]: row for row in database.read(exports.list_versions, alice, None, 9)[0]}
     assert (exported[chosen]["taken_at"], exported[chosen]["is_date_corrected"]) == ("1987-05-01T12:00:00", True)
 
 

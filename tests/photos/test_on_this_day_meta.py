@@ -97,4 +97,4 @@ def test_hiding_too_many_days_is_rejected(database, alice):
     database.sql("INSERT INTO hidden_day VALUES " + ", ".join(f"('{alice.account_id}', '{day}')" for day in days))
     with pytest.raises(TooManyHiddenDays):
         database.run(on_this_day.update_preferences, alice.account_id, OnThisDayPreferencesUpdate(day_to_hide=TODAY))
-    assert database.read(on_this_day.choices, alice.account_id).hidden_days == days
+    assert database.read(on_this_day.get_preferences, alice.account_id).hidden_days == days

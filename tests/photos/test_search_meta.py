@@ -116,7 +116,7 @@ def test_album_is_found_by_name_and_date_range_ignores_trashed_photos(database, 
     database.run(changes.trash, alice, file_ids[2])
     (album,), after = database.read(albums.list_page, alice, None, 1, "ada noel")
     assert after is None
-    assert [dates.text(timestamp)[:10] for timestamp in album.taken_between] == ["2025-06-14", "2025-06-16"]
+    assert [dates.format_iso(timestamp)[:10] for timestamp in album.taken_between] == ["2025-06-14", "2025-06-16"]
 
 
 def test_hidden_photo_is_excluded_from_search_and_album_cover(database, alice):

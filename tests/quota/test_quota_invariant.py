@@ -20,7 +20,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, ru
 
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
-from cloudgrpc.core.transfers.content import ids_digest
+from cloudgrpc.core.transfers.content import hash_chunk_ids
 from cloudgrpc.meta.tables import TABLES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.cookie_client import CookieClient
@@ -131,7 +131,7 @@ class QuotaStateMachine(RuleBasedStateMachine):
                     for chunk in chunks
                 ]
                 call(user, "RecordReceipts", upload_id=upload_id, chunks=acks)
-                ids = ids_digest(chunk.chunk_id for chunk in chunks)
+                ids = hash_chunk_ids(chunk.chunk_id for chunk in chunks)
                 request = pb.FinishUploadRequest(
                     session_token=user.token, upload_id=upload_id, checksum=digest(LARGE_DATA), chunk_ids_digest=ids
                 )

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from cloudgrpc.core.accounts.quota import QuotaBalance, QuotaShortage, credit_for
+from cloudgrpc.core.accounts.quota import QuotaBalance, QuotaShortage, compute_credit
 
 pytestmark = pytest.mark.quick
 
@@ -27,7 +27,7 @@ OVER_QUOTA = QuotaBalance(quota_bytes=100, used_bytes=150)
         pytest.param(lambda size: BUSY.can_reserve(size, credit_bytes=60), 80, id="uploads as large as the drive"),
         pytest.param(lambda size: BUSY.can_replace(size, evictable_bytes=1), 29, id="a new version"),
         pytest.param(lambda size: BUSY.can_commit(size, freed_bytes=10), 35, id="a commit that frees too little"),
-        pytest.param(lambda size: BUSY.shortfall_bytes(size) <= 10, 30, id="a change that empties the trash"),
+        pytest.param(lambda size: BUSY.compute_shortfall_bytes(size) <= 10, 30, id="a change that empties the trash"),
         pytest.param(
             lambda size: BUSY.with_reservation(10, credit_bytes=4).fits(size), 19, id="a change beside an upload"
         ),
@@ -46,7 +46,7 @@ def test_unfinished_upload_does_not_force_deletion():
 
 @pytest.mark.parametrize(("promised_bytes", "credit_bytes"), [(0, 10), (25, 5), (40, 0)])
 def test_old_version_gives_credit_to_only_one_upload(promised_bytes, credit_bytes):
-    assert credit_for(size_bytes=10, freed_bytes=30, promised_bytes=promised_bytes) == credit_bytes
+    assert compute_credit(size_bytes=10, freed_bytes=30, promised_bytes=promised_bytes) == credit_bytes
 
 
 @pytest.mark.parametrize(

@@ -80,7 +80,9 @@ def test_other_peoples_uploads_do_not_use_up_owners_upload_count(database, owner
 @pytest.mark.lengthy
 def test_other_peoples_paused_uploads_do_not_use_up_owners_limit(database, owner, request_of_other):
     def pause(request):
-        database.run(upload_tails.append, request.person, reserve(database, request), 0, b"x", quorum=1, lease_us=HOUR)
+        database.run(
+            upload_tails.append, request.principal, reserve(database, request), 0, b"x", quorum=1, lease_us=HOUR
+        )
 
     for _ in range(upload_tails.MAX_TAILS):
         pause(request_of_other(2))

@@ -10,7 +10,7 @@ import subprocess
 import pytest
 
 from cloudgrpc.config import GIB, MIB
-from cloudgrpc.core.accounts.shared_quotas import is_measured_capacity, next_capacity
+from cloudgrpc.core.accounts.shared_quotas import compute_capacity, is_measured_capacity
 from cloudgrpc.core.nodes.node_registration import NodeRegistration
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import accounts, overcommit, shared_quotas
@@ -112,7 +112,7 @@ def test_quotas_from_earlier_release_track_disks_if_chosen_by_setup(database, wr
     set_disks(database, 2000, 2000)
     policy = OvercommitPolicy(written_gb * GIB, 2, 1000, accepted_copies=2, has_shared_quotas=True, is_unnamed=True)
     assert sync_quotas_gb(database, policy) == [expected_gb, 5]
-    assert database.read(overcommit.new_quota_bytes, policy) == expected_gb * GIB
+    assert database.read(overcommit.get_new_quota_bytes, policy) == expected_gb * GIB
 
 
 def test_quota_ignores_small_changes_and_never_drops_below_usage(database):
@@ -131,7 +131,7 @@ def test_quota_ignores_small_changes_and_never_drops_below_usage(database):
     ("used", "free", "expected"), [(0, 1000, 900), (500, 497, 900), (500, 1500, 1800), (100, 400, 450), (500, 0, 500)]
 )
 def test_capacity_tracks_other_files_on_disk_but_not_own_chunks(used, free, expected):
-    assert next_capacity(900, used, free, share=0.9) == expected
+    assert compute_capacity(900, used, free, share=0.9) == expected
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from cloudgrpc.core.replication.pool import unused_limit_bytes
+from cloudgrpc.core.replication.pool import compute_unused_limit_bytes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.meta.files import changes
 from support.metadata.meta_database import HOUR, upload_request
@@ -20,7 +20,7 @@ QUOTA_BYTES = 2 * CHUNK_BYTES
 def test_upload_frees_deleted_chunks_over_limit(database):
     person = database.enroll(QUOTA_BYTES)
     gateway = Gateway(database, three_nodes(database))
-    limit_bytes = unused_limit_bytes(QUOTA_BYTES)
+    limit_bytes = compute_unused_limit_bytes(QUOTA_BYTES)
     for _ in range(limit_bytes // CHUNK_BYTES + 4):
         database.run(changes.purge, person, database.put(person, "deleted", CHUNK_BYTES, on=["node1"]))
         database.sweep()

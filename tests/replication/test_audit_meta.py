@@ -88,7 +88,7 @@ def repair_batch(limit: int) -> list[str]:
     rows = shortages(2, 0, limit)
     for item in rows:
         (target,) = set(NODES) - set(item.holders)
-        copies.add_good(item.chunk_id, target)
+        copies.record_good_copy(item.chunk_id, target)
     return [item.chunk_id for item in rows]
 
 
@@ -121,7 +121,7 @@ def test_audit_counts_every_copy_change_without_waiting_for_full_pass(database: 
     (third,) = set(NODES) - {item.node_id for item in database.read(copies.get_holders, [second])[second]}
     causes: list[Callable[[], object]] = [
         lambda: database.mark_copy_bad(first, "node1"),
-        lambda: database.run(copies.add_good, second, third),
+        lambda: database.run(copies.record_good_copy, second, third),
         lambda: database.run(spread.mark_surplus_for_deletion, [SurplusCopy(second, "node1", ["node2", "node3"])], 2),
         lambda: database.compare("node1", *rest[5:]),
         lambda: (database.set_offline("node2"), database.add_node("node2", instance_id="another disk")),
@@ -246,7 +246,7 @@ def test_stale_count_does_not_replace_newer_count_or_drop_note(database: Meta, a
     first, second = chunks_on(database, "node1")[:2]
     database.mark_copy_bad(first, "node1")
     late = database.read(audit.recount, database.read(audit.find_oldest_range)._replace(after=""))
-    database.run(copies.add_good, first, "node1")
+    database.run(copies.record_good_copy, first, "node1")
     database.run(audit.store, late, 2)
     process_notes(database)
     check_totals(database)
@@ -306,7 +306,7 @@ def test_bad_copies_are_examined_in_rotating_batches(database: Meta, alice: Call
     while after != tallies.END:
         span = database.read(copies.find_next_bad_span, after, 45)
         assert span is not None
-        rows, after = database.read(copies.find_replaced_bad, 1, 1000, span), span.last
+        rows, after = database.read(copies.find_replaced_bad_copies, 1, 1000, span), span.last
         assert len(rows) <= 45
         seen += rows
     assert sorted(chunk_id for chunk_id, _ in seen) == node_chunks
@@ -337,7 +337,7 @@ def test_maintenance_reads_do_not_scale_with_cluster_size(database: Meta, alice:
         orphans.find_differences("node2", [], ("", last), listed_at, 2)
 
     operations: dict[str, Callable[[], object]] = {
-        "status": lambda: (cluster_totals.count(2), overview.node_records()),
+        "status": lambda: (cluster_totals.count(2), overview.list_node_records()),
         "repair": lambda: shortages(2, HOUR, 30),
         "idle": idle_round,
         "audit": lambda: audit.recount(tallies.ALL),  # only counts the first range

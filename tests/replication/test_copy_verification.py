@@ -123,7 +123,7 @@ def test_drain_deletes_copy_only_if_remaining_copies_are_intact(
     database: Meta, site: OneChunkCluster, fault: str
 ) -> None:
     site.spare.chunks[site.chunk_id] = site.chunk
-    database.run(copies.add_good, site.chunk_id, "spare")
+    database.run(copies.record_good_copy, site.chunk_id, "spare")
     database.run(node_admin.drain, "spare", 2, "boss")
     site.damage(site.first, fault)
     surplus = SurplusCopies(database.database, site.nodes, 1e6, lambda: 0, ProcessMetrics())

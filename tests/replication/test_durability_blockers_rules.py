@@ -9,7 +9,7 @@ import pytest
 
 from cloudgrpc.core.replication import durability_blockers
 from cloudgrpc.core.replication.durability_blockers import DurabilityNode
-from cloudgrpc.core.replication.pool import storable_bytes
+from cloudgrpc.core.replication.pool import compute_storable_bytes
 
 pytestmark = pytest.mark.quick
 
@@ -51,4 +51,4 @@ def test_missing_backups_and_unsaved_key_are_both_reported():
     [([1000], 0, 500), ([1000], 1, 1000), ([1000, 40], 1, 1000), ([1000, 5000], 1, 1000), ([1000, 1000, 40], 2, 1020)],
 )
 def test_storable_bytes_with_accepted_copies_is_not_skewed_by_remote_node(capacities, accepted, expected):
-    assert storable_bytes(capacities, 2, accepted) == expected
+    assert compute_storable_bytes(capacities, 2, accepted) == expected

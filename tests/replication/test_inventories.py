@@ -47,7 +47,7 @@ class InventoryHarness:
         asyncio.run(self.collector.take_inventories())
 
     def is_due(self) -> bool:
-        return self.database.read(nodes.due_for_inventory, HOUR) == ["node1"]
+        return self.database.read(nodes.list_due_for_inventory, HOUR) == ["node1"]
 
     def bad_copies(self) -> list[str]:
         return [

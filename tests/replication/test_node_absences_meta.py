@@ -52,11 +52,11 @@ class Drive:
             for node in survey.members.values()
             if node.takes
         }
-        orders = repair.plan(
+        orders = repair.plan_copies(
             self.database.read(copies.find_shortages, survey, 100), targets, frozenset(targets), lambda: 0.5
         )
         for order in orders:
-            self.database.run(copies.add_good, order.chunk_id, order.target)
+            self.database.run(copies.record_good_copy, order.chunk_id, order.target)
 
         survey = self.survey()
         for held in self.database.read(spread.find_chunks, [(survey.groups, CAPACITY)], 100):

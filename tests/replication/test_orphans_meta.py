@@ -220,7 +220,7 @@ def test_inventory_ignores_copy_added_after_listing_was_requested(database: Meta
     old = put(database, alice, "node2")
     listed_at = database.run(now)
     new = put(database, alice, "node1")
-    assert database.run(copies.add_good, old, "node1")
+    assert database.run(copies.record_good_copy, old, "node1")
     assert database.compare("node1", listed_at=listed_at) == InventoryFindings(unknown=0, missing=0)
     assert [database.state(item, "node1") for item in (old, new)] == ["good", "good"]
 
@@ -302,7 +302,7 @@ def test_unrecorded_file_of_under_replicated_chunk_becomes_copy_to_verify(databa
         (short, "node1"),
         (short, "node2"),
     }
-    assert database.run(copies.add_good, short, "node2")
+    assert database.run(copies.record_good_copy, short, "node2")
 
 
 def test_stray_becomes_copy_to_verify_when_chunk_is_under_replicated(database: Meta, alice: Caller) -> None:
@@ -420,7 +420,7 @@ def test_last_file_of_needed_chunk_is_kept_when_all_nodes_are_draining(database:
     only = put(database, alice, "node1")
     database.sql("UPDATE node SET draining_at = 1")
     database.sql(f"UPDATE copy SET state = 'bad' WHERE chunk_id = '{only}'")
-    assert database.read(copies.find_replaced_bad, 2, 10) == []
+    assert database.read(copies.find_replaced_bad_copies, 2, 10) == []
     database.sql(f"DELETE FROM copy WHERE chunk_id = '{only}'")
     add_stray(database, "node1", only)
     age_strays(database)

@@ -20,7 +20,7 @@ from cloudgrpc.network import rpc
 from cloudgrpc.servers.gateway.components import GatewayComponents
 from cloudgrpc.servers.gateway.components.shared import GatewayDependencies
 from cloudgrpc.servers.gateway.external_services import ExternalServices
-from cloudgrpc.servers.gateway.grpc_servers import build_server, build_services
+from cloudgrpc.servers.gateway.grpc_servers import build_client_server, build_services
 from cloudgrpc.servers.node.membership import ClusterMembership, NodeProfile
 from support.metadata.meta_database import Meta, opened, upload_request
 from support.metadata.transfers import reader, split_into_pieces
@@ -115,7 +115,7 @@ async def start_cluster(meta: Meta, folder: Path) -> AsyncIterator[PlacementHarn
             )
         )
         stack.push_async_callback(components.registry.close)
-        server = build_server(components, original_put_each, CLUSTER_SECRET, build_services(components))
+        server = build_client_server(components, original_put_each, CLUSTER_SECRET, build_services(components))
         port = rpc.listen(server, "127.0.0.1", 0, "")
         await server.start()
         stack.push_async_callback(server.stop, None)

@@ -11,8 +11,8 @@ import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
-from cloudgrpc.core.replication.placement import PlacementCandidate, order, wanted_copies, write_quorum
-from cloudgrpc.core.replication.pool import storable_bytes, zone_safe_bytes
+from cloudgrpc.core.replication.placement import PlacementCandidate, count_target_copies, rank_candidates, write_quorum
+from cloudgrpc.core.replication.pool import compute_storable_bytes, compute_zone_safe_bytes
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -42,7 +42,7 @@ def nodes_and_draws(draw: st.DrawFn, zones: st.SearchStrategy[str] = ZONES) -> l
 def rank_nodes(
     pairs: list[tuple[PlacementCandidate, float]], length: int, taken: Collection[str] = ()
 ) -> list[PlacementCandidate]:
-    return order([node for node, _ in pairs], length, [draw for _, draw in pairs], taken)
+    return rank_candidates([node for node, _ in pairs], length, [draw for _, draw in pairs], taken)
 
 
 @FEW_EXAMPLES
@@ -105,7 +105,11 @@ def test_copy_goes_to_zone_with_fewest_copies_regardless_of_free_space() -> None
         PlacementCandidate("alone", 5),
     ]
     held = [["east", "node:alone"], ["west", "east"], ["east", "east", "west", "node:alone", "node:alone"]]
-    assert [order(nodes, 1, [0.9, 0.1, 0.1], taken)[0].node_id for taken in held] == ["west1", "alone", "west1"]
+    assert [rank_candidates(nodes, 1, [0.9, 0.1, 0.1], taken)[0].node_id for taken in held] == [
+        "west1",
+        "alone",
+        "west1",
+    ]
 
 
 @FEW_EXAMPLES
@@ -125,7 +129,7 @@ def test_placement_does_not_depend_on_input_order(
 def test_placement_prefers_emptier_node_for_equal_draws(one: int, other: int, draw: float) -> None:
     assume(one != other)
     nodes = [PlacementCandidate("one", one), PlacementCandidate("other", other)]
-    assert order(nodes, 1, [draw, draw])[0].free_bytes == max(one, other)
+    assert rank_candidates(nodes, 1, [draw, draw])[0].free_bytes == max(one, other)
 
 
 def test_node_is_chosen_first_in_proportion_to_free_space() -> None:
@@ -137,7 +141,7 @@ def test_node_is_chosen_first_in_proportion_to_free_space() -> None:
         PlacementCandidate("late", 900, True),
     ]
     trials = 4_000
-    first = [order(nodes, 1, [rng.random() for _ in nodes])[0] for _ in range(trials)]
+    first = [rank_candidates(nodes, 1, [rng.random() for _ in nodes])[0] for _ in range(trials)]
     for node, share in zip(nodes, [0.5, 0.3, 0.2, 0], strict=True):
         assert first.count(node) / trials == pytest.approx(share, abs=0.03)
 
@@ -152,20 +156,20 @@ def test_second_copies_are_spread_across_small_nodes_beside_huge_node() -> None:
         PlacementCandidate("small2", 1 << 30),
     ]
     trials = 1_000
-    second = [order(nodes, 1, [rng.random() for _ in nodes])[1].node_id for _ in range(trials)]
+    second = [rank_candidates(nodes, 1, [rng.random() for _ in nodes])[1].node_id for _ in range(trials)]
     assert second.count("small2") / trials == pytest.approx(0.5, abs=0.06)
 
 
 @given(SMALL, st.integers(0, 20))
 def test_wanted_copies_never_exceed_registered_nodes(factor: int, registered: int) -> None:
-    assert 1 <= wanted_copies(factor, registered) <= max(1, min(factor, registered))
-    assert wanted_copies(factor, registered + 1) >= wanted_copies(factor, registered)
-    assert wanted_copies(factor, factor + registered) == factor
+    assert 1 <= count_target_copies(factor, registered) <= max(1, min(factor, registered))
+    assert count_target_copies(factor, registered + 1) >= count_target_copies(factor, registered)
+    assert count_target_copies(factor, factor + registered) == factor
 
 
 @given(SMALL, SMALL, st.integers(0, 20))
 def test_write_quorum_is_between_one_and_wanted_copies(setting: int, factor: int, registered: int) -> None:
-    wanted = wanted_copies(factor, registered)
+    wanted = count_target_copies(factor, registered)
     quorum = write_quorum(setting, wanted)
     assert 1 <= quorum <= max(1, wanted)
     assert quorum <= setting
@@ -177,14 +181,18 @@ CAPACITIES = st.lists(st.integers(0, 1 << 50), min_size=1)
 @given(CAPACITIES, SMALL)
 def test_storable_bytes_never_falls_with_capacity_or_rises_with_copies(capacities: list[int], copies: int) -> None:
     first, *others = capacities
-    storable = storable_bytes(capacities, copies)
-    assert storable_bytes([first + TB, *others], copies) >= storable >= storable_bytes(capacities, copies + 1)
-    assert storable_bytes([], copies) == 0
+    storable = compute_storable_bytes(capacities, copies)
+    assert (
+        compute_storable_bytes([first + TB, *others], copies)
+        >= storable
+        >= compute_storable_bytes(capacities, copies + 1)
+    )
+    assert compute_storable_bytes([], copies) == 0
 
 
 @given(CAPACITIES, st.integers(0, 1 << 50), SMALL)
 def test_adding_node_never_lowers_storable_bytes(capacities: list[int], added: int, copies: int) -> None:
-    assert storable_bytes([*capacities, added], copies) >= storable_bytes(capacities, copies)
+    assert compute_storable_bytes([*capacities, added], copies) >= compute_storable_bytes(capacities, copies)
 
 
 @pytest.mark.parametrize(
@@ -204,8 +212,8 @@ def test_adding_node_never_lowers_storable_bytes(capacities: list[int], added: i
 def test_small_nodes_and_zones_limit_zone_safe_bytes_without_shrinking_pool(
     nodes: list[tuple[str, int]], copies: int, storable: int, zone_safe: int
 ) -> None:
-    assert storable_bytes([capacity for _, capacity in nodes], copies) == storable
-    assert zone_safe_bytes(nodes, copies) == zone_safe
+    assert compute_storable_bytes([capacity for _, capacity in nodes], copies) == storable
+    assert compute_zone_safe_bytes(nodes, copies) == zone_safe
 
 
 def test_new_node_claiming_huge_capacity_earns_its_share_gradually() -> None:
@@ -217,7 +225,7 @@ def test_new_node_claiming_huge_capacity_earns_its_share_gradually() -> None:
             PlacementCandidate("old1", TB),
             PlacementCandidate("old2", TB),
         ]
-        firsts = [order(nodes, 1, [rng.uniform(1e-9, 1) for _ in nodes])[0].node_id for _ in range(2000)]
+        firsts = [rank_candidates(nodes, 1, [rng.uniform(1e-9, 1) for _ in nodes])[0].node_id for _ in range(2000)]
         return firsts.count("new") / len(firsts)
 
     assert 0.01 < share(0) < 0.04 < share(0.2) < 0.2 < share(0.5) < 0.9 < share(1)

@@ -9,7 +9,7 @@ import pytest
 
 from cloudgrpc.core.clock import ClockState
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
-from cloudgrpc.core.replication.pool import MIN_COUNTED_CHUNK_BYTES, PoolUsage, excess_bytes
+from cloudgrpc.core.replication.pool import MIN_COUNTED_CHUNK_BYTES, PoolUsage, compute_excess_bytes
 from cloudgrpc.errors import DriveRestored
 from cloudgrpc.meta.backups import node_backups, recent_backups
 from cloudgrpc.meta.backups.backup import BackupResult
@@ -39,8 +39,8 @@ def free_space(database: Meta, excess: int = GB, holds: reclaiming.ChunkRetentio
 
 
 def test_only_nearly_full_or_read_only_node_frees_space() -> None:
-    assert [excess_bytes(used * GB, 100 * GB, is_read_only=False) for used in (0, 90, 91)] == [0, 0, 11 * GB]
-    assert excess_bytes(10 * GB, 100 * GB, is_read_only=True) == 2 * GB
+    assert [compute_excess_bytes(used * GB, 100 * GB, is_read_only=False) for used in (0, 90, 91)] == [0, 0, 11 * GB]
+    assert compute_excess_bytes(10 * GB, 100 * GB, is_read_only=True) == 2 * GB
 
 
 def test_reclaiming_deletes_oldest_unused_chunks_first_and_keeps_needed_ones(database: Meta) -> None:
@@ -169,9 +169,9 @@ def test_older_node_backup_keeps_chunks_until_full_node_has_nothing_else_to_free
     assert trim_account(database, alice.account_id, 0) == (set(), 0)
     unsaved = database.orphan(alice)
     assert free_space(database) == {unsaved}
-    assert sorted(database.read(node_backups.intact_names, HOUR)) == [older, newest]
+    assert sorted(database.read(node_backups.list_restorable_names, HOUR)) == [older, newest]
     assert free_space(database) == {unsaved, saved}
-    assert database.read(node_backups.intact_names, HOUR) == [newest]
+    assert database.read(node_backups.list_restorable_names, HOUR) == [newest]
 
 
 def test_backup_started_after_chunks_are_selected_for_trim_protects_them(database: Meta) -> None:

@@ -12,7 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cloudgrpc.core.replication.placement import PlacementCandidate
-from cloudgrpc.core.replication.repair import UnderReplicatedChunk, plan
+from cloudgrpc.core.replication.repair import UnderReplicatedChunk, plan_copies
 
 if TYPE_CHECKING:
     from cloudgrpc.core.replication.repair import CopyOrder
@@ -34,7 +34,7 @@ class RepairPlanCase:
 
     def plan(self) -> list[CopyOrder]:
         draws = itertools.cycle(self.draws)
-        return plan(self.shortages, self.takers, self.online, lambda: next(draws))
+        return plan_copies(self.shortages, self.takers, self.online, lambda: next(draws))
 
     def shortage(self, chunk_id: str) -> UnderReplicatedChunk:
         return next(node for node in self.shortages if node.chunk_id == chunk_id)
@@ -139,7 +139,7 @@ def make_shortage(
 def test_urgent_chunks_are_copied_before_rarer_non_urgent_ones() -> None:
     candidates = {"taker": PlacementCandidate("taker", 100)}
     short = [make_shortage("leaving", "node1", is_urgent=False), make_shortage("urgent", "node1", "node2")]
-    orders = plan(short, candidates, frozenset(NODES), lambda: 0.5)
+    orders = plan_copies(short, candidates, frozenset(NODES), lambda: 0.5)
     assert [(order.chunk_id, order.is_urgent) for order in orders] == [("urgent", True), ("leaving", False)]
 
 
@@ -148,7 +148,7 @@ def test_zone_spreading_copy_goes_only_to_zone_without_copy() -> None:
     same, other = PlacementCandidate("same", 1000, zone="a"), PlacementCandidate("other", 1, zone="b")
     short = [make_shortage("chunk", "node1", "node2", spread=1)]
     for candidates, targets in (([same, other], ["other"]), ([same], []), ([], [])):
-        orders = plan(short, {node.node_id: node for node in candidates}, frozenset(zones), lambda: 0.5, zones)
+        orders = plan_copies(short, {node.node_id: node for node in candidates}, frozenset(zones), lambda: 0.5, zones)
         assert [order.target for order in orders] == targets
 
 
@@ -156,7 +156,7 @@ def test_missing_copy_prefers_other_zone_but_falls_back_to_same_zone() -> None:
     zones = {"node1": "a"}
     same, other = PlacementCandidate("same", 1000, zone="a"), PlacementCandidate("other", 1, zone="b")
     for candidates, target in (([same, other], "other"), ([same], "same")):
-        orders = plan(
+        orders = plan_copies(
             [make_shortage("chunk", "node1")],
             {node.node_id: node for node in candidates},
             frozenset(zones),

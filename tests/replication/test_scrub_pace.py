@@ -22,9 +22,9 @@ SPANS = st.floats(1, 3650).map(lambda days: days * DAY)
 
 @given(IDS, IDS)
 def test_scrub_position_increases_with_chunk_id(one: str, other: str) -> None:
-    assert 0 <= scrub.pass_progress(one) < 1
-    assert scrub.pass_progress(min(one, other)) <= scrub.pass_progress(max(one, other))
-    assert scrub.pass_progress("") == 0
+    assert 0 <= scrub.estimate_pass_progress(one) < 1
+    assert scrub.estimate_pass_progress(min(one, other)) <= scrub.estimate_pass_progress(max(one, other))
+    assert scrub.estimate_pass_progress("") == 0
 
 
 @given(IDS, SPANS, st.integers(0, 1 << 50))
@@ -43,7 +43,7 @@ def test_scrub_reads_every_chunk_within_span(span: float, speeds: list[float], p
         if last_read is not None:
             assert read_at - last_read <= span * 1.000001
         last_read = read_at
-        began = scrub.next_pass_at(int(began + speed * scrub.PASS_FRACTION * span), span)
+        began = scrub.compute_next_pass_at(int(began + speed * scrub.PASS_FRACTION * span), span)
 
 
 @given(st.lists(st.integers(0, 100), max_size=20), st.integers(1, 300))

@@ -16,7 +16,7 @@ import pytest
 
 from cloudgrpc.core.accounts.item_limits import DELETED_CHUNKS
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
-from cloudgrpc.core.replication.pool import check_interval_bytes, unused_limit_bytes
+from cloudgrpc.core.replication.pool import check_interval_bytes, compute_unused_limit_bytes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from quota.test_item_limits import SERIES
@@ -42,7 +42,7 @@ MIB = 1 << 20
 FILM = os.urandom(3 * CHUNK_BYTES)
 ENCRYPTED_CHUNK = bytes(CHUNK_BYTES + TAG_BYTES)
 QUOTA = 13 * MIB
-MAX_STORED_BYTES = QUOTA + unused_limit_bytes(QUOTA) + check_interval_bytes(QUOTA) + len(FILM)  # per node
+MAX_STORED_BYTES = QUOTA + compute_unused_limit_bytes(QUOTA) + check_interval_bytes(QUOTA) + len(FILM)  # per node
 ROUNDS = 9  # uploads of `FILM`, which add up to well over `MAX_STORED_BYTES`
 # Maintenance is disabled, so only the uploads themselves can free space.
 SETTINGS = {

@@ -225,12 +225,12 @@ def test_first_code_cannot_replace_or_confirm_a_later_one(tmp_path: Path) -> Non
     keys = SealingKeys(tmp_path / "secrets")
     first = keys.create_code(only_first=True)
     keys.confirm(first, only_first=True)
-    confirmed = keys.confirmed_key()
+    confirmed = keys.load_confirmed_key()
     second = keys.create_code()
     with pytest.raises(errors.RecoveryCodeExists):
         keys.confirm(second, only_first=True)
     keys.confirm(first, only_first=True)
-    assert keys.confirmed_key() == confirmed
+    assert keys.load_confirmed_key() == confirmed
 
 
 def test_first_code_is_refused_if_a_node_has_a_kit_for_an_unknown_code(tmp_path: Path) -> None:
@@ -245,7 +245,7 @@ def test_first_code_is_refused_if_a_node_has_a_kit_for_an_unknown_code(tmp_path:
 
     with pytest.raises(errors.RecoveryCodeExists):
         asyncio.run(create_after_heartbeat())
-    assert SealingKeys(tmp_path / "secrets").active_key() is None
+    assert SealingKeys(tmp_path / "secrets").load_current_key() is None
 
 
 @pytest.mark.parametrize("program", ["cloudgrpc", "unpacked/cloudgrpc"])

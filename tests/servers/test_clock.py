@@ -34,7 +34,7 @@ from cloudgrpc.meta.replication import orphans
 from cloudgrpc.meta.sharing.models import Share
 from cloudgrpc.meta.tables import TABLES
 from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.system.machine_clocks import MachineClocks, clock_id
+from cloudgrpc.system.machine_clocks import MachineClocks, read_clock_id
 from cloudgrpc.trust.certificate_authority import CertificateAuthority
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import CERTS_FOLDER, certify, open_gateway_credentials
@@ -197,7 +197,7 @@ def test_future_timestamps_block_nothing_even_while_clock_is_unconfirmed(machine
     assert meta.run(rate_limits.take, resend) == 0
     assert 0 < meta.run(rate_limits.take, resend) <= HOUR
     assert meta.run(shortages, 2, 0, 10)
-    assert "pool" in meta.run(nodes.due_for_inventory, 0)
+    assert "pool" in meta.run(nodes.list_due_for_inventory, 0)
     assert meta.compare("pool").missing == 1
     assert "pool" in meta.run(nodes.mark_silent_offline, 0)
     assert asyncio.run(Trash(meta.database, config.Drive()).empty(alice)).entries == 1
@@ -228,7 +228,7 @@ def test_overnight_gap_needs_no_confirmation_but_week_long_gap_needs_other_machi
     assert machine.start()
     machine.set(8)
     assert not machine.start()
-    machine.watch.record_node_time("here", clock_id(), machine.wall())
+    machine.watch.record_node_time("here", read_clock_id(), machine.wall())
     assert not machine.check()
     machine.watch.record_node_time("wrong", "a", machine.wall() - HOUR)
     machine.watch.record_node_time("right", "b", machine.wall())

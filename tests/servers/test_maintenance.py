@@ -11,7 +11,7 @@ import pytest
 
 from cloudgrpc.actions.activity import ActivityMonitor
 from cloudgrpc.actions.leases import MAINTENANCE_LEASE, Leases
-from cloudgrpc.actions.maintenance import SLEEP_INTERVALS, MaintenanceScheduler, MaintenanceTask, periodic
+from cloudgrpc.actions.maintenance import SLEEP_INTERVALS, MaintenanceScheduler, MaintenanceTask, make_periodic_task
 from cloudgrpc.actions.monitoring.task_errors import TaskErrorRecorder
 from cloudgrpc.core import jobs
 from cloudgrpc.errors import DatabaseUnavailable
@@ -40,7 +40,7 @@ class Gateway:
             "led": MaintenanceTask(partial(self._count, "led")),
             "chore": MaintenanceTask(partial(self._count, "chore"), lease=None),
             "mail": MaintenanceTask(partial(self._count, "mail"), lease=None, jobs=(jobs.EMAIL,)),
-            "watch": periodic(partial(self._count, "watch")),
+            "watch": make_periodic_task(partial(self._count, "watch")),
         }
         leases = Leases(database.database, [MAINTENANCE_LEASE], ROUND_S, self._activity.wake)
         never = partial(asyncio.sleep, 0, result=False)

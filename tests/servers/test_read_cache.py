@@ -60,9 +60,9 @@ def test_revoked_certificate_is_listed_immediately_despite_stale_read(database, 
     joining = NodeJoinHarness(database, tmp_path, has_authority=False).joining
     invite(database)
     join(database, "0a")
-    with delayed_read(database, joining.revoked_serials()):
+    with delayed_read(database, joining.list_revoked_serials()):
         asyncio.run(joining.revoke("boss", "node4"))
-    assert asyncio.run(joining.revoked_serials()) == ["0a"]
+    assert asyncio.run(joining.list_revoked_serials()) == ["0a"]
 
 
 def test_new_site_name_is_shown_immediately_despite_stale_read(database):

@@ -6,7 +6,7 @@ import gc
 import pytest
 
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.system.shielding import shielded
+from cloudgrpc.system.shielding import run_shielded
 
 pytestmark = pytest.mark.quick
 
@@ -25,11 +25,11 @@ def test_shielded_work_fails_silently_after_caller_is_cancelled():
         may_end = asyncio.Event()
         task = asyncio.create_task(work(may_end))
         with pytest.raises(TimeoutError):
-            await asyncio.wait_for(shielded(task), 0.01)
+            await asyncio.wait_for(run_shielded(task), 0.01)
         may_end.set()
         await asyncio.wait({task})
         with pytest.raises(DatabaseUnavailable):
-            await shielded(asyncio.create_task(work(may_end)))
+            await run_shielded(asyncio.create_task(work(may_end)))
 
     asyncio.run(main())
     gc.collect()

@@ -35,7 +35,7 @@ async def http_listener(_folder):
 @asynccontextmanager
 async def tunnel_port(_folder):
     tunnels = Tunnels()
-    _, port = tunnels.local_address(("node1", "instance"))
+    _, port = tunnels.ensure_local_address(("node1", "instance"))
     yield port
     await tunnels.close()
 

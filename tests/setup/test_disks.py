@@ -58,7 +58,7 @@ def sysfs(tmp_path):
 )
 def test_file_system_is_traced_to_its_physical_disks(sysfs, kind, source, number, devices):
     assert (
-        disks.physical_devices(MountedFileSystem(Path("/mnt/a"), kind, source, number, is_writable=True), sysfs)
+        disks.find_physical_devices(MountedFileSystem(Path("/mnt/a"), kind, source, number, is_writable=True), sysfs)
         == devices
     )
 

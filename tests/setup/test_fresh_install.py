@@ -132,7 +132,7 @@ def test_setup_flags_configure_postgresql_and_invalid_answer_changes_nothing(wor
     server.sh("test ! -e /var/lib/cloudgrpc; test ! -e /etc/cloudgrpc")
 
     assert PASSWORD not in server.sh(f"{command} --postgres local --photo-prices yes")
-    assert server.sh("grep -c gateway /run/starts") == f"{gateways.recommended_count()}\n"
+    assert server.sh("grep -c gateway /run/starts") == f"{gateways.compute_recommended_count()}\n"
     assert "50052, 50053, 50054 for nodes" in server.sh("cloudgrpc setup --yes --set gateway.processes=3")
     code = server.sh("cloudgrpc certs invite home 2>/dev/null")
     assert "home is running" in world.machine(world.internet.host(nat=True)).sh("sudo cloudgrpc setup node --yes", code)

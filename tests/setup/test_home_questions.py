@@ -98,13 +98,13 @@ def test_invalid_or_conflicting_sells_flag_is_rejected(flags):
     ],
 )
 def test_plain_http_is_used_only_for_private_network_addresses(typed, url):
-    assert address.home_url(typed) == url
+    assert address.parse_home_url(typed) == url
 
 
 @pytest.mark.parametrize("typed", ["http://drive.example.org", "http://8.8.8.8"])
 def test_plain_http_on_public_address_is_rejected(typed):
     with pytest.raises(SetupFailed, match="isn't on a home network"):
-        address.home_url(typed)
+        address.parse_home_url(typed)
 
 
 def run_address_questions(text, **flags):

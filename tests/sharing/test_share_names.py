@@ -119,7 +119,7 @@ def test_shares_from_version_0_2_keep_their_names(database: Meta, alice: Caller,
     database.run(share_names.name_legacy_shares)
     share(database, alice, later := make_folder(database, alice), bob)
     assert ids_by_name(database, bob) == {"Reports": first, "Reports (2)": second, "Reports (4)": later}
-    assert database.read(share_names.folder_name, bob.email) == "shared (2)"
+    assert database.read(share_names.get_folder_name, bob.email) == "shared (2)"
 
 
 def test_shares_of_disabled_owner_work_again_once_enabled(database: Meta, alice: Caller, bob: Caller) -> None:

@@ -40,7 +40,7 @@ def iter_parsers(command: Command) -> Iterator[argparse.ArgumentParser]:
 
 
 def test_command_table_lists_every_command_by_name(shell: Shell) -> None:
-    for part in shell._command_groups():
+    for part in shell._build_command_groups():
         assert [command.name for command in part.load()] == list(part.names)
     assert [command.name for group in shell.commands.groups().values() for command in group] == list(shell.commands)
 

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from cloudgrpc.shell.files.confirmation import agreed_to_delete, needs_confirmation
+from cloudgrpc.shell.files.confirmation import confirm_delete, needs_confirmation
 
 pytestmark = pytest.mark.quick
 
@@ -23,4 +23,4 @@ def test_permanent_delete_of_folder_or_several_files_needs_confirmation(monkeypa
     for typed, is_confirmed in {"y\n": True, "n\n": False, "\n": False, "": False}.items():
         monkeypatch.setattr(sys, "stdin", FakeConfirmationTerminal(typed))
         assert needs_confirmation(paths)
-        assert agreed_to_delete(paths, []) is is_confirmed, typed
+        assert confirm_delete(paths, []) is is_confirmed, typed

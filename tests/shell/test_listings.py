@@ -43,7 +43,7 @@ def folder_totals(top: str, depth: int, *places: RemotePlace) -> list[tuple[str,
     sums = FolderSizeTotals(top, depth)
     for place in places:
         sums.add(place)
-    return [(path, total.size, total.files) for path, total in sums.largest_first()]
+    return [(path, total.size, total.files) for path, total in sums.list_largest_first()]
 
 
 def test_folder_sizes_are_summed_to_given_depth_with_total_last() -> None:

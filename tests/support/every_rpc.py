@@ -252,7 +252,7 @@ def create_person(cluster: LocalCluster, name: str, sharer: GrpcUser) -> SeededU
 def add_vouchers(person: SeededUser) -> None:
     """Create two vouchers worth one byte each, and redeem the one whose code is the person's name."""
     for code in (person.name, f"{person.name}-unused"):
-        digest = voucher_codes.digest(code)
+        digest = voucher_codes.hash_code(code)
         person.cluster.change(
             "INSERT INTO voucher (digest, tier_id, tier_name, storage_bytes, days, price_xaf, amount_xaf, note,"
             f" created_at, payment_id, is_revoked) VALUES ('{digest}', 'gift', 'Gift', 1, 0, 1, 0, '', 1, '', FALSE)"
@@ -808,7 +808,7 @@ RPCS: dict[str, RpcCase] = {
     "AdminService/CreateVouchers": _admin_rpc(lambda p: pb.CreateVouchersRequest(tier_id="starter", count=1)),
     "AdminService/ListVouchers": _admin_rpc(lambda p: pb.ListVouchersRequest()),
     "AdminService/RevokeVoucher": _admin_rpc(
-        lambda p: pb.RevokeVoucherRequest(voucher_id=voucher_codes.digest(f"{p.name}-unused")[:12])
+        lambda p: pb.RevokeVoucherRequest(voucher_id=voucher_codes.hash_code(f"{p.name}-unused")[:12])
     ),
     "AdminService/GetShopReport": _admin_rpc(lambda p: pb.ShopReportRequest()),
     "AdminService/ListNodeBackups": _admin_rpc(lambda p: pb.ListNodeBackupsRequest()),

@@ -11,7 +11,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.units import SIZE_UNITS, format_size, rfc3339
+from cloudgrpc.core.units import SIZE_UNITS, format_rfc3339, format_size
 from environment import ROOT
 
 pytestmark = pytest.mark.quick
@@ -72,7 +72,7 @@ def test_format_size_prefixes_negative_size_with_minus(size: int) -> None:
 
 @given(st.integers(0, 4_000_000_000_000_000))
 def test_rfc3339_is_accurate_to_the_millisecond(micros: int) -> None:
-    text = rfc3339(micros)
+    text = format_rfc3339(micros)
     assert re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", text)
     read_back = datetime.fromisoformat(text)
     exact = datetime(1970, 1, 1, tzinfo=UTC) + timedelta(microseconds=micros)
@@ -80,4 +80,4 @@ def test_rfc3339_is_accurate_to_the_millisecond(micros: int) -> None:
 
 
 def test_rfc3339_formats_none_as_empty_string() -> None:
-    assert rfc3339(None) == ""
+    assert format_rfc3339(None) == ""

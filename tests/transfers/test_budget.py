@@ -16,7 +16,7 @@ from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import TooManySlow
 from cloudgrpc.meta.db import MAX_READS_PER_ACCOUNT
 from cloudgrpc.system.fair_semaphore import ACCOUNT, FairSemaphore
-from cloudgrpc.system.memory import usable_bytes
+from cloudgrpc.system.memory import read_usable_bytes
 from support.metadata.transfers import (
     FILM,
     Gateway,
@@ -220,14 +220,14 @@ def test_chunks_spool_to_disk_when_memory_is_full_up_to_account_limit(gateway: G
     ],
 )
 def test_usable_memory_respects_cgroup_limit(tmp_path: Path, line: str, limits: dict[str, str]) -> None:
-    assert usable_bytes(tmp_path) > 300_000_000
+    assert read_usable_bytes(tmp_path) > 300_000_000
     for name, text in {
         "proc/self/cgroup": line,
         **{f"sys/fs/cgroup/{at}": limit for at, limit in limits.items()},
     }.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(f"{text}\n")
-    assert usable_bytes(tmp_path) == 300_000_000
+    assert read_usable_bytes(tmp_path) == 300_000_000
 
 
 def test_budget_scales_with_memory() -> None:

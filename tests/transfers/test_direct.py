@@ -15,8 +15,8 @@ from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.core.transfers.content import ids_digest
-from cloudgrpc.core.transfers.tickets import reading_order
+from cloudgrpc.core.transfers.content import hash_chunk_ids
+from cloudgrpc.core.transfers.tickets import order_nodes_for_read
 from cloudgrpc.errors import DataLost, UploadDiffers
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.direct_client import (
@@ -109,7 +109,7 @@ def test_reading_order_is_stable_per_chunk_and_spread_across_nodes(user: GrpcUse
 
     user.cluster.wait(lambda: set(map(len, tickets())) == {2}, what="every node's first answer to the gateway")
     assert len({tuple(first.node.node_id for first, *_ in tickets()) for _ in range(8)}) == 1
-    orders = Counter(tuple(reading_order(f"{number:032x}", ["c", "a", "b"])) for number in range(300))
+    orders = Counter(tuple(order_nodes_for_read(f"{number:032x}", ["c", "a", "b"])) for number in range(300))
     assert orders == dict.fromkeys(map(tuple, ("abc", "bca", "cab")), 100)
 
 
@@ -174,7 +174,7 @@ def test_wrongly_encrypted_upload_is_never_served_and_marks_no_copy_bad(user: Gr
         send_to_one_node(item, bytes(CHUNK_BYTES + TAG_BYTES) if item.position < 2 else LAST_CHUNK) for item in chunks
     ]
     call(user, "RecordReceipts", upload_id=upload_id, chunks=sent)
-    digest = ids_digest(item.chunk_id for item in chunks)
+    digest = hash_chunk_ids(item.chunk_id for item in chunks)
     finish = pb.FinishUploadRequest(
         session_token=user.token, upload_id=upload_id, checksum=checksum_of(DATA), chunk_ids_digest=digest
     )

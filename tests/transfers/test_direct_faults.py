@@ -22,7 +22,7 @@ from cloudgrpc.client.node_reach import SKIP_S
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.core.transfers.tickets import reading_order
+from cloudgrpc.core.transfers.tickets import order_nodes_for_read
 from cloudgrpc.errors import Unavailable
 from support.clients.direct_client import (
     DATA,
@@ -107,7 +107,7 @@ def check_stored(user: GrpcUser) -> None:
 def test_corrupt_chunk_is_not_served_and_node_quarantines_it(user: GrpcUser) -> None:
     cluster, file_id = user.cluster, user.upload("film", DATA).file_id
     chunk_id = cluster.chunks_of(file_id)[1]
-    path = cluster.chunk_files(reading_order(chunk_id, cluster.holders(chunk_id))[0])[chunk_id]
+    path = cluster.chunk_files(order_nodes_for_read(chunk_id, cluster.holders(chunk_id))[0])[chunk_id]
     path.write_bytes(path.read_bytes()[:-100] + bytes(100))
 
     def is_quarantined() -> bool:  # the gateway reads a random copy

@@ -20,7 +20,14 @@ from cloudgrpc.chunks.base import compute_checksum
 from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.client.transfers.direct import connections
 from cloudgrpc.config import Node
-from cloudgrpc.core.transfers.tickets import KEY_ROTATION_MS, READ, WRITE, DirectAccess, ForwardingHop, keys_at
+from cloudgrpc.core.transfers.tickets import (
+    KEY_ROTATION_MS,
+    READ,
+    WRITE,
+    DirectAccess,
+    ForwardingHop,
+    derive_current_keys,
+)
 from cloudgrpc.network.chunk_http import tune
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.node.chunk_forwarding import ChunkForwarder
@@ -117,7 +124,7 @@ def read_status(access: DirectAccess, account: str = "ann") -> int:
 
 def test_ticket_is_valid_for_two_minutes_across_key_rotation() -> None:
     def at(clock_ms: int) -> DirectAccess:
-        return DirectAccess("", 1, keys_at(b"secret", clock_ms), clock_ms)
+        return DirectAccess("", 1, derive_current_keys(b"secret", clock_ms), clock_ms)
 
     ticket = at(KEY_ROTATION_MS - 1).issue_ticket(READ, CHUNK_ID, 1, "ann")
     assert at(KEY_ROTATION_MS + 119_998).verify_ticket(ticket, READ, CHUNK_ID)

@@ -43,7 +43,7 @@ from cloudgrpc.meta.replication import copies
 from cloudgrpc.meta.transfers import upload_start, uploads
 from cloudgrpc.meta.transfers.upload_sessions import ChunkSpan
 from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
-from cloudgrpc.system.shielding import shielded
+from cloudgrpc.system.shielding import run_shielded
 from support.metadata.meta_database import GB, Meta, node_registration, upload_request, visitor
 from support.metadata.transfers import (
     DIGEST,
@@ -91,7 +91,7 @@ def move_copies(database: Meta, stores: dict[str, FakeNode]) -> None:
         holders = [store for store in stores.values() if chunk_id in store.chunks]
         (other,) = [store for store in stores.values() if chunk_id not in store.chunks]
         other.chunks[chunk_id] = holders[0].chunks[chunk_id]
-        database.run(copies.add_good, chunk_id, other.name)
+        database.run(copies.record_good_copy, chunk_id, other.name)
         for holder in holders:
             del holder.chunks[chunk_id]
 
@@ -421,7 +421,7 @@ class SlowNodeListDatabase:
 
     async def read(self, function: Callable[..., Any], *args: Any) -> Any:
         result = await self._database.read(function, *args)
-        if function is nodes.all_nodes and not self.has_read.is_set():
+        if function is nodes.list_nodes and not self.has_read.is_set():
             self.has_read.set()
             await self.go_on.wait()
         return result
@@ -529,7 +529,7 @@ class SlowBeginDatabase:
         self.holds.set()
         task = asyncio.create_task(self._run_late(function, *words))
         try:
-            return await shielded(task)
+            return await run_shielded(task)
         except asyncio.CancelledError:
             await task  # the real database also finishes the call if the caller is cancelled
             raise
@@ -612,7 +612,7 @@ class UnwritableNode(FakeNode):
 
 def upload_by(route: str, gateway: Gateway, request: UploadRequest, content: bytes) -> UploadResult | CloudError:
     if route == "batch":
-        return asyncio.run(gateway.small_uploads.upload(request.person.account_id, [SmallFile(request, content)]))[0]
+        return asyncio.run(gateway.small_uploads.upload(request.principal.account_id, [SmallFile(request, content)]))[0]
     try:
         return asyncio.run(gateway.uploads.upload(request, reader(split_into_pieces(content))))
     except CloudError as error:

@@ -101,7 +101,7 @@ def test_unmeasured_lane_queues_chunks_and_fails_them_together_except_small_ones
         outcomes = await asyncio.gather(*chunks, return_exceptions=True)
         assert [type(outcome) for outcome in outcomes] == [NodeUnavailable, asyncio.CancelledError, NodeUnavailable]
         assert "last" not in started
-        assert lane.expected_s() == 0
+        assert lane.estimate_duration_s() == 0
         assert await lane.run(CHUNK_BYTES, lambda: transfer("later")) == "later"
 
     asyncio.run(work())

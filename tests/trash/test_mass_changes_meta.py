@@ -109,7 +109,7 @@ def test_mass_change_check_does_not_read_folder_contents_in_write(new_database: 
         for statement in large_folder.clone_statements(file_id, [folder_id, kept_id], 2 * file_count):
             new_database.sql(statement)
         delete(new_database, as_device(owner), [folder_id])
-        subject = mass_changes.job_subject(owner.account_id, "k1")
+        subject = mass_changes.make_job_subject(owner.account_id, "k1")
         counted = new_database.read(mass_changes.prepare_check_job, subject)
         work = new_database.run(measure_work, partial(mass_changes.run_check_job, subject, counted))
         (report,) = new_database.read(mass_changes.list_open_reports, owner)
@@ -126,7 +126,7 @@ def test_mass_change_check_sees_changes_made_after_folders_were_counted(database
     fill(database, alice, 1, 100, restored)
     fill(database, alice, 1, 1000, late)
     delete(database, as_device(alice), [shrunk, restored])
-    subject = mass_changes.job_subject(alice.account_id, "k1")
+    subject = mass_changes.make_job_subject(alice.account_id, "k1")
     counted = database.read(mass_changes.prepare_check_job, subject)
     assert counted.keys() == {shrunk, restored}
 

@@ -14,7 +14,7 @@ from cloudgrpc.core.files.retention import (
     KEPT_WEEKS,
     MONDAY_US,
     StoredVersion,
-    first_current_since,
+    find_first_current_since,
     plan_pruning,
 )
 
@@ -54,7 +54,7 @@ def test_version_limit_of_one_keeps_no_history() -> None:
 
 @pytest.mark.parametrize(("moment", "first_number"), [(10, 1), (20, 3), (40, 4)])
 def test_first_since_does_not_assume_version_before_gap_was_current(moment: int, first_number: int) -> None:
-    assert first_current_since([(1, 10), (2, 20), (4, 40)], moment) == first_number
+    assert find_first_current_since([(1, 10), (2, 20), (4, 40)], moment) == first_number
 
 
 def test_owners_newest_version_is_kept_and_not_marked_extra() -> None:

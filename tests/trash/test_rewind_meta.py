@@ -17,7 +17,7 @@ from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.files.rewind_changes import RewindAmount, RewindChange
 from cloudgrpc.core.files.rewind_planner import REWIND_DAYS, RewindOptions
-from cloudgrpc.core.units import parse_timestamp_us, rfc3339
+from cloudgrpc.core.units import format_rfc3339, parse_timestamp_us
 from cloudgrpc.errors import (
     AccessKeyConfined,
     CloudError,
@@ -67,7 +67,7 @@ def preview_and_rewind(
         chosen = RewindOptions(**options)
         preview = await rewinds.preview(person, folder_id, moment, chosen)
         # Clients get an undo's timestamp from the preview, so they only know it to the protocol's precision.
-        sent_timestamp = moment or parse_timestamp_us(rfc3339(preview.job.target_at), "moment")
+        sent_timestamp = moment or parse_timestamp_us(format_rfc3339(preview.job.target_at), "moment")
         outcome = await rewinds.rewind(person, preview.job.folder_id, sent_timestamp, chosen)
         assert (outcome.left_count, outcome.is_finished) == (0, True)
         return preview
@@ -190,7 +190,7 @@ def test_undo_spanning_several_requests_continues_as_same_job(database: Meta, al
     rewind(database, alice, work, restore_point)
     undo = database.read(rewinding.prepare_job, alice, "", None)
     database.run(rewinding.apply_steps, database.read(rewinding.plan, undo), [], LIMITS)
-    sent_timestamp = parse_timestamp_us(rfc3339(undo.target_at), "moment")
+    sent_timestamp = parse_timestamp_us(format_rfc3339(undo.target_at), "moment")
     assert database.read(rewinding.prepare_job, alice, work, sent_timestamp) == undo
 
 
@@ -447,7 +447,7 @@ def test_maintenance_finishes_interrupted_rewind_and_keeps_later_changes(
 
 def test_orphaned_rewind_and_mass_change_jobs_from_backup_are_dropped(database: Meta, alice: Caller) -> None:
     database.run(queue.add, jobs.REWIND, alice.account_id)
-    database.run(queue.add, jobs.MASS_CHANGE, mass_changes.job_subject(alice.account_id, "k1"))
+    database.run(queue.add, jobs.MASS_CHANGE, mass_changes.make_job_subject(alice.account_id, "k1"))
     asyncio.run(make_rewinds(database).run_maintenance())
     assert database.rows("SELECT * FROM job") == []
 

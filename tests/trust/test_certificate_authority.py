@@ -35,17 +35,17 @@ from cloudgrpc.errors import (
     PapersRefused,
     SettingsWrong,
 )
-from cloudgrpc.network.tls_contexts import server_context
+from cloudgrpc.network.tls_contexts import create_server_context
 from cloudgrpc.servers.renewal import keep_renewed, make_gateway_renewer
 from cloudgrpc.trust import private_files
-from cloudgrpc.trust.ca_bundle import bundle_digest, parse_bundle
+from cloudgrpc.trust.ca_bundle import compute_bundle_digest, parse_bundle
 from cloudgrpc.trust.certificate_authority import CA_DAYS, CertificateAuthority
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
 from cloudgrpc.trust.gateway_credentials import (
     certify,
     guess_gateway_host,
+    load_public_certificate,
     open_gateway_credentials,
-    public_certificate,
 )
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, CertificateIdentity, node_identity
 from cloudgrpc.trust.join_record import JoinCodeUse, JoinRecord, read_join_record, write_join_record
@@ -443,7 +443,7 @@ def test_running_ca_picks_up_changes_made_by_command(
     new = command.add_ca()
     command.use_ca(new)
     assert authority.issue(Credentials(folder, NODE4).create_csr(), NODE4).issuer == new
-    assert bundle_digest(authority.bundle) == bundle_digest(command.bundle)
+    assert compute_bundle_digest(authority.bundle) == compute_bundle_digest(command.bundle)
 
 
 def test_removing_ca_deletes_its_key(tmp_path: Path, authority: CertificateAuthority) -> None:
@@ -460,7 +460,7 @@ def test_invalid_ca_bundle_is_rejected(authority: CertificateAuthority, folder: 
     for junk in (b"", b"nonsense", credentials.tls.certificate, credentials.tls.certificate + authority.bundle):
         with pytest.raises(PapersRefused):
             credentials.update_bundle(junk)
-    assert bundle_digest(credentials.bundle) == bundle_digest(authority.bundle)
+    assert compute_bundle_digest(credentials.bundle) == compute_bundle_digest(authority.bundle)
 
 
 def test_node_in_gateway_folder_never_overwrites_ca_bundle(tmp_path: Path, authority: CertificateAuthority) -> None:
@@ -505,7 +505,7 @@ def test_joining_nodes_get_gateway_hostname_and_ca_certificate(config: Config) -
     credentials = Credentials(config.data_folder / CERTS_FOLDER, GATEWAY_IDENTITY)
     certify(authority, credentials, ["localhost", "127.0.0.1", "drive.example.org"])
     assert guess_gateway_host(config, credentials) == "drive.example.org"
-    root, name = public_certificate(config, credentials)
+    root, name = load_public_certificate(config, credentials)
     assert name == GATEWAY_IDENTITY.host
     (known,) = parse_bundle(authority.bundle)
     assert root == known.public_bytes(Encoding.DER)
@@ -521,7 +521,7 @@ def test_public_certificate_is_the_custom_one_if_configured(config: Config, tmp_
     own = world.issue(Credentials(tmp_path / "own", NODE4).create_csr(), NODE4, ["*.example.org"]).certificate
     (tmp_path / "own.crt").write_bytes(own + world.bundle)
     other = Config(data=config.data, tls=Tls(certificate_file=str(tmp_path / "own.crt")))
-    root, _name = public_certificate(other, Credentials(config.data_folder / CERTS_FOLDER, GATEWAY_IDENTITY))
+    root, _name = load_public_certificate(other, Credentials(config.data_folder / CERTS_FOLDER, GATEWAY_IDENTITY))
     assert root == x509.load_pem_x509_certificate(own).public_bytes(Encoding.DER)
 
 
@@ -585,4 +585,4 @@ def test_join_record_round_trips_and_damage_is_detected(folder: Path) -> None:
 def test_https_needs_tls_1_2_or_newer(authority: CertificateAuthority, folder: Path) -> None:
     credentials = join(authority, folder)
     # A failed handshake would prove nothing, because many systems' OpenSSL rejects older versions by itself.
-    assert server_context(lambda: credentials.tls).minimum_version == ssl.TLSVersion.TLSv1_2
+    assert create_server_context(lambda: credentials.tls).minimum_version == ssl.TLSVersion.TLSv1_2

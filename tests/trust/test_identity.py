@@ -14,7 +14,7 @@ from cryptography.x509.oid import NameOID
 
 from cloudgrpc.core.nodes.node_registration import NODE_ID
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.trust.certificate_authority import general_name
+from cloudgrpc.trust.certificate_authority import to_general_name
 from cloudgrpc.trust.identity import GATEWAY, GATEWAY_IDENTITY, NODE, CertificateIdentity, node_identity
 from support.certificates import identity_from_pem, serial_from_pem
 
@@ -96,11 +96,11 @@ def test_longest_node_id_fits_in_certificate_name() -> None:
 @pytest.mark.parametrize("told", [f"{'a' * 60}.example.org:50051", "a" * 64, f"{'a.' * 120}!", "-a.b", "a..b", "*"])
 def test_invalid_hostname_is_rejected_immediately(told: str) -> None:
     with pytest.raises(InvalidField, match="isn't a valid hostname"):
-        general_name(told)
+        to_general_name(told)
 
 
 @pytest.mark.parametrize(
     "told", ["drive", "drive.example.org", "Drive.Example.org.", "*.example.org", "a_b.c-d", "a" * 63]
 )
 def test_hostnames_are_normalised_to_lowercase(told: str) -> None:
-    assert general_name(told) == x509.DNSName(told.lower().rstrip("."))
+    assert to_general_name(told) == x509.DNSName(told.lower().rstrip("."))

@@ -29,7 +29,7 @@ def test_moving_secret_to_front_preserves_order_of_others(lines: rotation.Lines,
 @given(LINES, st.data())
 def test_any_secret_except_the_first_can_be_removed(lines: rotation.Lines, data: st.DataObject) -> None:
     index = data.draw(st.integers(0, len(lines) - 1))
-    fingerprints = [rotation.fingerprint(line.encode()) for line in lines]
+    fingerprints = [rotation.compute_fingerprint(line.encode()) for line in lines]
     if index == 0:
         with pytest.raises(SecretInUse):
             rotation.remove_line(lines, index, fingerprints)

@@ -66,4 +66,6 @@ def test_keys_kept_on_the_server_depend_on_the_code_and_cannot_open_a_kit():
     other = recovery_kit_sealing.derive_sealing_key(OTHER_CODE, 1)
     assert len({KEY.public_key, KEY.hmac_key, other.public_key, other.hmac_key}) == 4
     assert X25519PrivateKey.from_private_bytes(KEY.hmac_key).public_key().public_bytes_raw() != KEY.public_key
-    assert recovery_kit_sealing.kit_id({"key": b"a"}, KEY) != recovery_kit_sealing.kit_id({"key": b"a"}, other)
+    assert recovery_kit_sealing.compute_kit_id({"key": b"a"}, KEY) != recovery_kit_sealing.compute_kit_id(
+        {"key": b"a"}, other
+    )

@@ -27,11 +27,11 @@ from cloudgrpc.trust.secret_files import SETTLED_S, SecretFile, list_statuses
 from cloudgrpc.trust.secrets import (
     ADMIN,
     DIGEST,
-    cluster_secret,
-    master_keys,
-    new_master_key,
+    ensure_cluster_secret,
+    ensure_master_keys,
+    ensure_shared_secret,
+    generate_master_key,
     secrets_folder,
-    shared_secret,
 )
 from cloudgrpc.trust.secrets_backup import back_up, read_last_backup, watch_unsaved
 from cloudgrpc.trust.watched_file import CHECK_INTERVAL_S
@@ -57,10 +57,10 @@ def config(tmp_path: Path) -> Config:
 
 
 def create_secrets(config: Config) -> None:
-    cluster_secret(config)
-    master_keys(config)
+    ensure_cluster_secret(config)
+    ensure_master_keys(config)
     for key in (DIGEST, ADMIN):
-        shared_secret(config, key)
+        ensure_shared_secret(config, key)
 
 
 def list_fingerprints(config: Config, name: str) -> list[str]:
@@ -91,7 +91,7 @@ def test_secret_rotates_in_three_steps_with_both_valid_in_between(config: Config
 @BOTH_SECRETS
 def test_adding_secret_from_another_machine_is_idempotent(config: Config, tmp_path: Path, name: str) -> None:
     other = SecretFile(Config(data=Data(folder=str(tmp_path / "other"))), name)
-    line = new_master_key()
+    line = generate_master_key()
     added, is_new = other.add(line)
     assert (is_new, other.fingerprints()) == (True, [added]), "the first is in use at once"
     assert SecretFile(config, name).add(line) == (added, True)
@@ -135,7 +135,7 @@ def test_configured_secret_can_only_be_changed_in_settings(tmp_path: Path) -> No
     config = Config(
         data=Data(folder=str(tmp_path)),
         cluster=Cluster(secret="configured by a person", old_secrets=("the one of before it",)),
-        encryption=Encryption(master_key=new_master_key()),
+        encryption=Encryption(master_key=generate_master_key()),
     )
     with pytest.raises(SecretsConfigured, match=r"\[cluster\] secret"):
         SecretFile(config, "cluster")
@@ -210,7 +210,7 @@ def test_backup_never_overwrites_existing_file(config: Config, tmp_path: Path) -
 
 
 def test_backup_includes_configured_key_file_but_not_directly_set_secret(tmp_path: Path) -> None:
-    private_files.write(tmp_path / "mounted.key", new_master_key().encode())
+    private_files.write(tmp_path / "mounted.key", generate_master_key().encode())
     config = Config(
         data=Data(folder=str(tmp_path / "data")),
         encryption=Encryption(master_key_file=str(tmp_path / "mounted.key")),
@@ -229,11 +229,11 @@ def test_backup_includes_digest_key_from_settings_so_access_keys_stay_valid(tmp_
         flags={("data", "folder"): str(tmp_path / "data")},
         folder=tmp_path,
     )
-    master_keys(config)
+    ensure_master_keys(config)
     back_up(config, tmp_path / "saved.tar")
     other = Config(data=Data(folder=str(tmp_path / "other")))
     restore(other, tmp_path / "saved.tar")
-    assert shared_secret(other, DIGEST) == shared_secret(config, DIGEST)
+    assert ensure_shared_secret(other, DIGEST) == ensure_shared_secret(config, DIGEST)
 
 
 def test_backup_fails_without_secrets(tmp_path: Path) -> None:
@@ -245,7 +245,7 @@ def test_backup_fails_without_secrets(tmp_path: Path) -> None:
 def test_restore_never_overwrites_existing_secrets(config: Config, tmp_path: Path) -> None:
     back_up(config, tmp_path / "saved.tar")
     other = Config(data=Data(folder=str(tmp_path / "other")))
-    shared_secret(other, ADMIN)
+    ensure_shared_secret(other, ADMIN)
     before = read_key_files(other)
     with pytest.raises(SecretsThere, match=r"admin\.key"):
         restore(other, tmp_path / "saved.tar")
@@ -316,7 +316,7 @@ def test_restore_ignores_unexpected_paths_in_backup(config: Config, tmp_path: Pa
 
 def test_master_key_is_reported_unsaved_until_backed_up(config: Config, tmp_path: Path) -> None:
     def is_unsaved() -> bool:
-        return watch_unsaved(config, lambda: master_keys(config).keys)()
+        return watch_unsaved(config, lambda: ensure_master_keys(config).keys)()
 
     assert is_unsaved()
     back_up(config, tmp_path / "first.tar")
@@ -329,8 +329,8 @@ def test_master_key_is_reported_unsaved_until_backed_up(config: Config, tmp_path
 
 def test_only_generated_master_key_needs_backup(tmp_path: Path) -> None:
     data = Data(folder=str(tmp_path / "data"))
-    configured = Encryption(master_key=new_master_key())
+    configured = Encryption(master_key=generate_master_key())
     assert not watch_unsaved(Config(data=data, encryption=configured), lambda: ["00000000"])()
     off = Config(data=data, encryption=Encryption(at_rest=False))
-    assert not watch_unsaved(off, lambda: master_keys(off).keys)(), "there is none"
+    assert not watch_unsaved(off, lambda: ensure_master_keys(off).keys)(), "there is none"
     assert watch_unsaved(off, lambda: ["00000000"])(), "it opens what was sealed before"

@@ -17,12 +17,12 @@ from cloudgrpc.trust.secrets import (
     CLUSTER,
     DIGEST,
     MASTER,
-    cluster_secret,
-    master_keys,
+    ensure_cluster_secret,
+    ensure_master_keys,
+    ensure_shared_secret,
     secret_path,
     secrets_folder,
-    shared_secret,
-    watched_master_keys,
+    watch_master_keys,
 )
 from cloudgrpc.trust.watched_file import CHECK_INTERVAL_S
 
@@ -65,20 +65,20 @@ def kept(config: Config) -> list[str]:
 
 def test_configured_secret_is_used_and_no_file_is_created(tmp_path: Path) -> None:
     config = Config(data=Data(folder=str(tmp_path / "data")), cluster=Cluster(secret="configured by a person"))
-    assert shared_secret(config, CLUSTER) == "configured by a person"
+    assert ensure_shared_secret(config, CLUSTER) == "configured by a person"
     assert list(tmp_path.iterdir()) == []
 
 
 def test_secret_is_generated_once_and_reused(config: Config) -> None:
-    created = shared_secret(config, CLUSTER)
+    created = ensure_shared_secret(config, CLUSTER)
     assert len(created) >= 32
-    assert shared_secret(config, CLUSTER) == created
-    assert shared_secret(config, DIGEST) != created
+    assert ensure_shared_secret(config, CLUSTER) == created
+    assert ensure_shared_secret(config, DIGEST) != created
     assert kept(config) == ["cluster.key", "digest.key"]
 
 
 def test_secret_is_readable_only_by_owner(config: Config) -> None:
-    shared_secret(config, CLUSTER)
+    ensure_shared_secret(config, CLUSTER)
     folder = config.data_folder / "secrets"
     assert stat.S_IMODE(folder.stat().st_mode) == 0o700
     assert stat.S_IMODE((folder / "cluster.key").stat().st_mode) == 0o600
@@ -86,20 +86,20 @@ def test_secret_is_readable_only_by_owner(config: Config) -> None:
 
 @pytest.mark.parametrize("mode", [0o640, 0o604, 0o620])
 def test_secret_accessible_to_others_is_rejected(config: Config, mode: int) -> None:
-    shared_secret(config, CLUSTER)
+    ensure_shared_secret(config, CLUSTER)
     path = config.data_folder / "secrets" / "cluster.key"
     path.chmod(mode)
     with pytest.raises(SettingsWrong, match=f"chmod 600 {path}"):
-        shared_secret(config, CLUSTER)
+        ensure_shared_secret(config, CLUSTER)
 
 
 @pytest.mark.parametrize("content", [b"", b"short", b"\xff" * 40])
 def test_damaged_secret_is_rejected_and_not_replaced(config: Config, content: bytes) -> None:
-    shared_secret(config, CLUSTER)
+    ensure_shared_secret(config, CLUSTER)
     path = config.data_folder / "secrets" / "cluster.key"
     path.write_bytes(content)
     with pytest.raises(SettingsWrong, match="damaged"):
-        shared_secret(config, CLUSTER)
+        ensure_shared_secret(config, CLUSTER)
     assert path.read_bytes() == content
 
 
@@ -108,7 +108,7 @@ def test_concurrent_secret_creation_yields_one_secret(config: Config) -> None:
 
     def ask() -> str:
         barrier.wait()
-        return shared_secret(config, CLUSTER)
+        return ensure_shared_secret(config, CLUSTER)
 
     with ThreadPoolExecutor(8) as threads:
         results = [future.result() for future in [threads.submit(ask) for _ in range(8)]]
@@ -119,23 +119,23 @@ def test_concurrent_secret_creation_yields_one_secret(config: Config) -> None:
 def test_error_names_data_folder_that_cannot_be_created(tmp_path: Path) -> None:
     (tmp_path / "data").write_text("a file stands in the way")
     with pytest.raises(LocalFile, match="data"):
-        shared_secret(Config(data=Data(folder=str(tmp_path / "data"))), CLUSTER)
+        ensure_shared_secret(Config(data=Data(folder=str(tmp_path / "data"))), CLUSTER)
 
 
 def test_secrets_folder_readable_by_others_is_rejected(config: Config) -> None:
-    shared_secret(config, CLUSTER)
+    ensure_shared_secret(config, CLUSTER)
     secrets_folder(config).chmod(0o750)
     with pytest.raises(SettingsWrong, match=f"chmod 700 {secrets_folder(config)}"):
-        shared_secret(config, CLUSTER)
+        ensure_shared_secret(config, CLUSTER)
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root gives files away")
 def test_secret_owned_by_another_user_is_rejected(config: Config, monkeypatch: pytest.MonkeyPatch) -> None:
-    shared_secret(config, CLUSTER)
+    ensure_shared_secret(config, CLUSTER)
     path = secrets_folder(config) / "cluster.key"
     os.chown(path, 12345, -1)
     with pytest.raises(SettingsWrong, match=f"owned by another user.* chown 0 {path}"):
-        shared_secret(config, CLUSTER)
+        ensure_shared_secret(config, CLUSTER)
 
 
 def test_configured_secret_file_is_read_and_must_be_private(tmp_path: Path) -> None:
@@ -144,66 +144,66 @@ def test_configured_secret_file_is_read_and_must_be_private(tmp_path: Path) -> N
     path.chmod(0o644)
     config = Config(data=Data(folder=str(tmp_path / "data")), cluster=Cluster(secret_file=str(path)))
     with pytest.raises(SettingsWrong, match=f"chmod 600 {path}"):
-        cluster_secret(config)
+        ensure_cluster_secret(config)
     path.chmod(0o600)
-    assert cluster_secret(config).current == FIRST
+    assert ensure_cluster_secret(config).current == FIRST
     assert not (tmp_path / "data").exists()
 
 
 def test_configured_old_secrets_are_accepted_but_not_current(tmp_path: Path) -> None:
-    secret = cluster_secret(Config(cluster=Cluster(secret=FIRST, old_secrets=(SECOND,))))
+    secret = ensure_cluster_secret(Config(cluster=Cluster(secret=FIRST, old_secrets=(SECOND,))))
     assert (secret.current, list(secret.accepted)) == (FIRST, [FIRST, SECOND])
 
 
 def test_master_key_is_generated_once_and_its_id_does_not_reveal_it(config: Config) -> None:
-    created = master_keys(config)
+    created = ensure_master_keys(config)
     assert [len(key) for key in created.keys.values()] == [32]
     assert list(created.keys) == [created.current]
-    assert master_keys(config) == created
+    assert ensure_master_keys(config) == created
     assert created.current not in (secrets_folder(config) / "master.key").read_text()
 
 
 def test_without_encryption_master_key_is_loaded_but_not_generated(config: Config) -> None:
     plain = Config(data=config.data, encryption=Encryption(at_rest=False))
-    assert master_keys(plain).keys == {}
+    assert ensure_master_keys(plain).keys == {}
     assert kept(config) == []
-    created = master_keys(config)
-    assert master_keys(plain) == created
+    created = ensure_master_keys(config)
+    assert ensure_master_keys(plain) == created
 
 
 def test_deleted_master_key_stays_loaded_even_without_encryption(config: Config, clock: FakeSecretsClock) -> None:
-    created = master_keys(config)
-    keys = watched_master_keys(Config(data=config.data, encryption=Encryption(at_rest=False)), clock)
+    created = ensure_master_keys(config)
+    keys = watch_master_keys(Config(data=config.data, encryption=Encryption(at_rest=False)), clock)
     (secrets_folder(config) / "master.key").unlink()
     clock.advance()
     assert keys.value == created
 
 
 def test_old_master_keys_are_loaded_alongside_current_one(config: Config) -> None:
-    created = master_keys(config)
+    created = ensure_master_keys(config)
     path = secrets_folder(config) / "master.key"
     path.write_text(f"{KEY}\n{path.read_text()}")
-    both = master_keys(config)
+    both = ensure_master_keys(config)
     assert both.keys == {both.current: bytes([1]) * 32, **created.keys}
     assert both.current != created.current
     configured = Config(encryption=Encryption(master_key=KEY, old_master_keys=(OTHER_KEY,)))
-    assert [*master_keys(configured).keys.values()] == [bytes([1]) * 32, bytes([2]) * 32]
-    assert master_keys(configured).current == both.current
+    assert [*ensure_master_keys(configured).keys.values()] == [bytes([1]) * 32, bytes([2]) * 32]
+    assert ensure_master_keys(configured).current == both.current
 
 
 @pytest.mark.parametrize("content", ["", "short", KEY[:-4], f"{KEY}\nno key at all", "ä" * 44])
 def test_damaged_master_key_is_rejected_and_never_shown_or_replaced(config: Config, content: str) -> None:
-    master_keys(config)
+    ensure_master_keys(config)
     path = secrets_folder(config) / "master.key"
     path.write_text(content)
     with pytest.raises(SettingsWrong, match="damaged") as raised:
-        master_keys(config)
+        ensure_master_keys(config)
     assert KEY[:8] not in str(raised.value)
     assert path.read_text() == content
 
 
 def test_secret_is_reloaded_when_its_file_changes(config: Config, clock: FakeSecretsClock) -> None:
-    secret, keys = cluster_secret(config, clock), watched_master_keys(config, clock)
+    secret, keys = ensure_cluster_secret(config, clock), watch_master_keys(config, clock)
     old_secret, old_key = secret.current, keys.value.current
     path = secrets_folder(config) / "cluster.key"
     path.write_text(f"{FIRST}\n{old_secret}\n")
@@ -218,7 +218,7 @@ def test_secret_is_reloaded_when_its_file_changes(config: Config, clock: FakeSec
 def test_secret_stays_in_use_while_file_is_broken_and_reloads_after_fix(
     config: Config, clock: FakeSecretsClock, harm: str, caplog: pytest.LogCaptureFixture
 ) -> None:
-    secret = cluster_secret(config, clock)
+    secret = ensure_cluster_secret(config, clock)
     old_secret, path = secret.current, secrets_folder(config) / "cluster.key"
     content = path.read_text()
     if harm == "unlink":

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
-from cloudgrpc.core.transfers.multipart import ChunkAssembly, PartAttempt, arrange_chunks, guess_start, lead_slot
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
+from cloudgrpc.core.transfers.multipart import ChunkAssembly, PartAttempt, arrange_chunks, find_lead_slot, guess_start
 
 pytestmark = pytest.mark.quick
 
@@ -25,7 +25,7 @@ def send_parts(tries: list[tuple[int, int]]) -> tuple[list[ChunkAssembly], dict[
     parts, slots, contents = dict[int, PartAttempt](), dict[int, tuple[int, Units]](), dict[int, Units]()
     for count, (number, units) in enumerate(tries):
         start = guess_start(number, units * UNIT, parts.values())
-        lead = lead_slot(start, units * UNIT, parts.values())
+        lead = find_lead_slot(start, units * UNIT, parts.values())
         part = PartAttempt(number, "", units * UNIT, start, "" if lead is None else f"id{lead}", count * 100)
         contents[number] = [(count, unit) for unit in range(units)]
         sent = ([] if lead is None else slots[lead][1]) + contents[number]
@@ -42,7 +42,7 @@ def send_parts(tries: list[tuple[int, int]]) -> tuple[list[ChunkAssembly], dict[
 @given(st.lists(st.tuples(st.integers(0, 5), st.integers(0, 11)), max_size=10))
 def test_chunks_have_correct_bytes_for_any_part_order_and_size(tries: list[tuple[int, int]]) -> None:
     chunks, slots, content = send_parts(tries)
-    assert len(chunks) == chunk_count(len(content) * UNIT)
+    assert len(chunks) == count_chunks(len(content) * UNIT)
     for position, chunk in enumerate(chunks):
         expected = content[position * 4 : position * 4 + 4]
         assert [

@@ -165,7 +165,7 @@ def test_retry_of_cancelled_finish_continues_reading_back(
         ((fourth,),) = database.rows("SELECT chunk_id FROM upload_chunk WHERE position = 3")
         held = block_reads(stores, fourth)
         finishing = asyncio.create_task(last.sessions.finish(alice, session.upload_id, DIGEST))
-        await async_wait_until(lambda: last.sessions._contents.get_latest(session.upload_id).position == 3)
+        await async_wait_until(lambda: last.sessions._digests.get_latest(session.upload_id).position == 3)
         finishing.cancel()
         with suppress(asyncio.CancelledError):
             await finishing
@@ -186,7 +186,7 @@ def test_finish_fails_without_data_loss_if_chunk_is_resent_meanwhile(
         held = block_reads(stores, fourth)
         last = Gateway(database, stores)
         finishing = asyncio.create_task(last.sessions.finish(alice, session.upload_id, ""))
-        await async_wait_until(lambda: last.sessions._contents.get_latest(session.upload_id).position == 3)
+        await async_wait_until(lambda: last.sessions._digests.get_latest(session.upload_id).position == 3)
         await gateway.put(alice, session, 0, 1)
         held.set()
         with pytest.raises(UploadBusy):

@@ -40,7 +40,7 @@ class SlowUploads:
 
 
 def make_request(name: str) -> Any:
-    return SimpleNamespace(person=SimpleNamespace(account_id="alice", key=None), parent_id="folder", name=name)
+    return SimpleNamespace(principal=SimpleNamespace(account_id="alice", key=None), parent_id="folder", name=name)
 
 
 def test_slow_groups_overlap_up_to_limit() -> None:

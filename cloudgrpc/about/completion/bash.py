@@ -84,7 +84,7 @@ complete -o default -F _cloudgrpc cloudgrpc
 
 
 def script(root: CommandNode) -> str:
-    words = "\n".join(_format_case(f"'{format_path(word)}'", _format_assignments(word)) for word in root.walk())
+    words = "\n".join(_format_case(f"'{format_path(node)}'", _format_assignments(node)) for node in root.walk())
     values = "\n".join(
         _format_case("|".join(f"'{key}'" for key in keys), f"values='{encoded}'")
         for encoded, keys in group_options_by_values(root)

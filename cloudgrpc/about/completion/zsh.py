@@ -39,7 +39,7 @@ def _format_function(command: CommandNode) -> Iterator[str]:
     If it has subcommands of its own (`command.words`), a second function lists them, and the rest of the command line
     is passed to the chosen subcommand's function. Otherwise, the function completes the positional arguments.
     """
-    name = _function_name(command)
+    name = _format_function_name(command)
     yield f"{name}() {{"
     if command.words:
         yield "    local curcontext=$curcontext context state state_descr line ret=1"
@@ -74,7 +74,7 @@ def _format_dispatch(command: CommandNode) -> Iterator[str]:
     yield "        curcontext=${curcontext%:*:*}:cloudgrpc-$line[1]:"
     yield "        case $line[1] in"
     for child in command.words:
-        yield f"        {child.name}) {_function_name(child)} && ret=0 ;;"
+        yield f"        {child.name}) {_format_function_name(child)} && ret=0 ;;"
     yield "        esac"
     yield "    fi"
     yield "    return ret"
@@ -112,7 +112,7 @@ def _format_action(values: CompletionValues) -> str:
     return f"({' '.join(values.choices)})" if values.choices else ACTIONS.get(values.kind, " ")
 
 
-def _function_name(command: CommandNode) -> str:
+def _format_function_name(command: CommandNode) -> str:
     return "_cloudgrpc" + "".join(f"__{segment.replace('-', '_')}" for segment in command.path)
 
 

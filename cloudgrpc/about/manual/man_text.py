@@ -8,7 +8,16 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import __version__, config
 from cloudgrpc.about.manual import roff
-from cloudgrpc.about.manual.roff import bold, entry, escape, example, format_paragraphs, italic, sentence, title
+from cloudgrpc.about.manual.roff import (
+    bold,
+    entry,
+    escape,
+    format_example,
+    format_paragraphs,
+    format_sentence,
+    format_title,
+    italic,
+)
 from cloudgrpc.config import PREFIX, SECRET_KEYS, VARIABLE_ALIASES
 
 if TYPE_CHECKING:
@@ -64,14 +73,16 @@ def render_page(root: CommandNode, build_date: date) -> str:
     roles = (line for role in root.words for line in _render_role(role, shared))
     lines = chain(
         _render_header(root, build_date),
-        _section("GLOBAL OPTIONS", _options(shared)),
-        _section("ROLES", roles),
-        _section("SHELL COMMANDS", _shell_commands(root)),
-        _section("SETTINGS", _settings()),
-        _section("EXIT STATUS", _exit_codes(root)),
-        _section("ENVIRONMENT", _environment()),
-        _section("FILES", (line for name, description in FILES.items() for line in entry(italic(name), description))),
-        _section("EXAMPLES", example(EXAMPLES)),
+        _format_section("GLOBAL OPTIONS", _format_options(shared)),
+        _format_section("ROLES", roles),
+        _format_section("SHELL COMMANDS", _format_shell_commands(root)),
+        _format_section("SETTINGS", _format_settings()),
+        _format_section("EXIT STATUS", _exit_codes(root)),
+        _format_section("ENVIRONMENT", _format_environment()),
+        _format_section(
+            "FILES", (line for name, description in FILES.items() for line in entry(italic(name), description))
+        ),
+        _format_section("EXAMPLES", format_example(EXAMPLES)),
     )
     return roff.join_lines(lines)
 
@@ -84,13 +95,13 @@ def _render_header(root: CommandNode, build_date: date) -> Iterator[str]:
     yield ".SH SYNOPSIS"
     for number, role in enumerate(root.words):
         yield from ((".br",) if number else ())
-        yield _usage(role)
+        yield _format_usage(role)
     yield from (".SH DESCRIPTION", *format_paragraphs(description))
     yield from format_paragraphs("The first argument selects which role to run. Add --help to any command for details.")
 
 
-def _section(name: str, lines: Iterable[str]) -> Iterator[str]:
-    yield title("SH", name)
+def _format_section(name: str, lines: Iterable[str]) -> Iterator[str]:
+    yield format_title("SH", name)
     yield from lines
 
 
@@ -103,11 +114,11 @@ def _render_role(role: CommandNode, shared: list[CommandOption]) -> Iterator[str
 
     `shared` contains the options common to all roles. The man page lists those only once, so they're omitted here.
     """
-    yield title("SS", f"{PROG} {role.name}")
-    yield _usage(role)
+    yield format_title("SS", f"{PROG} {role.name}")
+    yield _format_usage(role)
     yield from _render_description(role)
-    yield from _options([option for option in role.options if option not in shared])
-    yield from _epilog(role)
+    yield from _format_options([option for option in role.options if option not in shared])
+    yield from _format_epilog(role)
     if role.name == "shell":
         yield from format_paragraphs("The commands are listed under SHELL COMMANDS.")
     else:
@@ -122,44 +133,44 @@ def _render_subcommand(command: CommandNode, shared: list[CommandOption]) -> Ite
     other subcommands doesn't get its own section.
     """
     if not command.words or command.arguments or any(option not in shared for option in command.options):
-        yield from (".PP", _usage(command), ".RS 4")
+        yield from (".PP", _format_usage(command), ".RS 4")
         yield from _render_description(command)
-        yield from _options([option for option in command.options if option not in shared])
-        yield from _epilog(command)
+        yield from _format_options([option for option in command.options if option not in shared])
+        yield from _format_epilog(command)
         yield ".RE"
     for child in command.words:
         yield from _render_subcommand(child, shared)
 
 
-def _shell_commands(root: CommandNode) -> Iterator[str]:
+def _format_shell_commands(root: CommandNode) -> Iterator[str]:
     """Yield a section for each `cloudgrpc shell` command, with its usage as typed at the shell prompt."""
-    (shell,) = (word for word in root.words if word.name == "shell")
+    (shell,) = (node for node in root.words if node.name == "shell")
     for command in shell.words:
-        yield title("SS", command.name)
+        yield format_title("SS", command.name)
         # Describe the subcommands of `pay` only once, under `cloudgrpc pay`.
-        for word in [command] if command.name == "pay" else command.walk():
-            yield from (".PP", _usage(word, from_word=1), ".RS 4")
-            yield from _render_description(word)
-            yield from _options(word.options)
-            yield from _epilog(word)
+        for node in [command] if command.name == "pay" else command.walk():
+            yield from (".PP", _format_usage(node, from_word=1), ".RS 4")
+            yield from _render_description(node)
+            yield from _format_options(node.options)
+            yield from _format_epilog(node)
             yield ".RE"
 
 
 def _render_description(command: CommandNode) -> Iterator[str]:
-    yield from format_paragraphs(command.parser.description or sentence(command.meaning))
+    yield from format_paragraphs(command.parser.description or format_sentence(command.meaning))
     # Skip arguments that have no help text, because the description explains them.
     for argument in command.arguments:
         if argument.meaning:
-            yield from entry(italic(argument.metavar), sentence(argument.meaning))
+            yield from entry(italic(argument.metavar), format_sentence(argument.meaning))
 
 
-def _epilog(command: CommandNode) -> Iterator[str]:
+def _format_epilog(command: CommandNode) -> Iterator[str]:
     """Yield the parser's epilog, which mostly contains examples."""
     text = command.parser.epilog or ""
     yield from format_paragraphs(f"{text[:1].upper()}{text[1:]}") if text else ()
 
 
-def _usage(command: CommandNode, from_word: int = 0) -> str:
+def _format_usage(command: CommandNode, from_word: int = 0) -> str:
     """Return a subcommand's usage line.
 
     `from_word` is the index of the first path word to show, where 0 also shows "cloudgrpc". At the shell prompt,
@@ -172,24 +183,26 @@ def _usage(command: CommandNode, from_word: int = 0) -> str:
     if command.words:
         placeholders = {"shell": "[COMMAND ...]", "admin": "[SUBCOMMAND ...]"}
         parts.append(italic(placeholders.get(command.path[-1] if len(command.path) == 1 else "", "SUBCOMMAND ...")))
-    return " ".join([*parts, *map(_argument, command.arguments)])
+    return " ".join([*parts, *map(_format_argument, command.arguments)])
 
 
-def _argument(argument: CommandArgument) -> str:
+def _format_argument(argument: CommandArgument) -> str:
     text = italic(argument.metavar) + (" ..." if argument.is_many else "")
     return f"[{text}]" if argument.may_lack else text
 
 
-def _options(options: Iterable[CommandOption]) -> Iterator[str]:
+def _format_options(options: Iterable[CommandOption]) -> Iterator[str]:
     for option in options:
         if "--help" in option.names:
             continue
         names = ", ".join(map(bold, option.names))
         value = italic(option.metavar) if option.metavar else ""
-        yield from entry(f"{names} {f'[{value}]' if option.may_lack else value}".rstrip(), sentence(option.meaning))
+        yield from entry(
+            f"{names} {f'[{value}]' if option.may_lack else value}".rstrip(), format_sentence(option.meaning)
+        )
 
 
-def _settings() -> Iterator[str]:
+def _format_settings() -> Iterator[str]:
     """Yield the settings reference: each section of the file with its description, keys and defaults."""
     yield from format_paragraphs(
         "The settings file is in TOML format. Its sections, keys and defaults are listed below. Run cloudgrpc config "
@@ -201,7 +214,7 @@ def _settings() -> Iterator[str]:
             f"{key}{'*' if (section, key) in SECRET_KEYS else ''} = {_format_default(kind(), key)}"
             for key in _keys(kind)
         ]
-        yield from (".PP", f"{bold(f'[{section}]')} {escape(kind.__doc__ or '')}", *example("\n".join(keys)))
+        yield from (".PP", f"{bold(f'[{section}]')} {escape(kind.__doc__ or '')}", *format_example("\n".join(keys)))
 
 
 def _keys(kind: type[Any]) -> tuple[str, ...]:
@@ -226,10 +239,10 @@ def _format_default(section: object, key: str) -> str:
 
 def _exit_codes(root: CommandNode) -> Iterator[str]:
     for code, description in re.findall(r"(?:^|  ) *(\d+) (.+?)(?=  |$)", root.parser.epilog or "", re.MULTILINE):
-        yield from entry(bold(code), sentence(description))
+        yield from entry(bold(code), format_sentence(description))
 
 
-def _environment() -> Iterator[str]:
+def _format_environment() -> Iterator[str]:
     for name, description in ENVIRONMENT.items():
         yield from entry(bold(name), description)
     for name, (section, key) in VARIABLE_ALIASES.items():

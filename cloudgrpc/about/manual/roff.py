@@ -26,13 +26,13 @@ def italic(text: str) -> str:
     return rf"\fI{escape(text)}\fR"
 
 
-def sentence(text: str) -> str:
+def format_sentence(text: str) -> str:
     """Return the text as one line that begins with a capital letter and ends with a full stop."""
     line = " ".join(text.split()).rstrip(".")
     return f"{line[:1].upper()}{line[1:]}." if line else ""
 
 
-def title(macro: str, text: str) -> str:
+def format_title(macro: str, text: str) -> str:
     return f'.{macro} "{escape(text)}"'
 
 
@@ -66,21 +66,21 @@ def format_paragraphs(text: str) -> Iterator[str]:
             if line.startswith(" ") or "   " in line:
                 verbatim_lines.append(line)
             elif verbatim_lines:
-                yield from _paragraph(text_lines, verbatim_lines)
+                yield from _format_paragraph(text_lines, verbatim_lines)
                 text_lines = [line]
                 verbatim_lines = []
             else:
                 text_lines.append(line)
-        yield from _paragraph(text_lines, verbatim_lines)
+        yield from _format_paragraph(text_lines, verbatim_lines)
 
 
-def _paragraph(text_lines: list[str], verbatim_lines: list[str]) -> Iterator[str]:
+def _format_paragraph(text_lines: list[str], verbatim_lines: list[str]) -> Iterator[str]:
     if text_lines:
         yield from (".PP", escape(" ".join(line.strip() for line in text_lines)))
     if verbatim_lines:
-        yield from example("\n".join(verbatim_lines))
+        yield from format_example("\n".join(verbatim_lines))
 
 
-def example(text: str) -> Iterator[str]:
+def format_example(text: str) -> Iterator[str]:
     """Yield the text as a preformatted block."""
     yield from (".PP", ".RS 4", ".nf", *escape(textwrap.dedent(text)).splitlines(), ".fi", ".RE")

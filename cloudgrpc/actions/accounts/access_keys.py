@@ -40,19 +40,19 @@ class AccessKeys:
         self._limits = limits
         self._next_check_s = 0.0
 
-    async def add(self, user: str, terms: AccessKeyOptions, operator: str) -> tuple[str, ListedKey]:
+    async def add(self, user: str, options: AccessKeyOptions, operator: str) -> tuple[str, ListedKey]:
         """Create a key as an admin, and return it with its details. Raises: see `access_keys.create`."""
         key = PREFIX + secrets.token_hex(KEY_BYTES)
         listed = await self._db.run(
-            access_keys.create, user, terms, self._digest(key), self._limits, visitor=VISITOR.get(), operator=operator
+            access_keys.create, user, options, self._digest(key), self._limits, peer=VISITOR.get(), operator=operator
         )
         return key, listed
 
-    async def add_own(self, caller: Caller, terms: AccessKeyOptions) -> tuple[str, ListedKey]:
+    async def add_own(self, caller: Caller, options: AccessKeyOptions) -> tuple[str, ListedKey]:
         """Create a key for the caller, and return it with its details. Raises: see `access_keys.create_own`."""
         key = PREFIX + secrets.token_hex(KEY_BYTES)
         listed = await self._db.run(
-            access_keys.create_own, caller, terms, self._digest(key), self._limits, visitor=VISITOR.get()
+            access_keys.create_own, caller, options, self._digest(key), self._limits, visitor=VISITOR.get()
         )
         return key, listed
 
@@ -76,6 +76,4 @@ class AccessKeys:
 
     async def end(self, user: str, name: str, operator: str = "", *, with_links: bool = False) -> None:
         """Revoke the key with this ID or name. Raises: UserUnknown, AccessKeyUnknown."""
-        await self._db.run(
-            access_keys.revoke, user, name, with_links=with_links, visitor=VISITOR.get(), operator=operator
-        )
+        await self._db.run(access_keys.revoke, user, name, with_links=with_links, peer=VISITOR.get(), operator=operator)

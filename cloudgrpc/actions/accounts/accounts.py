@@ -24,7 +24,7 @@ from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.accounts.devices import DeviceKey
 from cloudgrpc.core.accounts.otp import CodeVerdict, check_email, sign_in_link
 from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds
-from cloudgrpc.core.accounts.sessions import PAIRING_CODE_LENGTH, SESSION_US, renewal_us
+from cloudgrpc.core.accounts.sessions import PAIRING_CODE_LENGTH, SESSION_US, get_renewal_us
 from cloudgrpc.core.accounts.sign_in_links import SECRET_BYTES, encode_secret, extract_code, format_code, has_no_mailbox
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.units import format_day
@@ -103,7 +103,7 @@ class Accounts:
         database: Database,
         digest_key: str,
         deliver: Callable[[str, str, str, str], Awaitable[None]],
-        promise: OvercommitPolicy,
+        overcommit_policy: OvercommitPolicy,
         limits: Limits,
         *,
         site: SiteSettings,
@@ -115,7 +115,7 @@ class Accounts:
         self._db = database
         self._digest_key = digest_key.encode()
         self._deliver = deliver
-        self._promise = promise
+        self._overcommit_policy = overcommit_policy
         self._limits = limits
         self._code_request_limits = anonymous_limits.SignInLimit(
             "codes", limits.codes_per_hour, limits.peer_codes_per_hour
@@ -153,24 +153,24 @@ class Accounts:
         address = check_email(email)
         if not self._gives_codes or has_no_mailbox(address):
             raise NoCodeByMail(email=address)
-        visitor = VISITOR.get()
+        peer = VISITOR.get()
         seed = secrets.token_hex(16)
         code, token = self._derive_code_and_token(seed)
-        resend_limit = self._resend_limit(anonymous_limits.subject_key(address, visitor))
+        resend_limit = self._build_resend_limit(anonymous_limits.make_subject_key(address, peer))
         unused_code_limits = [
-            *self._code_request_limits.failure_limits(address, visitor),
-            *self._unused_email_limits(address, visitor).party_limits,
+            *self._code_request_limits.build_failure_limits(address, peer),
+            *self._build_unused_email_limits(address, peer).party_limits,
         ]
-        limits = [resend_limit, self._code_request_limits.request_limit(address, visitor), *unused_code_limits]
-        digest = self._digest("code", f"{address}:{code}")
+        limits = [resend_limit, self._code_request_limits.request_limit(address, peer), *unused_code_limits]
+        digest = self._hash_secret("code", f"{address}:{code}")
         mail_id = secrets.token_hex(16)
         charge_budget = (
-            partial(email_budget.take_for_code, self._email_budget, mail_id, address, visitor)
+            partial(email_budget.take_for_code, self._email_budget, mail_id, address, peer)
             if self._email_budget
             else None
         )
-        issue_code = partial(accounts.issue_code, seed=seed, link_digest=self._digest("link", token))
-        stored_code = await self._db.run(issue_code, address, digest, limits, visitor, charge_budget)
+        issue_code = partial(accounts.issue_code, seed=seed, link_digest=self._hash_secret("link", token))
+        stored_code = await self._db.run(issue_code, address, digest, limits, peer, charge_budget)
         grant = stored_code.grant
         # The stored seed differs from the new one if an earlier code is being resent.
         code, token = self._derive_code_and_token(stored_code.seed)
@@ -186,15 +186,15 @@ class Accounts:
             try:
                 await self._deliver_code(address, code, link, mail_id, language)
             except (CloudError, asyncio.CancelledError):
-                await self._db.run(accounts.discard_code, address, digest, resend_limit.name, visitor)
+                await self._db.run(accounts.discard_code, address, digest, resend_limit.name, peer)
                 raise
         only_accounts_get_email = grant is not EmailGrant.MAIL
         return address, only_accounts_get_email
 
     def _derive_code_and_token(self, seed: str) -> tuple[str, str]:
         """Derive a code and its link token. Neither can be derived from the stored seed without the digest key."""
-        secret = base64.b32encode(bytes.fromhex(self._digest("code seed", seed))).decode()
-        return pyotp.HOTP(secret).at(0), self._digest("link seed", seed)[:LINK_TOKEN_DIGITS]
+        secret = base64.b32encode(bytes.fromhex(self._hash_secret("code seed", seed))).decode()
+        return pyotp.HOTP(secret).at(0), self._hash_secret("link seed", seed)[:LINK_TOKEN_DIGITS]
 
     async def _deliver_code(self, address: str, code: str, link: str, mail_id: str, language: str) -> None:
         """Send a code in `language`, or else the account's language. Refund the email budget on failure."""
@@ -204,23 +204,23 @@ class Accounts:
         except CloudError:
             # Don't refund on cancellation: if the client just disconnected, the email may still have been sent.
             await self._db.run(
-                email_budget.refund_unsent, mail_id, self._unused_email_limits(address, VISITOR.get()).all
+                email_budget.refund_unsent, mail_id, self._build_unused_email_limits(address, VISITOR.get()).all
             )
             raise
 
-    def _unused_email_limits(self, address: str, visitor: PeerInfo) -> anonymous_limits.UnusedEmailLimits:
+    def _build_unused_email_limits(self, address: str, peer: PeerInfo) -> anonymous_limits.UnusedEmailLimits:
         """Return the daily limits that stop this client from wasting the email budget on unused codes."""
         if self._email_budget is None:
             return anonymous_limits.NO_LIMITS
-        return anonymous_limits.unused_email_limits(address, visitor, self._email_budget.open_part)
+        return anonymous_limits.build_unused_email_limits(address, peer, self._email_budget.open_part)
 
     async def get_resend_wait_s(self, email: str) -> int:
         """Return the seconds until another code can be sent, or 0 if the last code is no longer valid."""
-        subject = anonymous_limits.subject_key(check_email(email), VISITOR.get())
-        wait_us = await self._db.read(accounts.resend_wait_us, subject, self._resend_limit(subject))
+        subject = anonymous_limits.make_subject_key(check_email(email), VISITOR.get())
+        wait_us = await self._db.read(accounts.get_resend_wait_us, subject, self._build_resend_limit(subject))
         return ceil_seconds(wait_us) if wait_us else 0
 
-    def _resend_limit(self, subject: str) -> RateLimit:
+    def _build_resend_limit(self, subject: str) -> RateLimit:
         return RateLimit(accounts.resend_limit_name(subject), int(self._limits.resend_s * 1_000_000), 1)
 
     async def get_warnings(self) -> list[AdminWarning]:
@@ -237,21 +237,21 @@ class Accounts:
         if link_code := extract_code(code):
             return await self._verify_link_or_pairing_code(address, link_code)
         typed_code = code.strip()
-        visitor = VISITOR.get()
+        peer = VISITOR.get()
         if not CODE_PATTERN.match(typed_code):
             expects_digits = self._gives_codes and not has_no_mailbox(address)
             raise InvalidField(
                 field="otp", reason=field_errors.NotSixDigits() if expects_digits else field_errors.CodeMistyped()
             )
         token = secrets.token_urlsafe(TOKEN_BYTES)
-        failure_limits = self._attempt_limits.failure_limits(address, visitor)
+        failure_limits = self._attempt_limits.build_failure_limits(address, peer)
         verdict, attempts_left = await self._db.run(
             accounts.verify_code,
             address,
-            self._digest("code", f"{address}:{typed_code}"),
-            self._digest("proof", token),
-            [self._attempt_limits.request_limit(address, visitor), *failure_limits],
-            visitor,
+            self._hash_secret("code", f"{address}:{typed_code}"),
+            self._hash_secret("proof", token),
+            [self._attempt_limits.request_limit(address, peer), *failure_limits],
+            peer,
         )
         if verdict is CodeVerdict.WRONG:
             raise CodeWrong(left=attempts_left)
@@ -261,29 +261,29 @@ class Accounts:
         await self._db.run(
             email_budget.refund_used_code,
             address,
-            visitor,
-            [*failure_limits, *self._build_refundable_limits(address, visitor)],
+            peer,
+            [*failure_limits, *self._build_refundable_limits(address, peer)],
         )
-        return token, self.devices.create_token_with_email(visitor, address, secrets.token_hex(16))
+        return token, self.devices.create_token_with_email(peer, address, secrets.token_hex(16))
 
     async def _verify_link_or_pairing_code(self, address: str, code: str) -> tuple[str, str]:
         """Exchange a pairing code or an admin's sign-in link for a verification token and a device token."""
-        visitor = VISITOR.get()
+        peer = VISITOR.get()
         token = secrets.token_urlsafe(TOKEN_BYTES)
-        proof = self.proof_digest(token)
+        proof = self.hash_proof(token)
         # The attempt is counted in its own transaction, because a wrong code rolls back the one that checks it.
         limits = [
-            self._attempt_limits.request_limit(address, visitor),
-            *self._attempt_limits.failure_limits(address, visitor),
+            self._attempt_limits.request_limit(address, peer),
+            *self._attempt_limits.build_failure_limits(address, peer),
         ]
         if wait_us := await self._db.run(rate_limits.take, limits):
             raise TooManyTries(seconds=ceil_seconds(wait_us))
         if len(code) == PAIRING_CODE_LENGTH:
-            await self._db.run(pairing.verify, address, self._digest("pairing code", code), proof, visitor)
+            await self._db.run(pairing.verify, address, self._hash_secret("pairing code", code), proof, peer)
         else:
-            await self._db.run(sign_in_links.redeem, address, self.sign_in_link_digest(code), proof, visitor)
+            await self._db.run(sign_in_links.redeem, address, self.hash_sign_in_link(code), proof, peer)
         await self._db.run(rate_limits.refund, limits)
-        return token, self.devices.create_token_with_email(visitor, address, secrets.token_hex(16))
+        return token, self.devices.create_token_with_email(peer, address, secrets.token_hex(16))
 
     async def make_pairing_code(self, caller: Caller) -> tuple[str, int]:
         """Return a code that signs in one more device, and its expiry time. Raises: PairingNotOffered."""
@@ -293,7 +293,7 @@ class Accounts:
         if gets_emails and not await self._db.quick_read(oidc_links.find, caller.account_id):
             raise PairingNotOffered
         code = encode_secret(secrets.token_bytes(SECRET_BYTES))[:PAIRING_CODE_LENGTH]
-        digest = self._digest("pairing code", code)
+        digest = self._hash_secret("pairing code", code)
         expires_at = await self._db.run(pairing.create, caller, caller.session_id, digest, VISITOR.get())
         return format_code(code), expires_at
 
@@ -303,24 +303,24 @@ class Accounts:
         Raises: InvalidField, SignInLinkWrong.
         """
         address = check_email(email)
-        visitor = VISITOR.get()
+        peer = VISITOR.get()
         token = secrets.token_urlsafe(TOKEN_BYTES)
-        digests = self._digest("link", link_token), self._digest("proof", token)
+        digests = self._hash_secret("link", link_token), self._hash_secret("proof", token)
         # `use_link` returns the key that the code was stored under. It differs from the address if the code was for a
         # device that had verified the address before. Such a code didn't count against any limit, so there is nothing
         # to refund.
-        code_key = await self._db.run(accounts.use_link, address, *digests, visitor)
+        code_key = await self._db.run(accounts.use_link, address, *digests, peer)
         if code_key == address:
             await self._db.run(
-                email_budget.refund_used_code, address, visitor, self._build_refundable_limits(address, visitor)
+                email_budget.refund_used_code, address, peer, self._build_refundable_limits(address, peer)
             )
-        return token, self.devices.create_token_with_email(visitor, address, secrets.token_hex(16))
+        return token, self.devices.create_token_with_email(peer, address, secrets.token_hex(16))
 
-    def _build_refundable_limits(self, address: str, visitor: PeerInfo) -> list[RateLimit]:
+    def _build_refundable_limits(self, address: str, peer: PeerInfo) -> list[RateLimit]:
         """Return the limits that a sign-in email counts against until it is used."""
         return [
-            *self._code_request_limits.failure_limits(address, visitor),
-            *self._unused_email_limits(address, visitor).all,
+            *self._code_request_limits.build_failure_limits(address, peer),
+            *self._build_unused_email_limits(address, peer).all,
         ]
 
     async def enroll(self, email: str, full_name: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:
@@ -330,16 +330,18 @@ class Accounts:
         """
         address = check_email(email)
         name = check_full_name(full_name)
-        session_token, session = self.new_session(address, stays=stays)
-        proof = self.proof_digest(token)
-        caller = await self._db.run(accounts.enroll, address, name, proof, session, self._promise, site=self._site)
+        session_token, session = self.prepare_session(address, stays=stays)
+        proof = self.hash_proof(token)
+        caller = await self._db.run(
+            accounts.enroll, address, name, proof, session, self._overcommit_policy, site=self._site
+        )
         return session_token, caller
 
     async def log_in(self, email: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:
         """Start a session, and return its token and its owner. See `enroll` for `stays`."""
         address = check_email(email)
-        session_token, session = self.new_session(address, stays=stays)
-        caller = await self._db.run(accounts.log_in, address, self.proof_digest(token), session, self._site)
+        session_token, session = self.prepare_session(address, stays=stays)
+        caller = await self._db.run(accounts.log_in, address, self.hash_proof(token), session, self._site)
         return session_token, caller
 
     async def change_email(self, caller: Caller, email: str, token: str, new_token: str) -> str:
@@ -354,12 +356,12 @@ class Accounts:
             raise ProofMissing(email=address if token else caller.email)
         # The addresses are the same if the client is retrying after a lost response.
         if address != caller.email:
-            proofs = self.proof_digest(token), self.proof_digest(new_token)
+            proofs = self.hash_proof(token), self.hash_proof(new_token)
             await self._db.run(email_change.change_own_email, caller, address, proofs, self._site, VISITOR.get())
         return address
 
     async def log_out(self, session_token: str) -> None:
-        await self._db.run(sessions.log_out, self._session_digest(session_token), VISITOR.get())
+        await self._db.run(sessions.log_out, self._hash_session_token(session_token), VISITOR.get())
 
     async def authenticate_reader(self, token: str) -> Caller:
         """Authenticate a session token or access key for reading files.
@@ -380,13 +382,13 @@ class Accounts:
 
     async def authenticate_key(self, key: str) -> Caller:
         """Authenticate an access key, and return its holder. Raises: TooManyCalls, and see `access_key_auth.find`."""
-        digest = self.key_digest(key)
-        visitor = VISITOR.get()
+        digest = self.hash_access_key(key)
+        peer = VISITOR.get()
         caller = await self._db.quick_read(access_key_auth.find, digest)
         # Attribute the rest of this request to the account, so that queues are shared fairly between accounts.
         ACCOUNT.set(caller.account_id)
         self._rate_limiter.take(digest)
-        self._record_use(f"{digest} {visitor.host}", access_key_auth.touch, digest, visitor)
+        self._record_use(f"{digest} {peer.host}", access_key_auth.touch, digest, peer)
         return caller
 
     async def authenticate(self, session_token: str) -> Caller:
@@ -404,13 +406,13 @@ class Accounts:
 
         Raises: SessionEnded, AccountDisabled, TooManyCalls.
         """
-        digest = self._session_digest(session_token)
+        digest = self._hash_session_token(session_token)
         caller = await self._db.quick_read(accounts.find_caller, digest)
         # Attribute the rest of this request to the account, so that queues are shared fairly between accounts.
         ACCOUNT.set(caller.account_id)
         self._rate_limiter.take(digest)
         # A session opened by `admin import` keeps its short lifetime when it is renewed.
-        valid_us = SESSION_US if caller.is_import else renewal_us(caller.email, gives_codes=self._gives_codes)
+        valid_us = SESSION_US if caller.is_import else get_renewal_us(caller.email, gives_codes=self._gives_codes)
         self._record_use(digest, sessions.touch, digest, valid_us)
         return caller
 
@@ -437,31 +439,31 @@ class Accounts:
 
         _start_background_task(write(), self._last_used_tasks, "couldn't record when a session was last used")
 
-    def new_session(self, email: str, *, stays: bool) -> tuple[str, accounts.NewSession]:
+    def prepare_session(self, email: str, *, stays: bool) -> tuple[str, accounts.NewSession]:
         """Return a new session's token and the values to store. If `stays` is true, each use renews the session."""
         token = secrets.token_urlsafe(TOKEN_BYTES)
-        valid_us = renewal_us(email, gives_codes=self._gives_codes) if stays else SESSION_US
-        return token, accounts.NewSession(self._session_digest(token), valid_us, VISITOR.get(), is_renewed=stays)
+        valid_us = get_renewal_us(email, gives_codes=self._gives_codes) if stays else SESSION_US
+        return token, accounts.NewSession(self._hash_session_token(token), valid_us, VISITOR.get(), is_renewed=stays)
 
-    def _session_digest(self, token: str) -> str:
+    def _hash_session_token(self, token: str) -> str:
         """Return the digest that a session is stored under. Raises: SessionEnded, or SessionNeeded for a key."""
         if not token:
             raise SessionEnded
         if is_access_key(token):
             raise SessionNeeded
-        return self._digest("session", token)
+        return self._hash_secret("session", token)
 
-    def key_digest(self, key: str) -> str:
-        return self._digest("access key", key)
+    def hash_access_key(self, key: str) -> str:
+        return self._hash_secret("access key", key)
 
-    def sign_in_link_digest(self, code: str) -> str:
-        return self._digest("operator link", code)
+    def hash_sign_in_link(self, code: str) -> str:
+        return self._hash_secret("operator link", code)
 
-    def proof_digest(self, token: str) -> str:
+    def hash_proof(self, token: str) -> str:
         """Return a verification token's digest, or "" if there is no token, to verify by connection instead."""
-        return self._digest("proof", token) if token else ""
+        return self._hash_secret("proof", token) if token else ""
 
-    def _digest(self, purpose: str, secret: str) -> str:
+    def _hash_secret(self, purpose: str, secret: str) -> str:
         return hmac.new(
             self._digest_key, f"{purpose}:{secret}".encode(errors="surrogatepass"), hashlib.sha256
         ).hexdigest()
@@ -470,14 +472,14 @@ class Accounts:
 def _start_background_task(work: Coroutine[object, None, None], running: set[asyncio.Task[None]], failure: str) -> None:
     """Run `work` in the background, and log `failure` if it fails."""
 
-    def done(task: asyncio.Task[None]) -> None:
+    def on_done(task: asyncio.Task[None]) -> None:
         running.discard(task)
         if not task.cancelled() and task.exception():
             log.warning("%s: %s", failure, task.exception())
 
     task = asyncio.create_task(work)
     running.add(task)
-    task.add_done_callback(done)
+    task.add_done_callback(on_done)
 
 
 def check_full_name(full_name: str) -> str:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.admin_roles import GATEWAY_KEY_NAME, AdminIdentity, AdminRole, check_name, parse_role
-from cloudgrpc.core.accounts.anonymous_limits import wrong_guess_limits
+from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import AdminKeyUnknown, AdminKeyWrong, AdminRoleTooLow, CloudError, TooManyTries
@@ -51,49 +51,49 @@ class _KeyChecks:
 class AdminKeys:
     def __init__(self, database: Database, key: str, tries_per_hour: int) -> None:
         self._db = database
-        self._digest = _digest(key)
+        self._digest = _hash_key(key)
         self._tries_per_hour = tries_per_hour
         self._guesses: dict[str, _KeyChecks] = {}
 
-    async def check(self, key: str, needs: AdminRole = AdminRole.OPERATE) -> AdminIdentity:
+    async def check(self, key: str, required_role: AdminRole = AdminRole.OPERATE) -> AdminIdentity:
         """Return the admin that this key belongs to.
 
         A client that has made too many attempts isn't told whether the key is correct.
 
         Raises: AdminKeyWrong, TooManyTries, AdminRoleTooLow.
         """
-        operator = await self._authenticate(key)
-        if not operator.has_role(needs):
-            raise AdminRoleTooLow(name=operator.name, role=operator.role, needs=_describe_role(needs))
-        return operator
+        admin = await self._authenticate(key)
+        if not admin.has_role(required_role):
+            raise AdminRoleTooLow(name=admin.name, role=admin.role, needs=_describe_role(required_role))
+        return admin
 
-    async def check_still_valid(self, operator: AdminIdentity) -> None:
+    async def check_still_valid(self, admin: AdminIdentity) -> None:
         """Check that the admin's key and console session are still valid. Raises: AdminKeyWrong."""
         await self._check_session()
-        if operator.role is not AdminRole.OWN and not await self._db.read(admin_keys.is_active, operator.name):
+        if admin.role is not AdminRole.OWN and not await self._db.read(admin_keys.is_active, admin.name):
             raise AdminKeyWrong
 
     async def sign_out(self, session_id: str) -> None:
         """Sign out an admin console session on all gateways."""
         await self._db.run(admin_keys.sign_out, session_id)
 
-    async def add(self, operator: AdminIdentity, name: str, role: str) -> str:
+    async def add(self, admin: AdminIdentity, name: str, role: str) -> str:
         """Create a key and return it. Only its digest is stored, so it cannot be shown again.
 
         Raises: InvalidField, AdminKeyTaken.
         """
         key = secrets.token_urlsafe(32)
-        await self._db.run(admin_keys.add, check_name(name), parse_role(role), _digest(key).hex(), operator.name)
+        await self._db.run(admin_keys.add, check_name(name), parse_role(role), _hash_key(key).hex(), admin.name)
         return key
 
     async def keys(self) -> list[AdminKey]:
         return await self._db.read(admin_keys.list_all)
 
-    async def revoke(self, operator: AdminIdentity, name: str) -> bool:
+    async def revoke(self, admin: AdminIdentity, name: str) -> bool:
         """Revoke a key. Return False if it was already revoked. Raises: AdminKeyUnknown."""
         if "\0" in name or len(name) > MAX_NAME_LENGTH:
             raise AdminKeyUnknown(name=name[:MAX_NAME_LENGTH])
-        return await self._db.run(admin_keys.revoke, name, operator.name)
+        return await self._db.run(admin_keys.revoke, name, admin.name)
 
     async def _check_session(self) -> None:
         if session_id := CONSOLE_SESSION.get():
@@ -105,33 +105,33 @@ class AdminKeys:
         Raises: AdminKeyWrong, TooManyTries.
         """
         await self._check_session()
-        visitor = VISITOR.get()
+        peer = VISITOR.get()
         # A console session's key was accepted earlier, so it doesn't count as a guess.
-        rules = [] if CONSOLE_SESSION.get() else wrong_guess_limits("admin tries", visitor, self._tries_per_hour)
-        with self._track_checks(visitor.host) as checks:
+        rules = [] if CONSOLE_SESSION.get() else build_guess_limits("admin tries", peer, self._tries_per_hour)
+        with self._track_checks(peer.host) as checks:
             wrong_before = checks.wrong
-            wait_us, operator = await self._find(key, rules)
-            if not wait_us and (operator is None or checks.wrong != wrong_before):
+            wait_us, admin = await self._find(key, rules)
+            if not wait_us and (admin is None or checks.wrong != wrong_before):
                 checks.wrong += 1
                 async with checks.lock:
-                    wait_us, operator = await self._find(key, rules)
-                    if not wait_us and operator is None:
+                    wait_us, admin = await self._find(key, rules)
+                    if not wait_us and admin is None:
                         wait_us = await self._db.run(rate_limits.take, rules)
         if wait_us:
             raise TooManyTries(seconds=ceil_seconds(wait_us))
-        if operator is None:
+        if admin is None:
             raise AdminKeyWrong
-        return operator
+        return admin
 
     async def _find(self, key: str, rules: Sequence[RateLimit]) -> tuple[int, AdminIdentity | None]:
         """Return how many microseconds the client must wait under `rules`, and the key's admin or None."""
-        digest = _digest(key)
+        digest = _hash_key(key)
         lookup = await self._db.read(admin_keys.look_up, digest.hex(), rules)
         if hmac.compare_digest(digest, self._digest):
             return lookup.wait_us, AdminIdentity(GATEWAY_KEY_NAME, AdminRole.OWN)
-        if lookup.operator and lookup.is_stale and not lookup.wait_us:
-            await self._record_use(lookup.operator.name)
-        return lookup.wait_us, lookup.operator
+        if lookup.admin and lookup.is_stale and not lookup.wait_us:
+            await self._record_use(lookup.admin.name)
+        return lookup.wait_us, lookup.admin
 
     async def _record_use(self, name: str) -> None:
         try:
@@ -153,10 +153,10 @@ class AdminKeys:
                 del self._guesses[host]
 
 
-def _describe_role(needs: AdminRole) -> str:
-    return GATEWAY_KEY_NAME if needs is AdminRole.OWN else f"the {needs} role"
+def _describe_role(required_role: AdminRole) -> str:
+    return GATEWAY_KEY_NAME if required_role is AdminRole.OWN else f"the {required_role} role"
 
 
-def _digest(key: str) -> bytes:
+def _hash_key(key: str) -> bytes:
     """Hash the key to a fixed length, so that comparing it doesn't reveal its length."""
     return hashlib.sha256(key.encode(errors="surrogatepass")).digest()

@@ -54,11 +54,9 @@ class DeviceSignIn:
 
     async def allow(self, caller: Caller, request: DeviceRequest) -> None:
         """Grant the device its key. Retrying has no effect. Raises: DeviceLinkEnded, TooManyAccessKeys."""
-        terms = AccessKeyOptions(request.name, is_for_device=True)
-        visitor = VISITOR.get()
-        await self._db.run(
-            access_keys.create_if_missing, caller, terms, request.key_digest, self._limits, visitor=visitor
-        )
+        options = AccessKeyOptions(request.name, is_for_device=True)
+        peer = VISITOR.get()
+        await self._db.run(access_keys.create_if_missing, caller, options, request.key_digest, self._limits, peer=peer)
 
     async def collect(self, secret: str) -> tuple[str, str] | None:
         """Return the account's email address and the key, if the device is approved and hasn't used the key yet."""

@@ -32,7 +32,7 @@ class ImportSessions:
         if not hmac.compare_digest(proof, server_proof.for_import(self._digest_key, user)):
             raise ServerSecretsNeeded
         check_name(folder_name, "folder_name")
-        token, base_session = self._accounts.new_session(user, stays=True)
-        session = replace(base_session, valid_us=DAY_US, visitor=replace(base_session.visitor, client=IMPORT_CLIENT))
+        token, base_session = self._accounts.prepare_session(user, stays=True)
+        session = replace(base_session, valid_us=DAY_US, peer=replace(base_session.peer, client=IMPORT_CLIENT))
         await self._db.run(imports.begin, user, session, folder_name, operator)
         return token

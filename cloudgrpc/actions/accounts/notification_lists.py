@@ -138,7 +138,7 @@ class NotificationLists:
     def _read_locale_and_settings(self, caller: Caller) -> tuple[Locale, SiteSettings]:
         """Return the caller's locale and the site settings, which determine a notification's wording."""
         locale = locales.for_account(
-            notification_lists.find_recipient(caller.email), site_time_zone.current(self._config)
+            notification_lists.find_recipient(caller.email), site_time_zone.get_current(self._config)
         )
         return locale, site.get_current(from_config(self._config))
 
@@ -166,7 +166,7 @@ def _localise(row: ListedNotice, locale: Locale, settings: SiteSettings) -> Tran
         created_at=row.created_at,
         is_read=bool(row.is_read),
         subject=locale.tr(notice.subject),
-        line=notice.summary_line(locale),
+        line=notice.format_summary(locale),
         advice=notice.choose_closing(settings, locale),
         path=notice.page_for(settings),
     )

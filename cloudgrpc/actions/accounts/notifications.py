@@ -57,7 +57,7 @@ class NotificationSender:
     async def send_emails(self) -> None:
         """Send the emails that are due. Raises: MailBusy, MailFailed."""
         while await self._db.read(notifications.is_any_due):
-            zone = await self._db.read(site_time_zone.current, self._config)
+            zone = await self._db.read(site_time_zone.get_current, self._config)
             digest = await self._db.run(notifications.take_next, self._every_us, self._budget, zone)
             if digest is None:
                 continue
@@ -71,7 +71,7 @@ class NotificationSender:
         """Send the SMS that are due, taking accounts in turn. Raises: AlertNotSent."""
         config = self._config
         while await self._db.read(sms.is_any_due):
-            zone = await self._db.read(site_time_zone.current, config)
+            zone = await self._db.read(site_time_zone.get_current, config)
             message = await self._db.run(sms.take_next, config.sms.per_day, zone, self._last_texted_id)
             if message is None:
                 continue
@@ -104,7 +104,7 @@ class NotificationSender:
         if waited_us >= HOUR_US + self._every_us:
             warnings.append(EmailDelayed(count=count, hours=waited_us // HOUR_US))
         if self._config.sms.url:
-            waited_us = await self._db.read(sms.longest_wait_us)
+            waited_us = await self._db.read(sms.get_longest_wait_us)
             if waited_us >= HOUR_US:
                 warnings.append(SmsDelayed(hours=waited_us // HOUR_US))
         return warnings
@@ -114,7 +114,7 @@ class NotificationSender:
         lines: list[str] = []
         (count, _) = await self._db.read(notifications.get_backlog)
         if self._budget:
-            sent = sum((await self._db.read(email_budget.sent_by_rank)).values())
+            sent = sum((await self._db.read(email_budget.count_sent_by_rank)).values())
             lines.append(
                 Phrase(
                     "Emails sent in the last 24 hours: {sent} of {budget} ({waiting} queued)",

@@ -93,7 +93,7 @@ class OidcSignIn:
         self,
         database: Database,
         links: DeviceLinks,
-        sessions: Accounts,
+        accounts: Accounts,
         settings: Oidc,
         *,
         public_url: str,
@@ -103,7 +103,7 @@ class OidcSignIn:
     ) -> None:
         self._db = database
         self._links = links
-        self._sessions = sessions
+        self._accounts = accounts
         self._settings = settings
         self._redirect_uri = public_url.rstrip("/") + REDIRECT_PATH
         self._policy = policy
@@ -146,7 +146,7 @@ class OidcSignIn:
         if not issuer or not is_own_flow or response.get("iss", issuer) != issuer:
             raise OidcFailed
 
-        limits = anonymous_limits.wrong_guess_limits("oidc", VISITOR.get(), FAILURES_PER_HOUR)
+        limits = anonymous_limits.build_guess_limits("oidc", VISITOR.get(), FAILURES_PER_HOUR)
         if wait_us := await self._db.run(rate_limits.take, limits):
             raise TooManyTries(seconds=ceil_seconds(wait_us))
         if "code" not in response:
@@ -191,15 +191,15 @@ class OidcSignIn:
         """Start a session, and return its token and its owner. Raises: OidcFailed, AccountDisabled."""
         ticket = await self._read_ticket(token)
         email = await self._db.quick_read(oidc_links.find_account_email, ticket.identity)
-        session_token, session = self._sessions.new_session(email, stays=stays)
+        session_token, session = self._accounts.prepare_session(email, stays=stays)
         return session_token, await self._db.run(oidc_links.log_in, ticket, session)
 
     async def enroll(self, token: str, full_name: str, verification_token: str, *, stays: bool) -> tuple[str, Caller]:
         """Create an account, and return its first session token and its owner. Raises: see `oidc_links.enroll`."""
         ticket = await self._read_ticket(token)
         name = check_full_name(full_name)
-        session_token, session = self._sessions.new_session(ticket.identity.email, stays=stays)
-        proof = self._sessions.proof_digest(verification_token)
+        session_token, session = self._accounts.prepare_session(ticket.identity.email, stays=stays)
+        proof = self._accounts.hash_proof(verification_token)
         caller = await self._db.run(
             oidc_links.enroll, ticket, name, session, self._policy, self._site, addresses=self._addresses, proof=proof
         )

@@ -36,10 +36,10 @@ class Passkeys:
     have one, passkeys are unavailable and the methods return "" instead of the browser options.
     """
 
-    def __init__(self, database: Database, links: DeviceLinks, sessions: Accounts, public_url: str) -> None:
+    def __init__(self, database: Database, links: DeviceLinks, accounts: Accounts, public_url: str) -> None:
         self._db = database
         self._links = links
-        self._sessions = sessions
+        self._accounts = accounts
         self._party = RelyingParty(public_url)
 
     async def list(self, caller: Caller) -> tuple[list[ListedPasskey], str]:
@@ -47,9 +47,9 @@ class Passkeys:
         existing = await self._db.read(passkeys.list_all, caller.account_id)
         if not self._party.host:
             return existing, ""
-        challenge = await self._new_challenge(caller.account_id)
+        challenge = await self._create_challenge(caller.account_id)
         credentials = [passkey.credential for passkey in existing]
-        options = self._party.creation_options(challenge, caller.account_id, caller.email, credentials)
+        options = self._party.build_creation_options(challenge, caller.account_id, caller.email, credentials)
         return existing, options
 
     async def add(self, caller: Caller, text: str) -> None:
@@ -66,7 +66,7 @@ class Passkeys:
         """Return the options that a browser needs to prompt for a passkey."""
         if not self._party.host:
             return ""
-        challenge = await self._new_challenge(ANY_ACCOUNT)
+        challenge = await self._create_challenge(ANY_ACCOUNT)
         return self._party.request_options(challenge)
 
     async def log_in(self, text: str, email: str, *, stays: bool) -> tuple[str, Caller]:
@@ -83,11 +83,11 @@ class Passkeys:
         passkey = await self._db.quick_read(passkeys.find, response.credential_id, address)
         self._party.verify(response, passkey.credential)
         account_email = await self._db.quick_read(passkeys.find_owner_email, passkey)
-        token, session = self._sessions.new_session(account_email, stays=stays)
+        token, session = self._accounts.prepare_session(account_email, stays=stays)
         caller = await self._db.run(passkeys.log_in, passkey, challenge.nonce, session)
         return token, caller
 
-    async def _new_challenge(self, account_id: str) -> str:
+    async def _create_challenge(self, account_id: str) -> str:
         nonce = secrets.token_hex(16)
         issued_at = await self._db.quick_read(now)
         return self._links.token(Challenge(account_id, nonce, issued_at))

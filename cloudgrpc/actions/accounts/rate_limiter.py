@@ -44,8 +44,8 @@ class PeerLimiter:
         self._addresses = RateLimiter(per_second)
         self._parties = RateLimiter(max(MIN_PARTY_RATE, per_second // 2))
 
-    def take(self, visitor: PeerInfo) -> None:
+    def take(self, peer: PeerInfo) -> None:
         """Count a request. Raises: TooManyCalls."""
-        if party := visitor.party:
+        if party := peer.party:
             self._parties.take(party)
-        self._addresses.take(visitor.host)
+        self._addresses.take(peer.host)

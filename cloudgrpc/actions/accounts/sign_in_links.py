@@ -48,7 +48,7 @@ class SignInLinks:
         self._policy = policy
         self._pages = pages
 
-    async def create(self, who: str, full_name: str, operator: AdminIdentity) -> IssuedSignInLink:
+    async def create(self, who: str, full_name: str, admin: AdminIdentity) -> IssuedSignInLink:
         """Create a link for an email address or username, creating the account too if it doesn't exist.
 
         Raises: InvalidField, AccountDisabled, PoolPromised.
@@ -56,7 +56,7 @@ class SignInLinks:
         email = rules.parse_address(who)
         name = check_full_name(full_name or email.partition("@")[0])
         code = rules.encode_secret(secrets.token_bytes(rules.SECRET_BYTES))
-        store = partial(sign_in_links.create, operator=operator.name, visitor=VISITOR.get())
+        store = partial(sign_in_links.create, operator=admin.name, peer=VISITOR.get())
         stored = await self._db.run(store, email, name, self._digest(code), self._policy)
         urls = [rules.build_url(page, email, code) for page in self._pages]
         return IssuedSignInLink(email, urls, rules.format_code(code), stored.expires_at, stored.is_new_account)

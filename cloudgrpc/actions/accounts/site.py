@@ -22,7 +22,7 @@ from cloudgrpc.core.accounts.site import (
     check_text,
     detect_logo_type,
     from_config,
-    international_contacts,
+    normalize_phone_numbers,
 )
 from cloudgrpc.errors import CloudError, CurrencyChanged, InvalidField, Limit, Missing, QuotasShared, TermsChanged
 from cloudgrpc.meta.accounts import invitations, locales, notifications, site, site_time_zone
@@ -52,7 +52,7 @@ class SiteAdmin:
         self._config = config
         self._configured = from_config(config)
         self._cached = ReadCache(self._load_settings, CACHE_TTL_S, initial=(self._configured, list[str]()))
-        self._reading = SingleFlight(self.read, PATIENCE_S)
+        self._shared_read = SingleFlight(self.read, PATIENCE_S)
 
     @property
     def gives_codes(self) -> bool:
@@ -66,7 +66,7 @@ class SiteAdmin:
         """Return cached settings, so that a page can still load and report it when the database is unavailable."""
         if not self._cached.is_fresh:
             with contextlib.suppress(CloudError, TimeoutError):
-                await self._reading.get_result()
+                await self._shared_read.get_result()
         settings, _ = self._cached.value
         return settings
 
@@ -86,10 +86,10 @@ class SiteAdmin:
     async def get_localised_terms(self, locale: Locale) -> tuple[Terms, str]:
         """Return the current terms, and their text for this locale."""
         settings = await self.get_cached()
-        return terms.get_current(settings, self._config), terms.text_for(locale, settings, self._config)
+        return terms.get_current(settings, self._config), terms.render_text(locale, settings, self._config)
 
     async def are_terms_due(self, account_id: str) -> bool:
-        versions = terms.equivalent_versions(await self.get_cached(), self._config)
+        versions = terms.list_equivalent_versions(await self.get_cached(), self._config)
         return bool(versions) and not await self._db.read(is_accepted, account_id, versions)
 
     async def accept_terms(self, account_id: str, version: str) -> None:
@@ -101,7 +101,7 @@ class SiteAdmin:
             await self._db.run(accept, account_id, current)
 
     async def announce(
-        self, english: str, french: str, translations: dict[str, str], operator: AdminIdentity, *, is_essential: bool
+        self, english: str, french: str, translations: dict[str, str], admin: AdminIdentity, *, is_essential: bool
     ) -> int:
         """Send an announcement to all accounts, and return the number of accounts.
 
@@ -114,11 +114,11 @@ class SiteAdmin:
             raise InvalidField(field="text", reason=field_errors.EmptyValue())
         check_text("english", english, MAX_ANNOUNCEMENT_LENGTH)
         check_text("french", french, MAX_ANNOUNCEMENT_LENGTH)
-        custom_texts.check_languages("translations", translations, custom_texts.extra_languages())
+        custom_texts.check_languages("translations", translations, custom_texts.list_extra_languages())
         for text in translations.values():
             check_text("translations", text, MAX_ANNOUNCEMENT_LENGTH)
         return await self._db.run(
-            notifications.announce, english, french, operator.name, translations=translations, is_essential=is_essential
+            notifications.announce, english, french, admin.name, translations=translations, is_essential=is_essential
         )
 
     async def logo(self) -> bytes:
@@ -128,7 +128,7 @@ class SiteAdmin:
         return picture
 
     async def change(
-        self, settings: Mapping[str, Any], change: Sequence[str], reset: Sequence[str], operator: AdminIdentity
+        self, settings: Mapping[str, Any], change: Sequence[str], reset: Sequence[str], admin: AdminIdentity
     ) -> None:
         """Store the `settings` named in `change`, and remove the overrides named in `reset`.
 
@@ -143,24 +143,22 @@ class SiteAdmin:
         if values.get("logo"):
             detect_logo_type(values["logo"])
         before, _ = await self.read()
-        values |= international_contacts(values, values.get("country", before.country))
+        values |= normalize_phone_numbers(values, values.get("country", before.country))
         check_region(values)
         custom_texts.check_languages(
-            "terms_translations", values.get("terms_translations", ()), custom_texts.extra_languages()
+            "terms_translations", values.get("terms_translations", ()), custom_texts.list_extra_languages()
         )
         custom_texts.check_languages(
-            "text_translations", values.get("text_translations", ()), custom_texts.non_english_languages()
+            "text_translations", values.get("text_translations", ()), custom_texts.list_non_english_languages()
         )
         if values.get("time_zone") and not locales.is_known_zone(values["time_zone"]):
             raise InvalidField(
                 field="time_zone", reason=field_errors.BadSetting(setting="time_zone", rule=SITE_RULES["time_zone"])
             )
         seen_currency = settings.get("currency", "")
-        await self._db.run(self._store, values, reset, operator.name, seen_currency)
+        await self._db.run(self._store, values, reset, admin.name, seen_currency)
 
-    async def invite(
-        self, emails: Sequence[str], operator: AdminIdentity, *, notify: bool
-    ) -> tuple[list[str], list[str]]:
+    async def invite(self, emails: Sequence[str], admin: AdminIdentity, *, notify: bool) -> tuple[list[str], list[str]]:
         """Invite people. Return the addresses that were invited, and those that already have an account.
 
         Raises: InvalidField, JoiningClosed.
@@ -169,7 +167,7 @@ class SiteAdmin:
             raise InvalidField(field="emails", reason=field_errors.BadEmailCount(maximum=MAX_INVITATIONS_PER_REQUEST))
         addresses = sorted({check_email(email, repr(email[:80])) for email in emails})
         inviting = partial(invitations.invite, notify=notify)
-        invited = await self._db.run(inviting, addresses, self._configured, operator.name)
+        invited = await self._db.run(inviting, addresses, self._configured, admin.name)
         return invited, sorted(set(addresses) - set(invited))
 
     async def list_invitations(self, page_token: str) -> tuple[list[Invitation], str]:
@@ -178,12 +176,12 @@ class SiteAdmin:
         page = await self._db.read(invitations.list_page, after, MAX_INVITATIONS_PER_REQUEST)
         return page, write_token(page[-1].email) if len(page) == MAX_INVITATIONS_PER_REQUEST else ""
 
-    async def revoke_invitation(self, email: str, operator: AdminIdentity) -> None:
+    async def revoke_invitation(self, email: str, admin: AdminIdentity) -> None:
         """Revoke an invitation. Raises: InvalidField, Missing."""
-        await self._db.run(invitations.revoke, check_email(email), operator.name)
+        await self._db.run(invitations.revoke, check_email(email), admin.name)
 
     async def close(self) -> None:
-        await self._reading.close()
+        await self._shared_read.close()
 
     def _store(self, values: Mapping[str, Any], reset: Sequence[str], operator: str, seen_currency: str) -> None:
         """Change the settings in one transaction. `seen_currency`, if set, is the currency of the entered prices."""
@@ -198,4 +196,4 @@ class SiteAdmin:
 
     async def _load_settings(self) -> tuple[SiteSettings, list[str]]:
         overrides = await self._db.read(site.get_overrides)
-        return self._configured.overridden_by(overrides), sorted(overrides.keys() & FIELDS)
+        return self._configured.with_overrides(overrides), sorted(overrides.keys() & FIELDS)

@@ -77,7 +77,7 @@ class UserAdmin:
         return await self._db.read(users.get_details, user, MAX_RECENT_FILES, MAX_RECENT_PAYMENTS, MAX_RECENT_EVENTS)
 
     async def set_quota(
-        self, user: str, quota_bytes: int | None, expected_bytes: int | None, operator: AdminIdentity
+        self, user: str, quota_bytes: int | None, expected_bytes: int | None, admin: AdminIdentity
     ) -> QuotaChangeResult:
         """Set an account's quota, provided that `expected_bytes` is None or matches the current quota.
 
@@ -90,7 +90,7 @@ class UserAdmin:
             raise InvalidField(
                 field="follows_disks", reason="requires [drive] shared_space to be enabled on the server"
             )
-        limit = await self._db.read(overcommit.limit_bytes, self._policy)
+        limit = await self._db.read(overcommit.compute_limit_bytes, self._policy)
         if quota_bytes is None:
             quota_bytes = limit
         _check_quota(quota_bytes)
@@ -99,11 +99,11 @@ class UserAdmin:
             user,
             quota_bytes,
             expected_bytes,
-            operator.name,
+            admin.name,
             VISITOR.get(),
             follows_disks=follows_disks,
         )
-        promised = await self._db.read(overcommit.promised_bytes)
+        promised = await self._db.read(overcommit.sum_quota_bytes)
         return QuotaChangeResult(await self._db.read(users.get_user, account_id), limit, promised)
 
     @property
@@ -116,21 +116,21 @@ class UserAdmin:
             for account_id in await self._db.read(shared_quotas.list_outdated, self._policy):
                 await self._db.run(shared_quotas.update_quota, account_id, self._policy)
 
-    async def disable(self, user: str, reason: str, operator: AdminIdentity) -> UserSummary:
+    async def disable(self, user: str, reason: str, admin: AdminIdentity) -> UserSummary:
         """Sign out the account's sessions and block further sign-ins. Raises: InvalidField, UserUnknown."""
         text = reason.strip()
         if len(text) > MAX_REASON_LENGTH or not is_one_line(text):
             raise InvalidField(field="reason", reason=field_errors.BadOptionalText(maximum=MAX_REASON_LENGTH))
-        account_id = await self._db.run(account_admin.disable, user, text, operator.name, VISITOR.get())
+        account_id = await self._db.run(account_admin.disable, user, text, admin.name, VISITOR.get())
         return await self._db.read(users.get_user, account_id)
 
-    async def enable(self, user: str, operator: AdminIdentity) -> UserSummary:
+    async def enable(self, user: str, admin: AdminIdentity) -> UserSummary:
         """Let the account's owner sign in again. Raises: UserUnknown."""
-        account_id = await self._db.run(account_admin.enable, user, operator.name, VISITOR.get())
+        account_id = await self._db.run(account_admin.enable, user, admin.name, VISITOR.get())
         return await self._db.read(users.get_user, account_id)
 
     async def create(
-        self, email: str, full_name: str, quota_bytes: int | None, operator: AdminIdentity, *, notify: bool
+        self, email: str, full_name: str, quota_bytes: int | None, admin: AdminIdentity, *, notify: bool
     ) -> UserSummary:
         """Create an account, with the default quota if `quota_bytes` is None.
 
@@ -140,22 +140,22 @@ class UserAdmin:
         name = check_full_name(full_name)
         _check_quota(quota_bytes or 0)
         create = partial(account_admin.create, notify=notify, quota_bytes=quota_bytes)
-        account_id = await self._db.run(create, address, name, self._policy, operator.name, VISITOR.get())
+        account_id = await self._db.run(create, address, name, self._policy, admin.name, VISITOR.get())
         return await self._db.read(users.get_user, account_id)
 
-    async def rename(self, user: str, full_name: str, email: str, operator: AdminIdentity) -> UserSummary:
+    async def rename(self, user: str, full_name: str, email: str, admin: AdminIdentity) -> UserSummary:
         """Change an account's name and email address. Pass "" to leave either unchanged.
 
         Raises: InvalidField, UserUnknown, EmailTaken.
         """
         name = full_name and check_full_name(full_name)
         address = email and check_email(email, "new_email")
-        account_id = await self._db.run(account_admin.rename, user, name, address, operator.name, VISITOR.get())
+        account_id = await self._db.run(account_admin.rename, user, name, address, admin.name, VISITOR.get())
         return await self._db.read(users.get_user, account_id)
 
-    async def remove(self, user: str, confirmation: str, operator: AdminIdentity, if_match: str = "") -> None:
+    async def remove(self, user: str, confirmation: str, admin: AdminIdentity, if_match: str = "") -> None:
         """Remove an account permanently. Raises: InvalidField, UserUnknown, PreconditionFailed, PaymentOpen."""
-        await self._db.run(account_admin.remove, user, confirmation, operator.name, VISITOR.get(), if_match)
+        await self._db.run(account_admin.remove, user, confirmation, admin.name, VISITOR.get(), if_match)
 
 
 def _check_quota(quota_bytes: int) -> None:

@@ -18,11 +18,11 @@ from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.backups.change_log import find_paths
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, JOURNAL_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.core.backups.timelines import find_heads
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import BackupUnreadable, NoBackupFound
 from cloudgrpc.meta.backups import journal, log_compaction
 from cloudgrpc.meta.backups.restoring import read_parts
-from cloudgrpc.system.shielding import shielded
+from cloudgrpc.system.shielding import run_shielded
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Sequence
@@ -90,7 +90,7 @@ class RestorePoint:
         """Return the period whose changes can't be applied, as an ISO 8601 interval, or "" if there's no gap."""
         if not self.after_gap:
             return ""
-        return f"{rfc3339(self.moment)}/{rfc3339(self.after_gap[-1].manifest.made_at)}"
+        return f"{format_rfc3339(self.moment)}/{format_rfc3339(self.after_gap[-1].manifest.made_at)}"
 
 
 @dataclass(frozen=True)
@@ -238,7 +238,9 @@ class BackupReader:
         """Call `read_records` for the end of a timeline, falling back to an earlier full backup if necessary."""
         after_gap = timeline.end.after_gap if timeline.end else ()
         *others, last = (
-            [[*path.files, *after_gap] for path in timeline.end.restore_paths] if timeline.end else [timeline.files]
+            [[*restore_point.files, *after_gap] for restore_point in timeline.end.restore_paths]
+            if timeline.end
+            else [timeline.files]
         )
         for files in others:
             with suppress(BackupUnreadable):
@@ -250,12 +252,12 @@ class BackupReader:
 
         Raises: BackupUnreadable, LocalFile.
         """
-        kinds = {kind.prefix: kind for kind in (self.bases, self.segments, self.journals)}
+        kinds = {file_set.prefix: file_set for file_set in (self.bases, self.segments, self.journals)}
         records = journal.JournalRecords()
         with spool.open_spool(self.folder) as file:
             for stored in files:
                 await spool.receive(file, kinds[stored.prefix].read(stored))
-                await in_thread(lambda: records.add(file))
+                await run_in_thread(lambda: records.add(file))
         return records
 
     def read(self, backup: RestorePoint) -> AsyncIterator[bytes]:
@@ -272,14 +274,14 @@ class BackupReader:
         with spool.open_spool(self.folder) as file, log_compaction.open_changes(self.folder) as changes:
             for segment in segments:
                 await spool.receive(file, self.segments.read(segment))
-                await in_thread(lambda: changes.add(read_parts(file, with_empty=True)))
+                await run_in_thread(lambda: changes.add(read_parts(file, with_empty=True)))
             if base:
                 await spool.receive(file, self.bases.read(base))
                 parts = changes.apply_to(read_parts(file, with_empty=True))
             else:
                 parts = changes.as_segment()
             pieces = backup_format.write(parts)
-            while (piece := await in_thread(lambda: next(pieces, None))) is not None:
+            while (piece := await run_in_thread(lambda: next(pieces, None))) is not None:
                 yield piece
 
     async def read_salvaged(
@@ -303,7 +305,7 @@ class BackupReader:
             for segment in segments:
                 try:
                     await spool.receive(file, self.segments.read(segment))
-                    await in_thread(lambda: changes.add(read_parts(file, with_empty=True)))
+                    await run_in_thread(lambda: changes.add(read_parts(file, with_empty=True)))
                 except BackupUnreadable:
                     skipped.append(segment)
             if base:
@@ -311,7 +313,7 @@ class BackupReader:
             else:
                 parts = changes.as_segment()
             pieces = backup_format.write(parts)
-            while (piece := await in_thread(lambda: next(pieces, None))) is not None:
+            while (piece := await run_in_thread(lambda: next(pieces, None))) is not None:
                 yield piece
 
 
@@ -333,7 +335,7 @@ def _group_timelines(
                 (file.name for file in own_files if not file.is_segment and file.start == file.name), default=""
             )
             own_points = [backup for backup in own_points if backup.base.name >= chain_start]
-        end = max(own_points, key=lambda moment: moment.position, default=None)
+        end = max(own_points, key=lambda restore_point: restore_point.position, default=None)
         if end:
             unreachable = [file for file in own_files if file.is_segment and file.end not in restore_points]
             end = replace(end, after_gap=[file for file in unreachable if file.end > end.position])
@@ -359,11 +361,11 @@ def _find_restore_points(base: SealedFile, segments: Sequence[SealedFile]) -> di
     }
 
 
-async def in_thread(step: Callable[[], T]) -> T:
+async def run_in_thread(step: Callable[[], T]) -> T:
     """Run `step` in a thread. If cancelled, wait for it to finish, since the caller then closes its files."""
     task = asyncio.ensure_future(asyncio.to_thread(step))
     try:
-        return await shielded(task)
+        return await run_shielded(task)
     except asyncio.CancelledError:
         await asyncio.wait([task])
         raise

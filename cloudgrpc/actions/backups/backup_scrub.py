@@ -59,7 +59,7 @@ class BackupScrubber:
         self._nodes = nodes
         self._keys = keys
         self._on_loss = on_loss
-        self._kinds = {kind.prefix: kind for kind in (store.bases, store.segments, store.journals)}
+        self._kinds = {file_set.prefix: file_set for file_set in (store.bases, store.segments, store.journals)}
 
     async def verify_batch(self, node: NodeState, after: str) -> BackupScrubBatch:
         """Verify and repair the pieces that follow this chunk ID. Raises: CloudError if the node doesn't respond."""
@@ -108,12 +108,12 @@ class BackupScrubber:
                 log.warning("couldn't repair backup %s on %s: %s", piece.name, target.name, put_error)
 
     async def _find_good_copy(self, piece: BackupPiece, target: ChunkStore) -> ChunkData | None:
-        kind = self._kinds[piece.prefix]
+        file_set = self._kinds[piece.prefix]
         holders = [
-            store for store, pieces in await kind.list_by_node() if store.name != target.name and piece in pieces
+            store for store, pieces in await file_set.list_by_node() if store.name != target.name and piece in pieces
         ]
         try:
-            chunk, _ = await kind.fetch(piece, holders)
+            chunk, _ = await file_set.fetch(piece, holders)
         except BackupUnreadable:
             return None
         return chunk
@@ -127,15 +127,21 @@ class BackupScrubber:
         """
         store = self._store
         copies = await store.copy_count()
-        paths = [path for point in (await store.find()).backups for path in point.restore_paths]
-        if paths and not await self._is_chosen_for_backups(node, holder_ids=paths[0].base.node_ids):
-            paths = [path for path in paths if any(file.name in names for file in path.files)]
-        files = {path.base: store.bases for path in paths}
-        files |= {segment: store.segments for path in paths for segment in path.segments}
-        for file, kind in files.items():
+        restore_points = [
+            restore_point for point in (await store.find()).backups for restore_point in point.restore_paths
+        ]
+        if restore_points and not await self._is_chosen_for_backups(node, holder_ids=restore_points[0].base.node_ids):
+            restore_points = [
+                restore_point
+                for restore_point in restore_points
+                if any(file.name in names for file in restore_point.files)
+            ]
+        files = {restore_point.base: store.bases for restore_point in restore_points}
+        files |= {segment: store.segments for restore_point in restore_points for segment in restore_point.segments}
+        for file, file_set in files.items():
             if len(file.node_ids) < copies:
                 try:
-                    await store.complete(kind, file, node)
+                    await store.complete(file_set, file, node)
                 except CloudError as error:
                     log.warning("couldn't repair backup %s on %s: %s", file.name, node.node_id, error)
 

@@ -12,7 +12,7 @@ from cloudgrpc.actions.backups.backup_reader import BackupReader
 from cloudgrpc.actions.backups.sealed_files import PAGE
 from cloudgrpc.chunks import sealed_store
 from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX, BackupPiece, encode_first_piece
-from cloudgrpc.core.encryption.rotation import fingerprint
+from cloudgrpc.core.encryption.rotation import compute_fingerprint
 from cloudgrpc.core.nodes.problems import CapacityNearlyReached
 from cloudgrpc.core.replication import placement
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
@@ -40,7 +40,7 @@ INLINE_BYTES = 32 << 10
 # that's not enough, they catch up later.
 STRAGGLER_S = 2.0
 
-# Fixed values that replace the random numbers in `placement.order`. Nodes that already hold the backup get
+# Fixed values that replace the random numbers in `placement.rank_candidates`. Nodes that already hold the backup get
 # `HOLDER_DRAW`, which ranks them first whatever their weight, so the log stays on the same nodes as its backup.
 HOLDER_DRAW = 1 - 1e-12
 OTHER_DRAW = 0.5
@@ -54,21 +54,21 @@ class BackupStore(BackupReader):
     """
 
     def __init__(self, nodes: NodeRegistry, keys: Keys, is_local: Callable[[NodeState], bool], folder: Path) -> None:
-        super().__init__(self._online_stores, keys, folder)
+        super().__init__(self._list_online_stores, keys, folder)
         self._nodes = nodes
         self._keys = keys
         self.is_local = is_local
 
     @property
     def key_id(self) -> str:
-        return fingerprint(self._keys()[0])
+        return compute_fingerprint(self._keys()[0])
 
     async def copy_count(self) -> int:
         """Return how many nodes should store each file: one more than for a chunk."""
         wanted, _ = await self._nodes.copy_counts()
         return wanted + 1
 
-    async def writable_nodes(self) -> dict[str, PlacementCandidate]:
+    async def find_writable_nodes(self) -> dict[str, PlacementCandidate]:
         """Return the nodes that accept chunks, plus almost full nodes as a last resort.
 
         A node stops accepting chunks when it still has a few percent free. It must still be able to receive the
@@ -79,7 +79,7 @@ class BackupStore(BackupReader):
             for node_id, node in (await self._nodes.view()).items()
             if not node.exclusion_reason and isinstance(self._nodes.health(node).problem, CapacityNearlyReached)
         }
-        return almost_full | await self._nodes.writable_nodes()
+        return almost_full | await self._nodes.find_writable_nodes()
 
     async def rank_nodes(self, holder_ids: Collection[str]) -> list[NodeState]:
         """Return the writable nodes: other machines first, then by zone, preferring those in `holder_ids`.
@@ -87,15 +87,17 @@ class BackupStore(BackupReader):
         Raises: NodesTooFew.
         """
         view = await self._nodes.view()
-        candidates = list((await self.writable_nodes()).values())
+        candidates = list((await self.find_writable_nodes()).values())
         draws = [HOLDER_DRAW if node.node_id in holder_ids else OTHER_DRAW for node in candidates]
-        ordered = [view[choice.node_id] for choice in placement.order(candidates, 0, draws) if choice.node_id in view]
+        ordered = [
+            view[choice.node_id] for choice in placement.rank_candidates(candidates, 0, draws) if choice.node_id in view
+        ]
         if not ordered:
             raise NodesTooFew.with_message("No storage nodes are accepting data.")
         return sorted(ordered, key=self.is_local)
 
     async def write_copies(
-        self, kind: SealedFiles, name: str, manifest: BackupManifest, file: BinaryIO, ranked: list[NodeState]
+        self, file_set: SealedFiles, name: str, manifest: BackupManifest, file: BinaryIO, ranked: list[NodeState]
     ) -> list[NodeState]:
         """Write a file concurrently to the top-ranked nodes, and return the nodes that stored it.
 
@@ -112,7 +114,7 @@ class BackupStore(BackupReader):
         async def write_copy(untried: Iterator[NodeState]) -> None:
             for node in untried:
                 try:
-                    await _write(kind, name, manifest, file, self._nodes.store(node), key=key)
+                    await _write(file_set, name, manifest, file, self._nodes.store(node), key=key)
                 except CloudError as error:
                     log.warning("couldn't store the backup on %s: %s", node.node_id, error)
                     failures.append(error)
@@ -128,7 +130,7 @@ class BackupStore(BackupReader):
         running = {asyncio.create_task(write_copy(untried)) for _ in range(await self.copy_count())}
         try:
             # The next segment waits for this one, so one slow node must not hold it up.
-            while running and not (kind is self.segments and is_safe()):
+            while running and not (file_set is self.segments and is_safe()):
                 done, running = await asyncio.wait(running, return_when=asyncio.FIRST_COMPLETED)
                 await asyncio.gather(*done)
             if running:
@@ -141,18 +143,18 @@ class BackupStore(BackupReader):
             raise failures[-1]
         return holders
 
-    async def complete(self, kind: SealedFiles, file: SealedFile, node: NodeState) -> None:
+    async def complete(self, file_set: SealedFiles, file: SealedFile, node: NodeState) -> None:
         """Copy a file's missing pieces to a node. Raises: BackupUnreadable; as `ChunkStore.put`."""
         target = self._nodes.store(node)
         for piece, stores in file.pieces.items():
             if all(store.name != target.name for store in stores):
-                chunk, _ = await kind.fetch(piece, stores)
+                chunk, _ = await file_set.fetch(piece, stores)
                 await target.put(chunk)
                 stores.append(target)
 
-    async def delete(self, kind: SealedFiles, is_unwanted: Callable[[str, str], bool]) -> None:
+    async def delete(self, file_set: SealedFiles, is_unwanted: Callable[[str, str], bool]) -> None:
         """Delete files from the nodes that respond. `is_unwanted` is called with a file name and a node ID."""
-        for store, pieces in await kind.list_by_node():
+        for store, pieces in await file_set.list_by_node():
             unwanted = [piece.chunk_id for piece in pieces if is_unwanted(piece.name, store.name)]
             try:
                 for start in range(0, len(unwanted), PAGE):
@@ -160,23 +162,23 @@ class BackupStore(BackupReader):
             except CloudError as error:
                 log.warning("couldn't delete old backups from %s: %s", store.name, error)
 
-    async def _online_stores(self) -> list[ChunkStore]:
+    async def _list_online_stores(self) -> list[ChunkStore]:
         return [self._nodes.store(node) for node in (await self._nodes.view()).values() if node.is_online]
 
 
 async def _write(
-    kind: SealedFiles, name: str, manifest: BackupManifest, file: BinaryIO, store: ChunkStore, *, key: bytes
+    file_set: SealedFiles, name: str, manifest: BackupManifest, file: BinaryIO, store: ChunkStore, *, key: bytes
 ) -> None:
     """Store a file on one node as encrypted pieces, in the format described in `core.backups.node_backups`."""
-    is_inline = kind.prefix == SEGMENT_PREFIX and manifest.size_bytes <= INLINE_BYTES
+    is_inline = file_set.prefix == SEGMENT_PREFIX and manifest.size_bytes <= INLINE_BYTES
     count = 1 if is_inline else 1 + -(-manifest.size_bytes // CHUNK_BYTES)
     for position in range(count):
         if position:
             data = await asyncio.to_thread(os.pread, file.fileno(), CHUNK_BYTES, (position - 1) * CHUNK_BYTES)
         else:
             data = encode_first_piece(manifest, os.pread(file.fileno(), INLINE_BYTES, 0) if is_inline else b"")
-        piece = BackupPiece(kind.prefix, name, count, position)
+        piece = BackupPiece(file_set.prefix, name, count, position)
         await store.put(
             await asyncio.to_thread(sealed_store.build_chunk, piece.seal(key), piece.chunk_id, position, [data])
         )
-    kind.remember(store.name, BackupPiece(kind.prefix, name, count, 0), manifest)
+    file_set.remember(store.name, BackupPiece(file_set.prefix, name, count, 0), manifest)

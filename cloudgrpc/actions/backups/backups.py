@@ -57,23 +57,23 @@ class Backups:
         # Only one backup runs at a time.
         self._lock = asyncio.Lock()
 
-    async def create(self, operator: AdminIdentity, *, is_temporary: bool = False) -> AsyncIterator[bytes]:
+    async def create(self, admin: AdminIdentity, *, is_temporary: bool = False) -> AsyncIterator[bytes]:
         """Yield a backup of the current metadata in pieces, and record an event once the last piece is consumed.
 
         `is_temporary` lets full nodes delete chunks that only this backup refers to.
 
         Raises: LocalFile.
         """
-        async with self.snapshot() as (file, backup_info, backup_id):
+        async with self.create_snapshot() as (file, backup_info, backup_id):
             if is_temporary:
                 await self._db.run(recent_backups.release_chunks, [backup_id])
             while piece := await asyncio.to_thread(file.read, PIECE_BYTES):
                 yield piece
-        await self._db.run(_record_backup_event, backup_info, operator.name)
-        log.info("created a backup (%d bytes) for %s", backup_info.size_bytes, operator.name)
+        await self._db.run(_record_backup_event, backup_info, admin.name)
+        log.info("created a backup (%d bytes) for %s", backup_info.size_bytes, admin.name)
 
     @asynccontextmanager
-    async def snapshot(
+    async def create_snapshot(
         self, *, with_keys: bool = False, is_last: bool = False
     ) -> AsyncIterator[tuple[BinaryIO, BackupResult, str]]:
         """Yield a temporary file containing a new backup, the backup's details, and its ID in `recent_backups`.
@@ -97,7 +97,7 @@ class Backups:
 
     async def restore(
         self,
-        operator: AdminIdentity,
+        admin: AdminIdentity,
         pieces: AsyncIterator[bytes],
         later: Sequence[JournalRecords],
         *,
@@ -118,7 +118,7 @@ class Backups:
 
         def restore_and_revoke(file: BinaryIO) -> BackupRestoreResult:
             replaced = rollback.clear_for_restore() if replaces_database else None
-            restored = restoring.restore(file, operator.name, with_keys=with_keys, is_move=is_move)
+            restored = restoring.restore(file, admin.name, with_keys=with_keys, is_move=is_move)
             change_log.adopt_history(point, restored.made_at)
             revocation_replay.replay_within_restore(later)
             if replaced:
@@ -140,7 +140,7 @@ class Backups:
         return restored
 
     async def apply_later(
-        self, operator: AdminIdentity, pieces: AsyncIterator[bytes]
+        self, admin: AdminIdentity, pieces: AsyncIterator[bytes]
     ) -> tuple[BackupHeader, AccessCounts]:
         """Revoke the access that was revoked in a backup newer than the restored one.
 
@@ -153,13 +153,13 @@ class Backups:
         with spool.open_spool(self._folder) as file:
             await spool.receive(file, pieces)
             later = await asyncio.to_thread(restored_access.read_later_backup, file)
-        return later.header, await self._db.run(restored_access.apply_later_backup, later, operator.name)
+        return later.header, await self._db.run(restored_access.apply_later_backup, later, admin.name)
 
     async def review(
-        self, operator: AdminIdentity, selection: AccessSelection, action: str, size: int, token: str
+        self, admin: AdminIdentity, selection: AccessSelection, action: str, size: int, token: str
     ) -> RestoredAccessReview:
         """Delegate to `restored_access.review`."""
-        return await review(self._db, operator, selection, action, size=size, token=token)
+        return await review(self._db, admin, selection, action, size=size, token=token)
 
 
 def _check_and_write(file: BinaryIO, *, with_keys: bool, is_last: bool) -> BackupResult:

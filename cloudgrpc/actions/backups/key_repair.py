@@ -10,7 +10,7 @@ import logging
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.backups import spool
-from cloudgrpc.actions.backups.backup_reader import in_thread
+from cloudgrpc.actions.backups.backup_reader import run_in_thread
 from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.backups.key_check import KeyCheck, iter_keys, replace_keys
 from cloudgrpc.core.monitoring.admin_warnings import KeysDamaged
@@ -46,7 +46,7 @@ class BackupKeyRepair:
         """
         with spool.open_spool(self._reader.folder) as file:
             await spool.receive(file, pieces)
-            check = await in_thread(lambda: KeyCheck(self._keyring, iter_keys(read_parts(file))))
+            check = await run_in_thread(lambda: KeyCheck(self._keyring, iter_keys(read_parts(file))))
             await _find_good_copies(self._reader, check)
             self.repaired_count = len(check.replacements)
             if check.replacements:
@@ -54,7 +54,7 @@ class BackupKeyRepair:
             else:
                 file.seek(0)
                 output = iter(lambda: file.read(PIECE_BYTES), b"")
-            while (piece := await in_thread(lambda: next(output, None))) is not None:
+            while (piece := await run_in_thread(lambda: next(output, None))) is not None:
                 yield piece
 
 
@@ -120,16 +120,16 @@ async def _find_good_copies(reader: BackupReader, check: KeyCheck) -> set[str]:
     Return the nodes that responded throughout the search.
     """
     responders: list[set[str]] = []
-    for kind in (reader.bases, reader.segments):
+    for file_set in (reader.bases, reader.segments):
         if not check.unrepaired:
             break
-        listing = await kind.find()
+        listing = await file_set.find()
         responders.append(listing.answered)
         with spool.open_spool(reader.folder) as file:
             for stored in listing.files:
                 try:
-                    await spool.receive(file, kind.read(stored))
-                    await in_thread(lambda: check.find_replacements(iter_keys(read_parts(file))))
+                    await spool.receive(file, file_set.read(stored))
+                    await run_in_thread(lambda: check.find_replacements(iter_keys(read_parts(file))))
                 except BackupUnreadable:
                     continue
                 if not check.unrepaired:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.errors import CloudError, DatabaseUnchecked
 from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.system import clock
-from cloudgrpc.system.machine_clocks import clock_id
+from cloudgrpc.system.machine_clocks import read_clock_id
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -75,7 +75,7 @@ class ListingGuard:
         if clock.monotonic() >= self._deadline_s or await self._db.read(restore_mode.is_restored):
             return []
         nodes = (await self._nodes.view()).values()
-        remote = [node for node in nodes if node.machine != clock_id() and not self._is_local(node)]
+        remote = [node for node in nodes if node.machine != read_clock_id() and not self._is_local(node)]
         return [node for node in remote if node.node_id not in self._timelines.checked_ids]
 
     async def _compare(self, unchecked: list[NodeState]) -> None:

@@ -89,8 +89,8 @@ class LogMaintenance:
         series, plan = await self._db.read(self._read_series_and_plan)
         if not series.log.position:
             return
-        writable_ids = set(await self._store.writable_nodes())
-        expired_positions = await self._db.read(abandoned_timelines.expired_positions)
+        writable_ids = set(await self._store.find_writable_nodes())
+        expired_positions = await self._db.read(abandoned_timelines.list_expired_positions)
         state = (writable_ids, series.base and series.base.name, plan.is_past_grace, expired_positions)
         is_any_spinning = bool(writable_ids - await self._nodes.find_spun_down())
         is_routine_due = is_any_spinning and clock.monotonic() - self._compared_s >= IDLE_INTERVAL_S
@@ -115,7 +115,7 @@ class LogMaintenance:
 
     async def prune_restore_points(self) -> None:
         """Drop the restore points that are no longer retained, and delete the files that only they needed."""
-        found = await self._timelines.compare()
+        listing = await self._timelines.compare()
         if await self._db.read(restore_mode.is_restored):
             return
         dropped = await self._db.run(node_backups.prune, self._every_us, self._grace_us)
@@ -134,19 +134,19 @@ class LogMaintenance:
         def is_needless_segment(name: str) -> bool:
             return is_ours_to_delete(name) and get_serial(name) <= oldest_serial
 
-        protection = await self._timelines.get_protection(found)
+        protection = await self._timelines.get_protection(listing)
         # An abandoned timeline may be the only good backup until the current timeline has one.
         expired = protection.expired if series.is_logged and not series.failure else set()
 
-        def unless_protected(is_needless: Callable[[str], bool]) -> Callable[[str, str], bool]:
+        def exclude_protected(is_needless: Callable[[str], bool]) -> Callable[[str, str], bool]:
             # A node that wasn't compared may have a timeline that we don't know about yet.
             return lambda name, node_id: (
-                node_id in found.answered and name not in protection.kept and (name in expired or is_needless(name))
+                node_id in listing.answered and name not in protection.kept and (name in expired or is_needless(name))
             )
 
-        await self._store.delete(self._store.bases, unless_protected(is_needless_base))
-        await self._store.delete(self._store.segments, unless_protected(is_needless_segment))
-        if await self._db.read(abandoned_timelines.expired_positions):
+        await self._store.delete(self._store.bases, exclude_protected(is_needless_base))
+        await self._store.delete(self._store.segments, exclude_protected(is_needless_segment))
+        if await self._db.read(abandoned_timelines.list_expired_positions):
             await self._db.run(rollback.expire_timelines)
         if plan.is_past_grace and await asyncio.to_thread(self._get_earliest_rollback_time) is None:
             await self._store.delete(self._store.journals, lambda name, _: name <= series.log.last_name)
@@ -159,11 +159,11 @@ class LogMaintenance:
         """Compare the nodes with the database and repair any differences. Return True if there's nothing left to do."""
         # Read the database first, so that everything it refers to is already on the nodes.
         series = await self._db.read(node_backups.get_series)
-        found = await self._timelines.compare()
+        listing = await self._timelines.compare()
         if await self._db.read(restore_mode.is_read_only):
             return False
-        bases = found.bases
-        segments = found.segments
+        bases = listing.bases
+        segments = listing.segments
 
         latest = max((file.end or file.name for file in (*bases.files, *segments.files)), default="")
         if _needs_new_end(await self._shipper.read_stable_series(), latest):
@@ -172,11 +172,11 @@ class LogMaintenance:
         is_done = True
         if series.is_logged and series.base:
             is_done = await self._replicate(series, series.base, bases, segments)
-        if chosen := select_for_merge(_mergeable_ranges(series, segments.files)):
+        if chosen := select_for_merge(_find_mergeable_ranges(series, segments.files)):
             await self._merge(chosen, series, segments)
-            found = await self._timelines.compare()
+            listing = await self._timelines.compare()
             is_done = False
-        await self._delete_merged(series, found)
+        await self._delete_merged(series, listing)
         return is_done
 
     async def _replicate(
@@ -191,7 +191,7 @@ class LogMaintenance:
         if base is None or during is None or later is None:
             await self._db.run(_end_broken_chain, row.name)
             return False
-        path = [*during, *later]
+        chain = [*during, *later]
         if has_outgrown(sum(segment.size_bytes for segment in later), base.size_bytes):
             self.outgrown_name = base.name
 
@@ -200,12 +200,12 @@ class LogMaintenance:
         for node in targets:
             try:
                 await self._store.complete(self._store.bases, base, node)
-                for segment in path:
+                for segment in chain:
                     await self._store.complete(self._store.segments, segment, node)
             except CloudError as error:
                 log.warning("%s is missing part of the backup: %s", node.node_id, error)
 
-        complete_ids = base.node_ids.intersection(*(segment.node_ids for segment in path))
+        complete_ids = base.node_ids.intersection(*(segment.node_ids for segment in chain))
         view = await self._nodes.view()
         is_elsewhere = any(not self._store.is_local(view[node_id]) for node_id in complete_ids & view.keys())
         if (complete_ids, is_elsewhere) != (series.node_ids, series.is_elsewhere):
@@ -235,13 +235,13 @@ class LogMaintenance:
             ranked = await self._store.rank_nodes(series.node_ids)
             await self._store.write_copies(self._store.segments, name, manifest, file, ranked)
 
-    async def _delete_merged(self, series: BackupSeries, found: RestorePointListing) -> None:
+    async def _delete_merged(self, series: BackupSeries, listing: RestorePointListing) -> None:
         """Delete the segments that a merged segment replaces.
 
         They're deleted from each node that has the merged segment, and from all nodes once it's fully replicated.
         """
-        segments = found.segments
-        in_use = [segment for run in _mergeable_ranges(series, segments.files) for segment in run]
+        segments = listing.segments
+        in_use = [segment for run in _find_mergeable_ranges(series, segments.files) for segment in run]
         replacements = {
             other.name: merged_file
             for merged_file in in_use
@@ -252,7 +252,7 @@ class LogMaintenance:
             return
         copies = await self._store.copy_count()
         # A segment from another timeline can fall within the same name range without being part of the merged segment.
-        protection = await self._timelines.get_protection(found)
+        protection = await self._timelines.get_protection(listing)
         for name in protection.kept | protection.expired:
             replacements.pop(name, None)
 
@@ -276,7 +276,7 @@ def _needs_new_end(series: BackupSeries, latest: str) -> bool:
     return latest > series.log.position and not series.has_unsent_changes
 
 
-def _mergeable_ranges(series: BackupSeries, segments: Sequence[SealedFile]) -> list[list[SealedFile]]:
+def _find_mergeable_ranges(series: BackupSeries, segments: Sequence[SealedFile]) -> list[list[SealedFile]]:
     """Return the segments between each pair of adjacent positions that must stay restorable."""
     pinned = {series.log.position, *(position for row in series.moments for position in (row.log_start, row.log_end))}
     return [find_paths(start, segments).get(end, []) for start, end in pairwise(sorted(pinned - {""}))]

@@ -113,7 +113,7 @@ class LogShipper:
         await asyncio.wait([task], timeout=timeout_s)
 
     @asynccontextmanager
-    async def shutting_down(self) -> AsyncIterator[None]:
+    async def delay_node_shutdown(self) -> AsyncIterator[None]:
         """Make stopping nodes wait until the end of the block, in which the gateway sends its last segment."""
         async with self._shutdown:
             yield
@@ -149,12 +149,16 @@ class LogShipper:
 
     async def list_intact(self) -> list[str]:
         """Return the restore points that still have all their chunks and will keep them for another interval."""
-        return await self._db.read(node_backups.intact_names, self._grace_us - min(self._every_us, self._grace_us // 2))
+        return await self._db.read(
+            node_backups.list_restorable_names, self._grace_us - min(self._every_us, self._grace_us // 2)
+        )
 
-    async def build_manifest(self, info: BackupResult) -> BackupManifest:
+    async def build_manifest(self, result: BackupResult) -> BackupManifest:
         generation = (await self._db.read(restore_mode.get_state)).generation
         node_ids = sorted(await self._nodes.view())
-        return BackupManifest(info.made_at, info.size_bytes, node_ids, await self.list_intact(), generation=generation)
+        return BackupManifest(
+            result.made_at, result.size_bytes, node_ids, await self.list_intact(), generation=generation
+        )
 
     async def _ship(self, after: str = "", *, is_forced: bool = False) -> None:
         await self._timelines.wait_for_first_check()
@@ -200,8 +204,8 @@ class LogShipper:
         if since_at is None:
             return
         with spool.open_spool(self._store.folder) as file:
-            info = await self._db.read(journal.write, file, __version__, since_at)
-            await self._store.write_copies(self._store.journals, name, await self.build_manifest(info), file, ranked)
+            result = await self._db.read(journal.write, file, __version__, since_at)
+            await self._store.write_copies(self._store.journals, name, await self.build_manifest(result), file, ranked)
         await self._store.delete(self._store.journals, lambda other_name, _: other_name < name)
 
 

@@ -74,7 +74,7 @@ class NodeBackups:
         settings: Upkeep,
         *,
         shipper: LogShipper,
-        keeper: LogMaintenance,
+        log_maintenance: LogMaintenance,
         key_repair: LiveKeyRepair,
         timelines: Timelines,
         trial: RestoreTest,
@@ -88,7 +88,7 @@ class NodeBackups:
         self._nodes = nodes
         self._every_us = int(settings.backup_s * SECOND_US)
         self._shipper = shipper
-        self._keeper = keeper
+        self._log_maintenance = log_maintenance
         self._trial = trial
         self._lock = asyncio.Lock()
         self._started_s = clock.monotonic()
@@ -136,21 +136,24 @@ class NodeBackups:
     async def find(self) -> RestorePointListing:
         return await self._store.find()
 
-    async def list_intact(self, found: RestorePointListing) -> set[str]:
+    async def list_intact(self, listing: RestorePointListing) -> set[str]:
         """Return the names of the restore points that still have all their chunks."""
         series = await self._db.read(node_backups.get_series)
-        if series.base or not found.backups:
-            names = {*await self._shipper.list_intact(), *await self._db.read(abandoned_timelines.intact_names)}
+        if series.base or not listing.backups:
+            names = {
+                *await self._shipper.list_intact(),
+                *await self._db.read(abandoned_timelines.list_restorable_names),
+            }
             if series.is_logged and not series.log.failure:
                 names.add(series.log.position)
         else:
             # The database is lost, but each manifest lists the restore points that were intact when it was written.
-            newest = found.backups[0]
+            newest = listing.backups[0]
             journals = await self._store.journals.find()
             manifests = [newest.manifest, *(file.manifest for file in journals.files)]
             latest = max(manifests, key=lambda manifest: manifest.made_at)
             names = {newest.name, *(latest.whole or ())}
-        return {backup.name for backup in found.backups if backup.name in names or backup.position in names}
+        return {backup.name for backup in listing.backups if backup.name in names or backup.position in names}
 
     async def get_warnings(self) -> list[AdminWarning]:
         return [*await self._get_lag_warnings(), *(BackupForged(node_id=node_id) for node_id in self._store.suspects)]
@@ -186,7 +189,7 @@ class NodeBackups:
         # deleted once there's a new one.
         if base.erased_at and series.read_at - base.erased_at >= retention.INTERVALS_AFTER_ERASURE * self._every_us:
             return True
-        return base.name == self._keeper.outgrown_name and has_interval_passed
+        return base.name == self._log_maintenance.outgrown_name and has_interval_passed
 
     async def _is_test_due(self, series: BackupSeries, base: NodeBackup) -> bool:
         if clock.monotonic() < self._first_test_s:
@@ -245,22 +248,22 @@ class NodeBackups:
             await self._write(attempt, is_last=is_last)
         except CloudError as error:
             await self._db.run(node_backups.fail, attempt.name, str(error))
-            await self._keeper.prune_restore_points()
+            await self._log_maintenance.prune_restore_points()
             raise
-        await self._keeper.prune_restore_points()
+        await self._log_maintenance.prune_restore_points()
         return str(attempt.name)
 
     async def _find_highest_name(self) -> str:
         """Return the highest name on the nodes. It may come from an earlier server whose clock was ahead."""
-        found = await self._timelines.compare()
-        return max((file.name for file in (*found.bases.files, *found.segments.files)), default="")
+        listing = await self._timelines.compare()
+        return max((file.name for file in (*listing.bases.files, *listing.segments.files)), default="")
 
     async def _write(self, attempt: NodeBackup, *, is_last: bool) -> None:
         """Write a full backup to the nodes. This can take hours, so log shipping continues in the meantime."""
         series = await self._db.read(node_backups.get_series)
         history = await self._db.read(change_log.get_history, series.log)
         ranked = await self._store.rank_nodes(series.node_ids)
-        async with self._backups.snapshot(with_keys=True, is_last=is_last) as (file, backup_info, hold_id):
+        async with self._backups.create_snapshot(with_keys=True, is_last=is_last) as (file, backup_info, hold_id):
             try:
                 manifest = await self._shipper.build_manifest(backup_info)
                 manifest.is_last = is_last
@@ -291,10 +294,10 @@ class NodeBackups:
         await self._db.run(node_backups.begin_restore_test)
         try:
             # Otherwise a merge could delete segments after we find them but before we read them.
-            async with self._keeper.merging:
-                found = await self.find()
-                base = found.get_backup(base_name).base
-                newest = next(backup for backup in found.backups if backup.base is base)
+            async with self._log_maintenance.merging:
+                listing = await self.find()
+                base = listing.get_backup(base_name).base
+                newest = next(backup for backup in listing.backups if backup.base is base)
                 key_damage = await self._trial(self._store.read(newest))
             if key_damage:
                 await self._check_beyond_repair(key_damage)

@@ -44,9 +44,9 @@ class OtherTimelines:
         # A comparison needs temporary space for three databases, so only one report is made at a time.
         self._reporting = asyncio.Lock()
 
-    async def begin_comparison(self, found: RestorePointListing) -> TimelineComparison:
+    async def begin_comparison(self, listing: RestorePointListing) -> TimelineComparison:
         history = await self._db.read(lambda: change_log.get_history(change_log.get_state()))
-        return TimelineComparison(self._store, sealing.keyring(), found, history)
+        return TimelineComparison(self._store, sealing.keyring(), listing, history)
 
     @asynccontextmanager
     async def open_database(self) -> AsyncIterator[TimelineSnapshot]:
@@ -56,14 +56,14 @@ class OtherTimelines:
                 snapshot = await load_snapshot(file, stack)
             yield snapshot
 
-    async def report(self, found: RestorePointListing) -> list[TimelineReport]:
+    async def report(self, listing: RestorePointListing) -> list[TimelineReport]:
         """Compare the database with each timeline that hasn't expired. Raises: LocalFile."""
-        comparison = await self.begin_comparison(found)
+        comparison = await self.begin_comparison(listing)
         if not comparison.others:
             return []
-        await self._timelines.record(found)
+        await self._timelines.record(listing)
         recorded = await self._db.read(abandoned_timelines.list_newest_first)
-        expired = await self._db.read(abandoned_timelines.expired_positions)
+        expired = await self._db.read(abandoned_timelines.list_expired_positions)
         alternative = await self._db.read(abandoned_timelines.find_alternative)
         reports = []
         async with self._reporting, self.open_database() as ours:
@@ -72,34 +72,34 @@ class OtherTimelines:
                 if row and row.position not in expired:
                     difference = await comparison.compare(ours, timeline)
                     is_alternative = alternative is not None and row.position == alternative.position
-                    missing = timeline.list_missing_nodes(found.answered)
-                    end = found.by_name.get(row.restore_name)
-                    revokes_keys = end is not None and found.may_lack_revocations(end)
+                    missing = timeline.list_missing_nodes(listing.answered)
+                    end = listing.by_name.get(row.restore_name)
+                    revokes_keys = end is not None and listing.may_lack_revocations(end)
                     reports.append(TimelineReport(difference, row.expires_at, is_alternative, missing, revokes_keys))
         return reports
 
     async def read(self, name: str) -> AsyncIterator[bytes]:
         """Yield a restore point as a backup, for an export. Raises: NoBackupFound, BackupUnreadable, LocalFile."""
-        found = await self._store.find()
-        comparison = await self.begin_comparison(found)
+        listing = await self._store.find()
+        comparison = await self.begin_comparison(listing)
         with spool.open_spool(self._store.folder) as file:
-            await comparison.download(found.get_timeline(name), file)
+            await comparison.download(listing.get_timeline(name), file)
             file.seek(0)
             while piece := await asyncio.to_thread(file.read, PIECE_BYTES):
                 yield piece
 
-    async def set_database_aside(self, found: RestorePointListing, chosen: BackupTimeline) -> None:
+    async def set_database_aside(self, listing: RestorePointListing, chosen: BackupTimeline) -> None:
         """Save the read-only database to the nodes if it has anything that the chosen timeline lacks.
 
         This takes a full backup, because the change log's chain ends when a rollback is detected.
 
         Raises: NodesTooFew, PoolFull, LocalFile, DatabaseDamaged.
         """
-        comparison = await self.begin_comparison(found)
+        comparison = await self.begin_comparison(listing)
         async with self.open_database() as ours:
             difference = await comparison.compare(ours, chosen)
         may_have_files = bool(difference.files_only_here) or difference.is_partial
-        points = [file.point for file in (*found.bases.files, *found.segments.files)]
+        points = [file.point for file in (*listing.bases.files, *listing.segments.files)]
         has_branch = any(point.is_in(comparison.history) and not chosen.point.includes(point) for point in points)
         if not (may_have_files or has_branch):
             return
@@ -110,7 +110,7 @@ class OtherTimelines:
             manifest = BackupManifest(
                 written.made_at,
                 written.size_bytes,
-                sorted(found.answered),
+                sorted(listing.answered),
                 # This backup has the latest name, so only a lower generation keeps a recovery from preferring it.
                 generation=chosen.generation - 1,
                 writer=end.writer,

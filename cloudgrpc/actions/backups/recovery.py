@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.backups import spool
 from cloudgrpc.actions.backups.key_repair import BackupKeyRepair
 from cloudgrpc.actions.backups.name_repair import rename_duplicates
-from cloudgrpc.core.backups.node_backups import next_name
+from cloudgrpc.core.backups.node_backups import make_next_name
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import BackupUnreadable, DatabaseDamaged, MoveOutdated, NodesAwaited, NoNewerState
 from cloudgrpc.meta.backups import abandoned_timelines, money_replay, restore_mode, revocation_replay
@@ -73,15 +73,15 @@ class ClusterRecovery:
         # When the gateway stops waiting for more nodes, keyed by restore time.
         self._deadlines_s: dict[int, float] = {}
 
-    async def restore_file(self, operator: AdminIdentity, pieces: AsyncIterator[bytes]) -> BackupRestoreResult:
+    async def restore_file(self, admin: AdminIdentity, pieces: AsyncIterator[bytes]) -> BackupRestoreResult:
         """Restore a backup file supplied by an admin into this empty gateway. Raises as `Backups.restore`."""
         later = []
         if await self._db.read(restore_mode.is_awaiting_backup):
             later = await self._read_before_restore(await self._store.find(), restored=None)
-        return await self._restore_with_good_keys(operator, pieces, later)
+        return await self._restore_with_good_keys(admin, pieces, later)
 
     async def restore(
-        self, operator: AdminIdentity, name: str, *, is_move: bool = False, lost_ids: Collection[str] = ()
+        self, admin: AdminIdentity, name: str, *, is_move: bool = False, lost_ids: Collection[str] = ()
     ) -> BackupRestoreResult:
         """Restore this empty gateway from a restore point on the nodes.
 
@@ -92,55 +92,57 @@ class ClusterRecovery:
 
         Raises: NoBackupFound, MoveOutdated, GatewayNotEmpty, BackupUnreadable, LocalFile.
         """
-        found = await self._store.find()
-        backup = found.get_backup(name)
-        awaited_ids = set(found.missing) - set(lost_ids)
-        may_have_later = found.may_lack_revocations(backup) or bool(awaited_ids and not is_move)
-        is_newest = backup is found.backups[0] and not may_have_later
+        listing = await self._store.find()
+        backup = listing.get_backup(name)
+        awaited_ids = set(listing.missing) - set(lost_ids)
+        may_have_later = listing.may_lack_revocations(backup) or bool(awaited_ids and not is_move)
+        is_newest = backup is listing.backups[0] and not may_have_later
         if is_move and not (is_newest and backup.manifest.is_last):
             raise MoveOutdated(name=name)
         later = []
         if not is_move and await self._db.read(restore_mode.is_awaiting_backup):
-            later = await self._read_before_restore(found, backup)
-        return await self._restore_with_fallbacks(operator, backup, later, with_keys=is_newest, is_move=is_move)
+            later = await self._read_before_restore(listing, backup)
+        return await self._restore_with_fallbacks(admin, backup, later, with_keys=is_newest, is_move=is_move)
 
-    async def restore_newer_state(self, operator: AdminIdentity, lost_ids: Collection[str] = ()) -> BackupRestoreResult:
+    async def restore_newer_state(self, admin: AdminIdentity, lost_ids: Collection[str] = ()) -> BackupRestoreResult:
         """Atomically replace a read-only server's database with the newer state on the nodes.
 
         The database becomes an abandoned timeline. See `restore` for `lost_ids`.
 
         Raises: NoNewerState, NodesAwaited, NodesTooFew, PoolFull, BackupUnreadable, LocalFile.
         """
-        found = await self._store.find()
-        await self._timelines.record(found)
+        listing = await self._store.find()
+        await self._timelines.record(listing)
         # This ensures that access keys revoked on any timeline are also revoked in the restored state.
-        await self._timelines.replay(found)
+        await self._timelines.replay(listing)
         row = await self._db.read(abandoned_timelines.find_alternative)
-        if row is None or row.restore_name not in found.by_name:
+        if row is None or row.restore_name not in listing.by_name:
             raise NoNewerState
-        backup = found.get_backup(row.restore_name)
-        chosen = found.get_timeline(row.restore_name)
-        if awaited_ids := chosen.list_missing_nodes({*found.answered, *lost_ids}):
+        backup = listing.get_backup(row.restore_name)
+        chosen = listing.get_timeline(row.restore_name)
+        if awaited_ids := chosen.list_missing_nodes({*listing.answered, *lost_ids}):
             raise NodesAwaited(nodes=", ".join(awaited_ids))
         try:
-            await self._others.set_database_aside(found, chosen)
+            await self._others.set_database_aside(listing, chosen)
         except DatabaseDamaged as error:
             log.warning("couldn't save the database before replacing it: %s", error)
-        with_keys = not found.may_lack_revocations(backup)
-        return await self._restore_with_fallbacks(operator, backup, [], with_keys=with_keys, replaces_database=True)
+        with_keys = not listing.may_lack_revocations(backup)
+        return await self._restore_with_fallbacks(admin, backup, [], with_keys=with_keys, replaces_database=True)
 
     async def _restore_with_fallbacks(
-        self, operator: AdminIdentity, backup: RestorePoint, later: list[JournalRecords], **options: bool
+        self, admin: AdminIdentity, backup: RestorePoint, later: list[JournalRecords], **options: bool
     ) -> BackupRestoreResult:
         """Try each full backup that leads to this restore point, first unchanged, then with duplicate names fixed."""
         errors = []
         for read in (self._store.read, self._read_with_unique_names):
-            for path in backup.restore_paths:
+            for restore_point in backup.restore_paths:
                 try:
-                    return await self._restore_with_good_keys(operator, read(path), later, path.point, **options)
+                    return await self._restore_with_good_keys(
+                        admin, read(restore_point), later, restore_point.point, **options
+                    )
                 except BackupUnreadable as error:
                     # The full backup may be damaged on the nodes, or have been made from a damaged database.
-                    log.warning("couldn't restore backup %s with its change log: %s", path.base.name, error)
+                    log.warning("couldn't restore backup %s with its change log: %s", restore_point.base.name, error)
                     errors.append(error)
         raise errors[0]
 
@@ -152,7 +154,7 @@ class ClusterRecovery:
 
     async def _restore_with_good_keys(
         self,
-        operator: AdminIdentity,
+        admin: AdminIdentity,
         pieces: AsyncIterator[bytes],
         later: list[JournalRecords],
         point: LogPoint | None = None,
@@ -160,7 +162,7 @@ class ClusterRecovery:
     ) -> BackupRestoreResult:
         """Call `Backups.restore`, replacing any damaged encryption keys with copies from earlier restore points."""
         key_repair = BackupKeyRepair(self._store, sealing.keyring())
-        restored = await self._backups.restore(operator, key_repair.repair(pieces), later, point=point, **options)
+        restored = await self._backups.restore(admin, key_repair.repair(pieces), later, point=point, **options)
         await self._db.run(stored_keys.record_repair, key_repair.repaired_count)
         return restored
 
@@ -190,16 +192,16 @@ class ClusterRecovery:
             return online_ids == set(nodes) or clock.monotonic() >= deadline_s
 
     async def _read_before_restore(
-        self, found: RestorePointListing, restored: RestorePoint | None
+        self, listing: RestorePointListing, restored: RestorePoint | None
     ) -> list[JournalRecords]:
         """Read the records on the nodes, so that the revocations can be applied inside the restore transaction.
 
         A restore marks all nodes as offline, so `replay` can't reach them until a few seconds later. Anything that
         can't be read now is left for `replay` to report.
         """
-        journals = _other_journals(await self._store.journals.find(), restored.moment if restored else None)
+        journals = _find_other_journals(await self._store.journals.find(), restored.moment if restored else None)
         timelines = [
-            timeline for timeline in found.timelines if not (restored and restored.point.includes(timeline.point))
+            timeline for timeline in listing.timelines if not (restored and restored.point.includes(timeline.point))
         ]
         sources = [(file.made_at, partial(self._store.read_records, [file])) for file in journals]
         sources += [(timeline.made_at, partial(self._store.read_last_records, timeline)) for timeline in timelines]
@@ -217,11 +219,11 @@ class ClusterRecovery:
 
         Raises: BackupUnreadable.
         """
-        found = await self._store.find()
+        listing = await self._store.find()
         journals = await self._store.journals.find()
-        await self._timelines.record(found)
-        failures = await self._timelines.replay(found)
-        for file in _other_journals(journals, backup_made_at):
+        await self._timelines.record(listing)
+        failures = await self._timelines.replay(listing)
+        for file in _find_other_journals(journals, backup_made_at):
             try:
                 records = await self._store.read_records([file])
                 # Replay revocations first, because customers are looked up by email address, which a revocation may
@@ -231,25 +233,25 @@ class ClusterRecovery:
             except BackupUnreadable:
                 if file is journals.files[0]:
                     raise
-        for timeline in found.timelines:
+        for timeline in listing.timelines:
             # Ignore an unreadable timeline that has no log segments. Its unreadable backup may be the reason why the
             # admin restored an older one, and the journal has its payments.
             if timeline.point.position in failures and any(file.is_segment for file in timeline.replayable_files):
                 raise failures[timeline.point.position]
 
         # This sorts before the name of any file created in or after that second.
-        restored_name = next_name("", backup_made_at // SECOND_US, "")
+        restored_name = make_next_name("", backup_made_at // SECOND_US, "")
         newest_known = max([restored_name, *(file.name for file in journals.files)])
-        if any(name > newest_known for name in (*found.unreadable, *journals.unreadable)):
+        if any(name > newest_known for name in (*listing.unreadable, *journals.unreadable)):
             reason = (
                 "a newer recovery kit is needed to read later payments and revocations; use --force to continue "
                 "without them"
             )
             raise BackupUnreadable(reason=reason)
-        return found.answered & journals.answered
+        return listing.answered & journals.answered
 
 
-def _other_journals(journals: SealedFileListing, backup_made_at: int | None) -> list[SealedFile]:
+def _find_other_journals(journals: SealedFileListing, backup_made_at: int | None) -> list[SealedFile]:
     """Return all journals except the one made at the restore point, newest first."""
     others = [file for file in journals.files if file.made_at != backup_made_at]
     return sorted(others, key=lambda file: file.made_at, reverse=True)

@@ -57,7 +57,7 @@ class RestoreMode:
         """Invalidate the cached state, because it has just changed."""
         self._is_read_only.invalidate()
 
-    async def reconcile(self, operator: AdminIdentity, *, is_opening: bool, force: bool) -> Reconciliation:
+    async def reconcile(self, admin: AdminIdentity, *, is_opening: bool, force: bool) -> Reconciliation:
         """Return the progress of checking nodes and payments since the restore.
 
         `is_opening` also allows changes again. `force` allows them even if some checks haven't finished.
@@ -67,7 +67,7 @@ class RestoreMode:
         if not is_opening:
             return await self._db.read(restore_mode.get_reconciliation, sells=self._sells)
         result = await self._db.run(
-            restore_mode.allow_writes, operator.name, self.grace_us, sells=self._sells, force=force
+            restore_mode.allow_writes, admin.name, self.grace_us, sells=self._sells, force=force
         )
         self.invalidate()
         return result

@@ -31,7 +31,7 @@ class RestoredAccessReview:
 
 
 async def review(
-    database: Database, operator: AdminIdentity, selection: AccessSelection, action: str, *, size: int, token: str
+    database: Database, admin: AdminIdentity, selection: AccessSelection, action: str, *, size: int, token: str
 ) -> RestoredAccessReview:
     """Run `action` ("suspend", "resume", or "" for none), and return the resulting state.
 
@@ -44,12 +44,12 @@ async def review(
     changed = AccessCounts()
     if action:
         is_suspended = action == "suspend"
-        changed = await database.run(restored_access.set_suspended, selection, operator.name, is_suspended=is_suspended)
+        changed = await database.run(restored_access.set_suspended, selection, admin.name, is_suspended=is_suspended)
 
     def read() -> RestoredAccessReview:
         items = restored_access.list_page(selection, after, limit + 1)
         page = items[: count_fitting(len(item.path.encode()) for item in items[:limit])]
-        backup_made_at = restored_access.backup_made_at()
+        backup_made_at = restored_access.get_backup_time()
         return RestoredAccessReview(
             backup_made_at=backup_made_at,
             revocations=revocation_replay.count_replayed(backup_made_at),

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Literal
 
 from cloudgrpc.actions.read_cache import ReadCache
 from cloudgrpc.chunks.base import ChunkData
-from cloudgrpc.core.backups.node_backups import MARK_PREFIX, latest_generation, mark_id
+from cloudgrpc.core.backups.node_backups import MARK_PREFIX, find_latest_generation, mark_id
 from cloudgrpc.errors import CloudError, DriveReplaced
 from cloudgrpc.meta.backups import restore_mode, rollback, server_move
 from cloudgrpc.system import clock
@@ -78,22 +78,22 @@ class ServerMove:
         self._lock = asyncio.Lock()
         self._looks: dict[str, asyncio.Task[None]] = {}
         self._last_checks: dict[str, _MarkerCheck] = {}
-        self._looked = ReadCache(self.check_marks, CHECK_CACHE_S, initial=None)
+        self._marker_cache = ReadCache(self.check_marks, CHECK_CACHE_S, initial=None)
 
-    async def stop(self, operator: AdminIdentity) -> str:
+    async def stop(self, admin: AdminIdentity) -> str:
         """Stop accepting changes, and return the final backup's name.
 
         Raises: DriveReplaced; as `NodeBackups.create`.
         """
         async with self._lock:
-            name = await self._db.run(server_move.stop, operator.name)
+            name = await self._db.run(server_move.stop, admin.name)
             self._mode.invalidate()
             if not name:
                 name = await self._backups.create(is_stopped=True, is_last=True)
                 await self._db.run(server_move.record_last_backup, name)
             return name
 
-    async def cancel(self, operator: AdminIdentity, *, force: bool) -> Literal["open", "moving", "replaced"]:
+    async def cancel(self, admin: AdminIdentity, *, force: bool) -> Literal["open", "moving", "replaced"]:
         """Accept changes again, and return the state that the server was in.
 
         Raises, unless `force` is set: DriveReplaced; as `NodeBackups.create`.
@@ -114,13 +114,13 @@ class ServerMove:
             except CloudError:
                 if not force:
                     raise
-            await self._db.run(rollback.resume, operator.name, self._mode.grace_us, force=force)
+            await self._db.run(rollback.resume, admin.name, self._mode.grace_us, force=force)
             self._mode.invalidate()
             return "replaced" if state.is_replaced else "moving"
 
     async def is_paused(self) -> bool:
         """Return `RestoreMode.is_paused`, after making sure there was a recent check for a takeover."""
-        await self._looked.get()
+        await self._marker_cache.get()
         return await self._mode.is_paused()
 
     async def check_marks(self, timeout_s: float = PATIENCE_S) -> None:
@@ -159,7 +159,7 @@ class ServerMove:
             chunk_ids = await store.page(BEFORE_MARKS, MAX_MARKS)
             state = await self._db.quick_read(restore_mode.get_state)
             keys = self._keys()
-            marked_generation = latest_generation(chunk_ids[:MAX_MARKS], state.cluster_id, keys)
+            marked_generation = find_latest_generation(chunk_ids[:MAX_MARKS], state.cluster_id, keys)
 
             if marked_generation > state.generation and not state.is_replaced:
                 await self._db.run(server_move.observe_generation, marked_generation)

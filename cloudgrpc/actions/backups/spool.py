@@ -28,14 +28,14 @@ def open_spool(folder: Path | None) -> Iterator[BinaryIO]:
 
 async def receive(file: BinaryIO, pieces: AsyncIterator[bytes]) -> None:
     """Overwrite the file with an incoming backup, and verify its trailing digest. Raises: BackupUnreadable."""
-    seal = BackupDigestCheck()
+    digest_check = BackupDigestCheck()
 
     def write(piece: bytes) -> None:
         file.write(piece)
-        seal.update(piece)
+        digest_check.update(piece)
 
     file.seek(0)
     file.truncate()
     async for piece in pieces:
         await asyncio.to_thread(write, piece)
-    seal.check()
+    digest_check.check()

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.backups import spool
-from cloudgrpc.actions.backups.backup_reader import in_thread
+from cloudgrpc.actions.backups.backup_reader import run_in_thread
 from cloudgrpc.actions.backups.key_repair import BackupKeyRepair
 from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta.export.snapshot import open_snapshot
@@ -39,12 +39,12 @@ class TimelineDifference:
 
 
 class TimelineComparison:
-    """Compares the state that has this `history` with the other timelines in `found`."""
+    """Compares the state that has this `history` with the other timelines in `listing`."""
 
-    def __init__(self, reader: BackupReader, keyring: Keyring, found: RestorePointListing, history: History) -> None:
-        self.found = found
+    def __init__(self, reader: BackupReader, keyring: Keyring, listing: RestorePointListing, history: History) -> None:
+        self.listing = listing
         self.history = history
-        self.others = [timeline for timeline in found.timelines if timeline.files_outside(history)]
+        self.others = [timeline for timeline in listing.timelines if timeline.files_outside(history)]
         self._reader = reader
         self._keyring = keyring
 
@@ -56,7 +56,7 @@ class TimelineComparison:
 
         try:
             async with self.open_with_shared(timeline) as (theirs, shared):
-                return await in_thread(lambda: count(theirs, shared))
+                return await run_in_thread(lambda: count(theirs, shared))
         except BackupUnreadable:
             return TimelineDifference(timeline.name, timeline.made_at, is_partial=True)
 
@@ -67,7 +67,7 @@ class TimelineComparison:
         """Yield a timeline's end, and the last state it shares with ours. Raises: BackupUnreadable, LocalFile."""
         shared_points = [
             backup
-            for backup in self.found.by_name.values()
+            for backup in self.listing.by_name.values()
             if backup.point.is_in(self.history) and timeline.point.includes(backup.point)
         ]
         with ExitStack() as stack, spool.open_spool(self._reader.folder) as file:
@@ -89,11 +89,11 @@ class TimelineComparison:
             sources = [self._reader.read_salvaged(timeline.files, base=None, skipped=[])]
         elif end.after_gap:
             sources = [
-                self._reader.read_salvaged([*path.segments, *end.after_gap], path.base, skipped=[])
-                for path in end.restore_paths
+                self._reader.read_salvaged([*restore_point.segments, *end.after_gap], restore_point.base, skipped=[])
+                for restore_point in end.restore_paths
             ]
         else:
-            sources = [self._reader.read(path) for path in end.restore_paths]
+            sources = [self._reader.read(restore_point) for restore_point in end.restore_paths]
         key_repair = BackupKeyRepair(self._reader, self._keyring)
         for pieces in sources[:-1]:
             with suppress(BackupUnreadable):
@@ -111,4 +111,4 @@ async def load_snapshot(file: BinaryIO, stack: ExitStack) -> TimelineSnapshot:
             snapshot.adopt_orphans(ORPHAN_FOLDER)
         return snapshot
 
-    return await in_thread(load)
+    return await run_in_thread(load)

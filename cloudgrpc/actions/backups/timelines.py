@@ -16,7 +16,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX, get_serial, latest_generation, next_name, retention_s
+from cloudgrpc.core.backups.node_backups import (
+    SEGMENT_PREFIX,
+    find_latest_generation,
+    get_serial,
+    make_next_name,
+    retention_s,
+)
 from cloudgrpc.core.backups.timelines import LogPoint, TimelineDivergence, is_brief_failover, is_brief_loss
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.monitoring.admin_warnings import DatabaseBehind, TimelineAbandonedWarning, TimelineUnreadable
@@ -78,7 +84,7 @@ class Timelines:
         keys: Keys,
     ) -> None:
         # Set when a timeline was found, so that `run_once` replays it immediately.
-        self.replay_wanted = asyncio.Event()
+        self.replay_requested = asyncio.Event()
         # The nodes whose log has been compared with the database since startup.
         self.checked_ids: set[str] = set()
         self._db = database
@@ -155,27 +161,27 @@ class Timelines:
         last_name = (await self._db.read(change_log.get_state)).last_name
         has_changed = any(responses) or last_name < self._last_name or self._is_comparison_due
         if online and (has_changed or clock.monotonic() >= self._replay_at_s):
-            found = await self.compare()
-            await self.replay(found)
-            self._compared_ids = set(found.answered)
+            listing = await self.compare()
+            await self.replay(listing)
+            self._compared_ids = set(listing.answered)
         self._last_name = last_name
 
     async def compare(self) -> RestorePointListing:
         """Search the nodes, record each timeline that this database doesn't follow, and return what was found."""
         finding_count = self._finding_count
-        found = await self._store.find(is_quick=True)
-        await self.record(found)
-        self.checked_ids.update(found.answered)
+        listing = await self._store.find(is_quick=True)
+        await self.record(listing)
+        self.checked_ids.update(listing.answered)
         self._covered_count = max(self._covered_count, finding_count)
-        return found
+        return listing
 
-    async def record(self, found: RestorePointListing) -> None:
+    async def record(self, listing: RestorePointListing) -> None:
         # Read the database after the nodes, so that its history includes every file its gateways have written.
-        divergences = await self._db.read(_find_new_divergences, found, self._started_at)
+        divergences = await self._db.read(_find_new_divergences, listing, self._started_at)
         # A file that can't be decrypted can't be proved genuine, so if there are several nodes, one node's word isn't
         # enough.
-        if found.unreadable and len(found.answered) >= min(2, len(await self._nodes.view())):
-            divergences += await self._db.read(_describe_unreadable_file, max(found.unreadable))
+        if listing.unreadable and len(listing.answered) >= min(2, len(await self._nodes.view())):
+            divergences += await self._db.read(_describe_unreadable_file, max(listing.unreadable))
         for divergence in divergences:
             if await self._db.run(rollback.record, divergence, self._grace_us, self._retention_us):
                 log.warning(
@@ -183,9 +189,9 @@ class Timelines:
                 )
             self._mode.invalidate()
             self._replay_at_s = 0.0
-            self.replay_wanted.set()
+            self.replay_requested.set()
 
-    async def replay(self, found: RestorePointListing) -> dict[str, BackupUnreadable]:
+    async def replay(self, listing: RestorePointListing) -> dict[str, BackupUnreadable]:
         """Replay the payments and revocations from the recorded timelines. Return the failures by position."""
         async with self._replaying:
             # If this is interrupted, or another timeline is recorded in the meantime, the next replay is due
@@ -194,7 +200,7 @@ class Timelines:
             self._replay_at_s = started_s
             pending = await self._db.read(_list_unreplayed)
             failures = {}
-            for timeline in found.timelines:
+            for timeline in listing.timelines:
                 row = abandoned_timelines.find_containing(timeline.point, pending)
                 try:
                     if row is not None:
@@ -213,16 +219,16 @@ class Timelines:
                 self._replay_at_s = clock.monotonic() + RETRY_S if failures else math.inf
             return failures
 
-    async def get_expiries(self, found: RestorePointListing) -> dict[str, int]:
+    async def get_expiries(self, listing: RestorePointListing) -> dict[str, int]:
         """Return when each restore point on an abandoned timeline will be deleted, by name."""
-        return await self._db.read(_compute_expiries, found)
+        return await self._db.read(_compute_expiries, listing)
 
-    async def get_undecided(self, found: RestorePointListing) -> set[str] | None:
+    async def get_undecided(self, listing: RestorePointListing) -> set[str] | None:
         """Return the restore points that aren't in this database, or None if the admin has no choice to make."""
-        return await self._db.read(_list_undecided_points, found)
+        return await self._db.read(_list_undecided_points, listing)
 
-    async def get_protection(self, found: RestorePointListing) -> TimelineProtection:
-        return await self._db.read(_compute_protection, found)
+    async def get_protection(self, listing: RestorePointListing) -> TimelineProtection:
+        return await self._db.read(_compute_protection, listing)
 
     async def get_warnings(self) -> list[AdminWarning]:
         reported = await self._db.read(_list_reported)
@@ -277,7 +283,7 @@ class Timelines:
             after = f"{SEGMENT_PREFIX}{own_serial or '0' * 8}".ljust(32, "f")
             chunk_ids = (await self._nodes.store(node).page(after, PROBE_PAGE_SIZE))[:PROBE_PAGE_SIZE]
             state = await self._db.quick_read(restore_mode.get_state)
-            generation = latest_generation(chunk_ids, state.cluster_id, self._keys())
+            generation = find_latest_generation(chunk_ids, state.cluster_id, self._keys())
             if generation > state.generation and not state.is_replaced:
                 await self._db.run(server_move.observe_generation, generation)
                 self._mode.invalidate()
@@ -313,7 +319,7 @@ class Timelines:
             await self._db.run(abandoned_timelines.mark_replayed, row.position, _restore_name(timeline, lost))
 
 
-def _find_new_divergences(found: RestorePointListing, running_since_at: int) -> list[TimelineDivergence]:
+def _find_new_divergences(listing: RestorePointListing, running_since_at: int) -> list[TimelineDivergence]:
     """Describe the unrecorded timelines that have changes missing from this database."""
     if restore_mode.is_awaiting_backup():
         return []
@@ -321,7 +327,7 @@ def _find_new_divergences(found: RestorePointListing, running_since_at: int) -> 
     history = change_log.get_history(state)
     recorded = abandoned_timelines.list_newest_first()
     divergences = []
-    for timeline in found.timelines:
+    for timeline in listing.timelines:
         lost = timeline.files_outside(history)
         if lost and not abandoned_timelines.find_containing(timeline.point, recorded):
             shared = [file for file in timeline.files if file.point.is_in(history)]
@@ -333,7 +339,7 @@ def _describe_unreadable_file(name: str) -> list[TimelineDivergence]:
     """Describe an undecryptable file that's newer than the database, as after rolling back past a key rotation."""
     state = change_log.get_state()
     point = LogPoint(name, UNKNOWN_WRITER, {UNKNOWN_WRITER: name})
-    is_later = name > max(state.last_name, next_name("", state.created_at // SECOND_US, ""))
+    is_later = name > max(state.last_name, make_next_name("", state.created_at // SECOND_US, ""))
     if (
         not is_later
         or restore_mode.is_awaiting_backup()
@@ -375,12 +381,12 @@ def _restore_name(timeline: BackupTimeline, lost: list[SealedFile]) -> str:
     return end.name if end and end.files[-1] in lost else ""
 
 
-def _compute_protection(found: RestorePointListing) -> TimelineProtection:
+def _compute_protection(listing: RestorePointListing) -> TimelineProtection:
     history = change_log.get_history(change_log.get_state())
     recorded = abandoned_timelines.list_newest_first()
     kept = set[str]()
     expired = set[str]()
-    for timeline in found.timelines:
+    for timeline in listing.timelines:
         lost = timeline.files_outside(history)
         row = abandoned_timelines.find_containing(timeline.point, recorded)
         if row and abandoned_timelines.has_expired(row):
@@ -390,22 +396,22 @@ def _compute_protection(found: RestorePointListing) -> TimelineProtection:
     return TimelineProtection(kept, expired - kept)
 
 
-def _compute_expiries(found: RestorePointListing) -> dict[str, int]:
+def _compute_expiries(listing: RestorePointListing) -> dict[str, int]:
     history = change_log.get_history(change_log.get_state())
     recorded = abandoned_timelines.list_newest_first()
     expiries = {}
-    for backup in found.backups:
+    for backup in listing.backups:
         row = abandoned_timelines.find_containing(backup.point, recorded)
         if row and row.expires_at and not backup.point.is_in(history):
             expiries[backup.name] = row.expires_at
     return expiries
 
 
-def _list_undecided_points(found: RestorePointListing) -> set[str] | None:
+def _list_undecided_points(listing: RestorePointListing) -> set[str] | None:
     if abandoned_timelines.find_alternative() is None:
         return None
     history = change_log.get_history(change_log.get_state())
-    return {backup.name for backup in found.backups if not backup.point.is_in(history)}
+    return {backup.name for backup in listing.backups if not backup.point.is_in(history)}
 
 
 def _list_unreplayed() -> list[AbandonedTimeline]:

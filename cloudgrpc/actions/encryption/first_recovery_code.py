@@ -26,8 +26,8 @@ log = logging.getLogger(__name__)
 
 
 class FirstRecoveryCode:
-    def __init__(self, config: Config, config_file: Path | None, kits: RecoveryKitDelivery) -> None:
-        self._kits = kits
+    def __init__(self, config: Config, config_file: Path | None, kit_delivery: RecoveryKitDelivery) -> None:
+        self._kit_delivery = kit_delivery
         self._config = config
         self._config_file = config_file
         self._keys = SealingKeys(secrets_folder(config))
@@ -36,7 +36,7 @@ class FirstRecoveryCode:
         """Raises: RecoveryCodeExists, SettingsWrong, LocalFile."""
         # A code may already have been created on another gateway, or in a data folder that has since been replaced.
         # A new code, even an unconfirmed one, would overwrite the existing code's recovery kits.
-        if self._kits.has_seen_kit and not await asyncio.to_thread(self._keys.active_key):
+        if self._kit_delivery.has_seen_kit and not await asyncio.to_thread(self._keys.load_current_key):
             raise RecoveryCodeExists
         # Check that a recovery kit can be built, because the code is useless without one.
         await asyncio.to_thread(secrets_backup.build_kit, self._config, self._config_file)

@@ -173,20 +173,20 @@ class BackgroundEncryptor:
         queue = iter(chunks)
         sealed = 0
 
-        async def work() -> None:
+        async def encrypt_queued() -> None:
             nonlocal sealed
             while self._may_continue(until):
-                plain = next(queue, None)
-                if not plain:
+                unencrypted = next(queue, None)
+                if not unencrypted:
                     break
-                self._last_chunk = plain.chunk_id
-                if await self._try_encrypt_chunk(plain):
+                self._last_chunk = unencrypted.chunk_id
+                if await self._try_encrypt_chunk(unencrypted):
                     sealed += 1
 
         try:
             async with asyncio.TaskGroup() as workers:
                 for _ in range(MAX_CONCURRENT_COPIES):
-                    workers.create_task(work())
+                    workers.create_task(encrypt_queued())
         except ExceptionGroup as failures:
             raise failures.exceptions[0] from failures
         return sealed
@@ -194,39 +194,39 @@ class BackgroundEncryptor:
     def _may_continue(self, until: float) -> bool:
         return self._has_storage and clock.monotonic() < until
 
-    async def _try_encrypt_chunk(self, plain: UnencryptedChunk) -> bool:
+    async def _try_encrypt_chunk(self, unencrypted: UnencryptedChunk) -> bool:
         try:
-            return await self._encrypt_chunk(plain)
+            return await self._encrypt_chunk(unencrypted)
         except DatabaseUnavailable:
             raise
         except CloudError as error:
             self._failures.append(error)
             return False
 
-    async def _encrypt_chunk(self, plain: UnencryptedChunk) -> bool:
+    async def _encrypt_chunk(self, unencrypted: UnencryptedChunk) -> bool:
         """Store an encrypted chunk in place of the unencrypted one. Return False if that isn't possible yet.
 
         Raises: CopiesUnreachable, NodeUnavailable, ChunkMissing, ChunkCorrupt, QuorumMissed, MasterKeyMissing,
         KeyDamaged.
         """
-        target = await self._choose_nodes(plain.sealed_length)
+        target = await self._choose_nodes(unencrypted.sealed_length)
         if target is None:
             return False
-        await self._check_enough_nodes(plain, target)
-        await self._throttle.acquire(max(plain.length, MIN_COST))
-        chunk = await self._read_and_encrypt(plain)
+        await self._check_enough_nodes(unencrypted, target)
+        await self._throttle.acquire(max(unencrypted.length, MIN_COST))
+        chunk = await self._read_and_encrypt(unencrypted)
         await self._db.run(plain_data.plan_chunk, chunk.chunk_id, len(chunk.data))
         heard_at = {store.name: self._nodes.last_heartbeat_at(store.name) for store in target.stores}
         replicated = ReplicatedStore(target.stores, target.wanted, target.quorum, self._nodes.report)
         names = await replicated.put(chunk)
         for name in names:
             self._nodes.record_placement(name, len(chunk.data), heard_at[name])
-        sealed = EncryptedChunk(chunk.chunk_id, chunk.checksum, names)
+        encrypted = EncryptedChunk(chunk.chunk_id, chunk.checksum, names)
         return await self._db.run(
-            plain_data.swap_chunk, plain, sealed, CopyRequirement(target.wanted, target.quorum), self._grace_us
+            plain_data.swap_chunk, unencrypted, encrypted, CopyRequirement(target.wanted, target.quorum), self._grace_us
         )
 
-    async def _check_enough_nodes(self, plain: UnencryptedChunk, target: ChunkPlacement) -> None:
+    async def _check_enough_nodes(self, unencrypted: UnencryptedChunk, target: ChunkPlacement) -> None:
         """Check that the encrypted chunk can get as many copies as the original has on online nodes.
 
         With fewer copies it wouldn't replace the original, and every retry would use up more space on the nodes.
@@ -234,27 +234,27 @@ class BackgroundEncryptor:
         Raises: QuorumMissed.
         """
         view = await self._nodes.view()
-        readable = sum(node_id in view and view[node_id].is_online for node_id in plain.holders)
+        readable = sum(node_id in view and view[node_id].is_online for node_id in unencrypted.holders)
         minimum = min(target.wanted, readable)
         if len(target.stores) < minimum:
             raise QuorumMissed(stored=len(target.stores), quorum=minimum)
 
-    async def _read_and_encrypt(self, plain: UnencryptedChunk) -> ChunkData:
+    async def _read_and_encrypt(self, unencrypted: UnencryptedChunk) -> ChunkData:
         """Read an unencrypted chunk, trying suspect nodes last, and return it encrypted under a new ID."""
         view = await self._nodes.view()
-        known = [view[node_id] for node_id in plain.holders if node_id in view]
+        known = [view[node_id] for node_id in unencrypted.holders if node_id in view]
         online = sorted(
             (node for node in known if node.is_online), key=lambda node: self._nodes.is_suspect(node.node_id)
         )
         if not online:
-            raise CopiesUnreachable(name=f"Chunk {plain.chunk_id}")
+            raise CopiesUnreachable(name=f"Chunk {unencrypted.chunk_id}")
 
         async def get(store: ChunkStore) -> ChunkData:
-            return require_checksum(await store.get(plain.chunk_id), plain.checksum)
+            return require_checksum(await store.get(unencrypted.chunk_id), unencrypted.checksum)
 
-        chunk = await get_first_intact(map(self._nodes.store, online), plain.chunk_id, get, self._nodes.report)
+        chunk = await get_first_intact(map(self._nodes.store, online), unencrypted.chunk_id, get, self._nodes.report)
         return await asyncio.to_thread(
-            build_chunk, ContentCipher(plain.data_key), secrets.token_hex(16), plain.position, [chunk.data]
+            build_chunk, ContentCipher(unencrypted.data_key), secrets.token_hex(16), unencrypted.position, [chunk.data]
         )
 
     async def _choose_nodes(self, length: int) -> ChunkPlacement | None:
@@ -267,10 +267,10 @@ class BackgroundEncryptor:
         wanted, quorum = await self._nodes.copy_counts()
         candidates = [
             node
-            for node in (await self._nodes.writable_nodes()).values()
+            for node in (await self._nodes.find_writable_nodes()).values()
             if node.free_bytes - length >= LOW_SPACE_FRACTION * view[node.node_id].capacity_bytes
         ]
-        ordered = placement.order(candidates, length, [random.uniform(1e-9, 1) for _ in candidates])  # noqa: S311 - no secret
+        ordered = placement.rank_candidates(candidates, length, [random.uniform(1e-9, 1) for _ in candidates])  # noqa: S311 - no secret
         if len(ordered) < quorum:
             if self._has_storage:
                 log.warning(

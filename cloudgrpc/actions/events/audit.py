@@ -45,17 +45,17 @@ class RequestAudit:
         self._reported: dict[str, tuple[float, int]] = {}
         self._writing: set[asyncio.Task[None]] = set()
 
-    def record_rejection(self, method: str, error: CloudError, visitor: PeerInfo | None = None) -> None:
+    def record_rejection(self, method: str, error: CloudError, connection_peer: PeerInfo | None = None) -> None:
         """Record a rejection in the background, so that the caller doesn't have to wait.
 
-        `visitor` is the peer of a rejected connection, or None for a rejected request.
+        `connection_peer` is the peer of a rejected connection, or None for a rejected request.
         """
         if is_recorded(error):
-            caller = visitor or VISITOR.get()
+            peer = connection_peer or VISITOR.get()
             # Rejected connections differ only in their reason, so include the reason in the key.
-            key = (error.code, f"{caller.host}: {error}" if visitor else caller.host)
+            key = (error.code, f"{peer.host}: {error}" if connection_peer else peer.host)
             self._record_or_count(
-                key, RefusedCall(error=error.code, method=method, reason=str(error), node_id=""), caller
+                key, RefusedCall(error=error.code, method=method, reason=str(error), node_id=""), peer
             )
 
     def reported(self, node_id: str, reports: Iterable[RejectedRequest]) -> None:
@@ -68,13 +68,13 @@ class RequestAudit:
             if report.error_code in CATALOGUE and is_recorded(CATALOGUE[report.error_code]):
                 method = sanitise_line(report.method)
                 reason = sanitise_line(report.message)
-                visitor = PeerInfo(host=sanitise_line(report.peer))
+                peer = PeerInfo(host=sanitise_line(report.peer))
                 rejection = RefusedCall(error=report.error_code, method=method, reason=reason, node_id=node_id)
-                self._record_or_count((report.error_code, f"{visitor.host} at {rejection}"), rejection, visitor)
+                self._record_or_count((report.error_code, f"{peer.host} at {rejection}"), rejection, peer)
                 count += 1
         self._reported[node_id] = since, count
 
-    def _record_or_count(self, key: tuple[str, str], rejection: RefusedCall, visitor: PeerInfo) -> None:
+    def _record_or_count(self, key: tuple[str, str], rejection: RefusedCall, peer: PeerInfo) -> None:
         """Record a rejection in the background, or just count it if `key` was recorded within `REPEAT_WINDOW_S`."""
         now = clock.monotonic()
         recorded_at, repeats = self._recorded.get(key, (-REPEAT_WINDOW_S, 0))
@@ -85,15 +85,15 @@ class RequestAudit:
             self._recorded.clear()
         self._recorded[key] = now, 0
         rejection.repeated = repeats
-        task = asyncio.create_task(self._write(rejection, visitor))
+        task = asyncio.create_task(self._write(rejection, peer))
         self._writing.add(task)
         task.add_done_callback(self._writing.discard)
 
     async def close(self) -> None:
         await asyncio.gather(*self._writing)
 
-    async def _write(self, rejection: RefusedCall, visitor: PeerInfo) -> None:
+    async def _write(self, rejection: RefusedCall, peer: PeerInfo) -> None:
         try:
-            await self._db.run(events.record, rejection, visitor=visitor)
+            await self._db.run(events.record, rejection, peer=peer)
         except CloudError as failure:
             log.warning("couldn't record an event for a rejected %s request: %s", rejection.method, failure)

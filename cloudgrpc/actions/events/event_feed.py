@@ -73,7 +73,7 @@ class EventFeed:
         # The highest event number seen so far.
         self.last = 0
         # Set and then replaced with a new event whenever `last` increases or the feed closes.
-        self.news = asyncio.Event()
+        self.new_events = asyncio.Event()
         self.is_closed = False
 
     @contextlib.asynccontextmanager
@@ -174,8 +174,8 @@ class EventFeed:
                 return last
 
     def _announce(self) -> None:
-        waiting = self.news
-        self.news = asyncio.Event()
+        waiting = self.new_events
+        self.new_events = asyncio.Event()
         waiting.set()
 
 
@@ -188,12 +188,19 @@ class EventSubscription:
     """
 
     def __init__(
-        self, feed: EventFeed, database: Database, wanted: EventFilter, check: Check, *, after: int, end: int | None
+        self,
+        feed: EventFeed,
+        database: Database,
+        event_filter: EventFilter,
+        check: Check,
+        *,
+        after: int,
+        end: int | None,
     ) -> None:
         self.after = after
         self._feed = feed
         self._db = database
-        self._wanted = wanted
+        self._event_filter = event_filter
         self._end = end
         self._check = check
         self._check_at = clock.monotonic() + ACCESS_CHECK_INTERVAL_S
@@ -201,10 +208,12 @@ class EventSubscription:
     async def events(self) -> AsyncIterator[EventRecord]:
         """Yield the events. Raises: GatewayStopping, DatabaseUnavailable, and anything that the check raises."""
         while True:
-            news = self._feed.news
+            new_events = self._feed.new_events
             until = self._feed.last if self._end is None else self._end
             while self.after < until:
-                page, last_read = await self._db.read(event_lists.read_page, self._wanted, self.after, until, PAGE)
+                page, last_read = await self._db.read(
+                    event_lists.read_page, self._event_filter, self.after, until, PAGE
+                )
                 for event in page:
                     await self._check_can_continue()
                     yield event
@@ -214,7 +223,7 @@ class EventSubscription:
             await self._check_can_continue()
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(max(0.0, self._check_at - clock.monotonic())):
-                    await news.wait()
+                    await new_events.wait()
 
     async def _check_can_continue(self) -> None:
         if self._feed.is_closed:

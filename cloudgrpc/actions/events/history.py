@@ -22,7 +22,7 @@ class AccountHistory:
         self._db = database
 
     async def list_events(
-        self, person: Principal, page_size: int, page_token: str, folder_id: str = ""
+        self, principal: Principal, page_size: int, page_token: str, folder_id: str = ""
     ) -> tuple[list[HistoryEvent], str]:
         """Return a page of events, newest first, and the next page's token ("" on the last page).
 
@@ -32,7 +32,7 @@ class AccountHistory:
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
         (before,) = read_token(page_token, int) or (history.MAX_EVENT_ID,)
         if folder_id:
-            page, last = await self._db.read(folder_history.list_events, person, folder_id, before, limit)
+            page, last = await self._db.read(folder_history.list_events, principal, folder_id, before, limit)
         else:
-            page, last = await self._db.read(history.list_events, person, before, limit)
+            page, last = await self._db.read(history.list_events, principal, before, limit)
         return page, write_token(last) if last else ""

@@ -58,16 +58,16 @@ class Exports:
         self._small_downloads = small_downloads
         self._proof = server_proof.for_export(digest_key)
 
-    async def announce(self, operator: AdminIdentity, proof: str, account_ids: Sequence[str]) -> None:
+    async def announce(self, admin: AdminIdentity, proof: str, account_ids: Sequence[str]) -> None:
         """Notify these accounts' owners of the export. Raises: ExportNeedsSecrets, InvalidField."""
         self._check_request(proof, "user_ids", len(account_ids))
         for account_id in account_ids:
-            await self._db.run(records.announce, account_id, operator.name)
+            await self._db.run(records.announce, account_id, admin.name)
 
     async def read(self, proof: str, chunk_ids: Sequence[str]) -> AsyncGenerator[ChunkPart, None]:
         """Yield the parts of these chunks in order. Raises: ExportNeedsSecrets, InvalidField."""
         self._check_request(proof, "chunk_ids", len(chunk_ids))
-        pieces = await self._db.read(records.stored_pieces, [check_id(chunk_id) for chunk_id in chunk_ids])
+        pieces = await self._db.read(records.find_stored_chunks, [check_id(chunk_id) for chunk_id in chunk_ids])
         small_chunks = await self._small_downloads.fetch(_select_small_pieces(pieces.values()))
         for chunk_id in chunk_ids:
             if chunk_id in small_chunks:
@@ -96,27 +96,27 @@ class Exports:
             for offset in range(0, len(data) or 1, PIECE_BYTES):
                 yield ChunkPart(data[offset : offset + PIECE_BYTES], is_last=offset + PIECE_BYTES >= len(data))
 
-    async def _stream_chunk(self, piece: VersionChunk) -> AsyncGenerator[ChunkPart, None]:
+    async def _stream_chunk(self, chunk: VersionChunk) -> AsyncGenerator[ChunkPart, None]:
         """Yield the parts of one chunk, refetching it if the gateway evicted it because the caller was slow."""
         offset = 0
-        while offset < piece.length:
+        while offset < chunk.length:
             # `is_proof` makes this a separate fetch from the nodes. A fetch shared with a download would return
             # decrypted bytes.
             #
             # The result can't be None: `hold` only rejects read-aheads, and `earlier=0` means that this isn't one.
-            held = cast("DownloadBuffer", await self._fetches.hold(piece, priority=None, is_proof=True, earlier=0))
+            buffer = cast("DownloadBuffer", await self._fetches.acquire(chunk, priority=None, is_proof=True, earlier=0))
             try:
-                while offset < piece.length:
-                    data = await held.read(offset, PIECE_BYTES)
+                while offset < chunk.length:
+                    data = await buffer.read(offset, PIECE_BYTES)
                     if data is None:
                         break
                     offset += len(data)
-                    yield ChunkPart(bytes(data), is_last=offset == piece.length)
+                    yield ChunkPart(bytes(data), is_last=offset == chunk.length)
             except CloudError as error:
                 yield ChunkPart(error_code=error.code)
                 return
             finally:
-                self._fetches.release(piece, held)
+                self._fetches.release(chunk, buffer)
 
     def _check_request(self, proof: str, field: str, count: int) -> None:
         if not hmac.compare_digest(proof.encode(), self._proof.encode()):
@@ -125,12 +125,12 @@ class Exports:
             raise InvalidField(field=field, reason=f"must have at most {BATCH_FILES} items")
 
 
-def _select_small_pieces(pieces: Iterable[VersionChunk]) -> list[VersionChunk]:
+def _select_small_pieces(chunks: Iterable[VersionChunk]) -> list[VersionChunk]:
     """Return as many of the small pieces as a node can deliver in one response."""
     batch = []
     free_bytes = BATCH_BYTES
-    for piece in pieces:
-        if piece.length <= min(SMALL_FILE_BYTES, free_bytes):
-            free_bytes -= piece.length
-            batch.append(piece)
+    for chunk in chunks:
+        if chunk.length <= min(SMALL_FILE_BYTES, free_bytes):
+            free_bytes -= chunk.length
+            batch.append(chunk)
     return batch

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from blake3 import blake3
 
-from cloudgrpc.actions.backups.backup_reader import in_thread
+from cloudgrpc.actions.backups.backup_reader import run_in_thread
 from cloudgrpc.actions.export.stored_chunks import ChunkRequest, search_nodes
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, CloudError
@@ -76,16 +76,16 @@ class FileRecovery:
         Raises: DriveRestored, DriveMoving, NoBackupFound, BackupUnreadable, LocalFile.
         """
         async with self._lock:
-            found = await self._timelines.compare()
+            listing = await self._timelines.compare()
             await self._mode.check()
-            timeline = found.get_timeline(name)
-            await self._timelines.replay(found)
-            comparison = await self._others.begin_comparison(found)
+            timeline = listing.get_timeline(name)
+            await self._timelines.replay(listing)
+            comparison = await self._others.begin_comparison(listing)
             drives: dict[str, DriveRecovery] = {}
             next_report_s = clock.monotonic()
             async with comparison.open_with_shared(timeline) as (theirs, shared), self._others.open_database() as ours:
                 files = iter_missing(theirs, ours, shared, sealing.keyring())
-                while file := await in_thread(lambda: next(files, None)):
+                while file := await run_in_thread(lambda: next(files, None)):
                     await self._mode.check()
                     account_id = file.owner.account_id
                     if account_id not in drives:
@@ -151,7 +151,7 @@ class FileRecovery:
         parent_id = folder_ids[file.owner.root_id]
         for folder in file.folders:
             if folder.entry_id not in folder_ids:
-                original = await in_thread(partial(source.describe_entry, folder))
+                original = await run_in_thread(partial(source.describe_entry, folder))
                 folder_ids[folder.entry_id] = await run(
                     recovered_files.create_folder, owner, parent_id, original, limits
                 )
@@ -162,12 +162,12 @@ class FileRecovery:
         """Yield a file's content and then an empty view. The digest is checked before the last chunk is yielded."""
         if not file.entry.has_version_row:
             raise BackupUnreadable(reason="part of its change log is missing")
-        seal = file.get_seal(sealing.keyring())
+        cipher = file.get_seal(sealing.keyring())
         digest = file.get_verified_digest(sealing.keyring())
         hasher = blake3()
         extents = source.list_extents(file.entry.version_id)
         for extent in extents:
-            pieces = await search_nodes(self._nodes, extent.chunk_id, ChunkRequest(extent, seal).decrypt)
+            pieces = await search_nodes(self._nodes, extent.chunk_id, ChunkRequest(extent, cipher).decrypt)
             for piece in pieces:
                 hasher.update(piece)
             if extent is extents[-1] and digest not in {"", f"blake3:{hasher.hexdigest()}"}:

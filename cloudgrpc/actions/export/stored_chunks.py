@@ -24,13 +24,13 @@ T = TypeVar("T")
 @dataclass(frozen=True)
 class ChunkRequest:
     extent: StoredExtent
-    seal: ContentCipher | None
+    cipher: ContentCipher | None
 
     def decrypt(self, chunk: ChunkData) -> Sequence[memoryview]:
         """Return the plaintext of a stored chunk. Raises: ChunkCorrupt."""
-        if self.seal is None or not self.extent.is_sealed:
+        if self.cipher is None or not self.extent.is_sealed:
             return [memoryview(chunk.data)]
-        return sealed_store.decrypt_chunk(self.seal, self.extent.position, chunk, self.extent.length, PIECE_BYTES)
+        return sealed_store.decrypt_chunk(self.cipher, self.extent.position, chunk, self.extent.length, PIECE_BYTES)
 
 
 async def search_nodes(nodes: NodeRegistry, chunk_id: str, decode: Callable[[ChunkData], T]) -> T:

@@ -23,27 +23,29 @@ class StorageCleanup:
         self._db = database
 
     async def list_largest(
-        self, person: Principal, page_size: int, page_token: str, *, only_videos: bool
+        self, principal: Principal, page_size: int, page_token: str, *, only_videos: bool
     ) -> tuple[list[DeletableFile], str]:
         """Return a page of the largest files, and the next page token ("" at the end). Raises: InvalidField."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
         start = _parse_page_token(page_token)
         files, next_position = await self._db.read(
-            largest_files.list_largest, person, start, limit, only_videos=only_videos
+            largest_files.list_largest, principal, start, limit, only_videos=only_videos
         )
         return files, write_token(*next_position) if next_position else ""
 
     async def list_duplicates(
-        self, person: Principal, page_size: int, page_token: str
+        self, principal: Principal, page_size: int, page_token: str
     ) -> tuple[list[list[DeletableFile]], str]:
         """Return a page of duplicate groups, paginated like `list_largest`. A page can be empty even if more follow."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
-        groups, next_position = await self._db.read(duplicates.list_page, person, _parse_page_token(page_token), limit)
+        groups, next_position = await self._db.read(
+            duplicates.list_page, principal, _parse_page_token(page_token), limit
+        )
         return groups, write_token(*next_position) if next_position else ""
 
-    async def trash_duplicate(self, person: Principal, file_id: str, kept_file_id: str) -> duplicates.LeftBehind:
+    async def trash_duplicate(self, principal: Principal, file_id: str, kept_file_id: str) -> duplicates.LeftBehind:
         """Move a file to the trash if the kept file has the same content; see `duplicates.trash`."""
-        return await self._db.run(duplicates.trash, person, file_id, kept_file_id)
+        return await self._db.run(duplicates.trash, principal, file_id, kept_file_id)
 
 
 def _parse_page_token(page_token: str) -> largest_files.SizeCursor:

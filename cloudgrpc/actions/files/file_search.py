@@ -58,111 +58,117 @@ class FileSearch:
         self._db = database
 
     async def search(
-        self, person: Principal, folder_id: str, query: SearchTerms, page_size: int, page_token: str
+        self, principal: Principal, folder_id: str, query: SearchTerms, page_size: int, page_token: str
     ) -> tuple[list[SearchHit], str]:
         """Return a page of matches under a folder, and the next page token ("" at the end).
 
         Raises: InvalidField, Missing.
         """
-        page, token = await self.search_with_counts(person, folder_id, query, page_size, page_token)
+        page, token = await self.search_with_counts(principal, folder_id, query, page_size, page_token)
         return page.hits, token
 
     async def search_with_counts(
-        self, person: Principal, folder_id: str, query: SearchTerms, page_size: int, page_token: str
+        self, principal: Principal, folder_id: str, query: SearchTerms, page_size: int, page_token: str
     ) -> tuple[SearchPage, str]:
         """Search like `search`, and also count the files that were unread or hidden."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
         if query.in_contents:
-            return await self._search_contents(person, folder_id, _build_word_query(query), limit, page_token)
+            return await self._search_contents(principal, folder_id, _build_word_query(query), limit, page_token)
         if query.words or query.with_shares or query.only_hidden:
-            return await self._search_names(person, folder_id, _build_word_query(query), limit, page_token)
+            return await self._search_names(principal, folder_id, _build_word_query(query), limit, page_token)
         (after,) = read_token(page_token, str) or ("",)
-        results, last = await self._db.read(file_search.search, person, folder_id, _build_filter(query), after, limit)
+        results, last = await self._db.read(
+            file_search.search, principal, folder_id, _build_filter(query), after, limit
+        )
         return SearchPage(results), write_token(last) if last else ""
 
     async def can_search_contents(self) -> bool:
         return await self._db.quick_read(index_rows.is_enabled)
 
     async def _search_names(
-        self, person: Principal, folder_id: str, query: WordQuery, limit: int, page_token: str
+        self, principal: Principal, folder_id: str, query: WordQuery, limit: int, page_token: str
     ) -> tuple[SearchPage, str]:
         after = read_token(page_token, int, str, str, str)
-        page, last = await self._db.read(word_search.search, person, folder_id, query, after, limit)
+        page, last = await self._db.read(word_search.search, principal, folder_id, query, after, limit)
         return page, write_token(*last) if last else ""
 
     async def _search_contents(
-        self, person: Principal, folder_id: str, query: WordQuery, limit: int, page_token: str
+        self, principal: Principal, folder_id: str, query: WordQuery, limit: int, page_token: str
     ) -> tuple[SearchPage, str]:
         values = read_token(page_token, int, str, str, str, int, str, str, str, int, str)
         cursor = content_search.Cursor(values[:4], values[4:8], *values[8:]) if values else content_search.Cursor()
-        page, last = await self._db.read(content_search.search, person, folder_id, query, cursor, limit)
+        page, last = await self._db.read(content_search.search, principal, folder_id, query, cursor, limit)
         return page, write_token(*last.after, *last.until, last.score, last.entry_id) if last else ""
 
     async def list_photo_months(
-        self, person: Principal, wanted: PhotoFilter, page_token: str
+        self, principal: Principal, photo_filter: PhotoFilter, page_token: str
     ) -> tuple[list[tuple[str, int]], SearchPage, str]:
         """Return each month's photo count, the unread count and the next page token. Raises: Missing."""
-        months, status, last = await self._db.read(
-            photo_search.list_months, person, wanted, decode_page_token(page_token)
+        months, page, last = await self._db.read(
+            photo_search.list_months, principal, photo_filter, decode_page_token(page_token)
         )
-        return months, status, encode_page_token(last)
+        return months, page, encode_page_token(last)
 
     async def list_photos(
-        self, person: Principal, wanted: PhotoFilter, page_size: int, page_token: str
+        self, principal: Principal, photo_filter: PhotoFilter, page_size: int, page_token: str
     ) -> tuple[list[SearchHit], str]:
         """Return a page of pictures and videos, newest first, paginated like `search`."""
-        page, token = await self.list_photos_with_counts(person, wanted, page_size, page_token)
+        page, token = await self.list_photos_with_counts(principal, photo_filter, page_size, page_token)
         return page.hits, token
 
     async def list_photos_with_counts(
-        self, person: Principal, wanted: PhotoFilter, page_size: int, page_token: str
+        self, principal: Principal, photo_filter: PhotoFilter, page_size: int, page_token: str
     ) -> tuple[SearchPage, str]:
         """List photos like `list_photos`, and also count those that a search of contents found unread."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
-        page, last = await self._db.read(photo_search.list_page, person, wanted, decode_page_token(page_token), limit)
+        page, last = await self._db.read(
+            photo_search.list_page, principal, photo_filter, decode_page_token(page_token), limit
+        )
         return page, encode_page_token(last)
 
-    async def get_photo_details(self, person: Principal, file_id: str) -> details.PhotoDetails:
+    async def get_photo_details(self, principal: Principal, file_id: str) -> details.PhotoDetails:
         """Return a photo's caption and, for a Live Photo, its video. Raises: Missing."""
-        return await self._db.read(details.get_for_photo, person, file_id)
+        return await self._db.read(details.get_for_photo, principal, file_id)
 
     async def set_captions(
-        self, person: Principal, by_file_id: dict[str, Caption], import_folder: str, *, keeps_existing: bool
+        self, principal: Principal, by_file_id: dict[str, Caption], import_folder: str, *, keeps_existing: bool
     ) -> tuple[list[str], list[str]]:
         """Store photo captions; see `imported_captions.store`. Raises: InvalidField."""
         if len(by_file_id) > MAX_PER_CALL:
             raise InvalidField(field="captions", reason=f"must have at most {MAX_PER_CALL} items")
         if import_folder:
             return await self._db.run(
-                imported_captions.store, person, by_file_id, import_folder, keeps_existing=keeps_existing
+                imported_captions.store, principal, by_file_id, import_folder, keeps_existing=keeps_existing
             )
-        return await self._db.run(captions.store, person, by_file_id, keeps_existing=keeps_existing), []
+        return await self._db.run(captions.store, principal, by_file_id, keeps_existing=keeps_existing), []
 
     async def set_photo_date(
-        self, person: Principal, file_id: str, taken_at: int | None, *, keeps_correction: bool
+        self, principal: Principal, file_id: str, taken_at: int | None, *, keeps_correction: bool
     ) -> None:
         """Correct the date a photo was taken; see `photo_dates.override_date`."""
-        await self._db.run(photo_dates.override_date, person, file_id, taken_at, keeps_correction=keeps_correction)
+        await self._db.run(photo_dates.override_date, principal, file_id, taken_at, keeps_correction=keeps_correction)
 
     async def list_recent(
-        self, person: Principal, page_size: int, page_token: str, *, with_shares: bool
+        self, principal: Principal, page_size: int, page_token: str, *, with_shares: bool
     ) -> tuple[list[SearchHit], str]:
         """Return a page of the user's files, most recently stored first, paginated like `search`."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
         list_page = recent_files.list_page if with_shares else file_search.list_recent
-        results, last = await self._db.read(list_page, person, decode_page_token(page_token), limit)
+        results, last = await self._db.read(list_page, principal, decode_page_token(page_token), limit)
         return results, encode_page_token(last)
 
-    async def list_favourites(self, person: Principal, page_size: int, page_token: str) -> tuple[list[SearchHit], str]:
+    async def list_favourites(
+        self, principal: Principal, page_size: int, page_token: str
+    ) -> tuple[list[SearchHit], str]:
         """Return a page of the user's favourites, paginated like `search`."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
         (after,) = read_token(page_token, str) or ("",)
-        results, last = await self._db.read(file_search.list_favourites, person, after, limit)
+        results, last = await self._db.read(file_search.list_favourites, principal, after, limit)
         return results, write_token(last) if last else ""
 
-    async def set_favourite(self, person: Principal, entry_id: str, *, is_favourite: bool) -> None:
+    async def set_favourite(self, principal: Principal, entry_id: str, *, is_favourite: bool) -> None:
         """Add a file or folder to the user's favourites, or remove it. Raises: Missing."""
-        await self._db.run(partial(favourites.mark, is_favourite=is_favourite), person, entry_id)
+        await self._db.run(partial(favourites.mark, is_favourite=is_favourite), principal, entry_id)
 
 
 def encode_page_token(cursor: tuple[int, str] | None) -> str:

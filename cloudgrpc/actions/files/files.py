@@ -60,16 +60,16 @@ class Files:
         self._limits = limits_from_settings(settings)
 
     async def make_folder(
-        self, person: Principal, parent_id: str, name: str, attributes: FileAttributes = NO_ATTRIBUTES
+        self, principal: Principal, parent_id: str, name: str, attributes: FileAttributes = NO_ATTRIBUTES
     ) -> Folder:
         paths.check_name(name, "folder_name")
         return await self._db.run(
-            changes.make_folder, person, parent_id, name, self._limits, _reject_link_target(attributes)
+            changes.make_folder, principal, parent_id, name, self._limits, _reject_link_target(attributes)
         )
 
     async def list(
         self,
-        person: Principal,
+        principal: Principal,
         folder_id: str,
         page_size: int,
         page_token: str,
@@ -95,7 +95,7 @@ class Files:
             raise InvalidField(field="natural_order", reason="can't be combined with name_prefix")
         page = await self._db.read(
             folder_lists.list_page,
-            person,
+            principal,
             folder_id,
             with_trash=with_trash,
             after=_parse_page_token(page_token),
@@ -110,88 +110,90 @@ class Files:
         return page, write_token(*page.last) if page.last else ""
 
     async def list_brief(
-        self, person: Principal, folder_id: str, page_size: int, page_token: str, *, is_natural: bool
+        self, principal: Principal, folder_id: str, page_size: int, page_token: str, *, is_natural: bool
     ) -> tuple[BriefPage, str]:
         """Return a brief page of a folder's contents. Paginated like `list` with a non-zero `page_size`."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         page = await self._db.read(
-            brief_lists.list_page, person, folder_id, _parse_page_token(page_token), limit, is_natural=is_natural
+            brief_lists.list_page, principal, folder_id, _parse_page_token(page_token), limit, is_natural=is_natural
         )
         return page, write_token(*page.last) if page.last else ""
 
-    async def get_change_token(self, person: Principal, folder_id: str) -> str:
+    async def get_change_token(self, principal: Principal, folder_id: str) -> str:
         """Return a token that changes whenever anything in or under the folder changes. Raises: Missing."""
-        return await self._db.quick_read(change_tokens.get_for_folder, person, folder_id)
+        return await self._db.quick_read(change_tokens.get_for_folder, principal, folder_id)
 
-    async def resolve(self, person: Principal, folder_id: str, path: str, *, loosely: bool = False) -> LocatedEntry:
+    async def resolve(self, principal: Principal, folder_id: str, path: str, *, loosely: bool = False) -> LocatedEntry:
         """Return the entry at a path.
 
         With `loosely`, a name that isn't found can match one that differs only in the kind of spaces or in direction
         marks.
         """
-        return await self._db.read(files.resolve, person, folder_id, paths.split_path(path or "/"), loosely=loosely)
+        return await self._db.read(files.resolve, principal, folder_id, paths.split_path(path or "/"), loosely=loosely)
 
-    async def find(self, person: Principal, file_id: str) -> File:
+    async def find(self, principal: Principal, file_id: str) -> File:
         """Return a file, even if it's in the trash."""
-        return await self._db.read(files.find_including_trash, person, file_id)
+        return await self._db.read(files.find_including_trash, principal, file_id)
 
-    async def move(self, person: Principal, entry_id: str, to: MoveTarget) -> str:
+    async def move(self, principal: Principal, entry_id: str, target: MoveTarget) -> str:
         """Move or rename a file or folder, and return its new path. Raises: see `changes.move`."""
-        if to.name or to.folder_id is None:
-            paths.check_name(to.name, "new_name")
-        return await self._db.run(saves.move, person, entry_id, to, self._limits)
+        if target.name or target.folder_id is None:
+            paths.check_name(target.name, "new_name")
+        return await self._db.run(saves.move, principal, entry_id, target, self._limits)
 
-    async def move_between_drives(self, person: Principal, entry_id: str, to: MoveTarget) -> tuple[str, str]:
+    async def move_between_drives(self, principal: Principal, entry_id: str, target: MoveTarget) -> tuple[str, str]:
         """Like `move`, but also to another drive. Return the entry's new ID ("" if it's unchanged) and its new path.
 
         Raises: see `changes.move` and `cross_drive_moves.move`, and LinkPaused.
         """
         with suppress(OtherDrive):
-            return "", await self.move(person, entry_id, to)
-        charge = await self._db.read(get_copy_charge, person, entry_id, to.folder_id or "")
+            return "", await self.move(principal, entry_id, target)
+        charge = await self._db.read(get_copy_charge, principal, entry_id, target.folder_id or "")
         with self._access_check.charge_for_copy(charge):
             return await self._large_operations.run_copying(
-                lambda draft: cross_drive_moves.move(person, entry_id, to, self._limits, draft)
+                lambda draft: cross_drive_moves.move(principal, entry_id, target, self._limits, draft)
             )
 
     async def set_attributes(
-        self, person: Principal, entry_id: str, attributes: FileAttributes, expected_version: int | None
+        self, principal: Principal, entry_id: str, attributes: FileAttributes, expected_version: int | None
     ) -> None:
         """Set an entry's modification time or mode. Raises: InvalidField, Missing, ReadOnlyShare, VersionMoved."""
-        await self._db.run(set_attributes, person, entry_id, _reject_link_target(attributes), expected_version)
+        await self._db.run(set_attributes, principal, entry_id, _reject_link_target(attributes), expected_version)
 
-    async def copy(self, person: Principal, entry_id: str, to: CopyTarget) -> EntryCopyResult:
+    async def copy(self, principal: Principal, entry_id: str, target: CopyTarget) -> EntryCopyResult:
         """Copy a file or folder. Raises: see `copying.copy`, and LinkPaused."""
-        if to.name:
-            paths.check_name(to.name, "new_name")
-        charge = await self._db.read(get_copy_charge, person, entry_id, to.folder_id)
+        if target.name:
+            paths.check_name(target.name, "new_name")
+        charge = await self._db.read(get_copy_charge, principal, entry_id, target.folder_id)
         with self._access_check.charge_for_copy(charge):
             return await self._large_operations.run_copying(
-                lambda draft: saves.copy(person, entry_id, replace(to, draft=draft), self._limits)
+                lambda draft: saves.copy(principal, entry_id, replace(target, draft=draft), self._limits)
             )
 
-    async def delete(self, person: Principal, entry_id: str, conditions: DeleteConditions, *, permanent: bool) -> bool:
+    async def delete(
+        self, principal: Principal, entry_id: str, conditions: DeleteConditions, *, permanent: bool
+    ) -> bool:
         """Delete an entry, and return whether it ended up in the trash.
 
         Raises: see `changes.trash` and `changes.purge`.
         """
         if not permanent:
-            return await self._db.run(saves.delete, person, entry_id, conditions, self._limits)
-        await self._db.run(changes.purge, person, entry_id, conditions)
-        await finish_deletions(self._db, person.account_id)
+            return await self._db.run(saves.delete, principal, entry_id, conditions, self._limits)
+        await self._db.run(changes.purge, principal, entry_id, conditions)
+        await finish_deletions(self._db, principal.account_id)
         return False
 
-    async def get_storage_usage(self, person: Principal) -> StorageUsage:
-        return await self._db.read(storage_use.get_summary, person.account_id)
+    async def get_storage_usage(self, principal: Principal) -> StorageUsage:
+        return await self._db.read(storage_use.get_summary, principal.account_id)
 
-    async def list_mass_changes(self, person: Principal) -> Sequence[MassChangeReport]:
-        return await self._db.quick_read(mass_changes.list_open_reports, person)
+    async def list_mass_changes(self, principal: Principal) -> Sequence[MassChangeReport]:
+        return await self._db.quick_read(mass_changes.list_open_reports, principal)
 
-    async def set_auto_free(self, person: Principal, *, is_on: bool) -> None:
-        await self._db.run(auto_free.set_enabled, person, is_on=is_on)
+    async def set_auto_free(self, principal: Principal, *, is_on: bool) -> None:
+        await self._db.run(auto_free.set_enabled, principal, is_on=is_on)
 
-    async def usage(self, person: Principal) -> StorageBreakdown:
-        return await self._db.read(storage_use.get_breakdown, person)
+    async def usage(self, principal: Principal) -> StorageBreakdown:
+        return await self._db.read(storage_use.get_breakdown, principal)
 
 
 def _reject_link_target(attributes: FileAttributes) -> FileAttributes:

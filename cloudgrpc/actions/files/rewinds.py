@@ -78,13 +78,13 @@ class Rewinds:
         self._limits = limits_from_settings(settings)
 
     async def preview(
-        self, person: Principal, folder_id: str, moment: int | None, options: RewindOptions = DEFAULT_OPTIONS
+        self, principal: Principal, folder_id: str, moment: int | None, options: RewindOptions = DEFAULT_OPTIONS
     ) -> RewindPreview:
         """Return what a rewind would change. If `moment` is None, preview undoing the drive's last rewind.
 
         Raises: see `rewinding.prepare_job`.
         """
-        job = await self._db.read(rewinding.prepare_job, person, folder_id, moment, options)
+        job = await self._db.read(rewinding.prepare_job, principal, folder_id, moment, options)
         changes, reaches_others, change_token = await self._db.read(rewinding.preview, job)
         shown = []
         counts = Counter[str]()
@@ -94,12 +94,12 @@ class Rewinds:
             amounts[change.action] += change.amount
             if counts[change.action] <= SHOWN_CHANGES_PER_ACTION:
                 shown.append(change)
-        last_began_at = await self._db.read(rewinding.get_last_start_time, person)
+        last_began_at = await self._db.read(rewinding.get_last_start_time, principal)
         return RewindPreview(job, last_began_at, shown, counts, amounts, reaches_others, change_token)
 
     async def rewind(
         self,
-        person: Principal,
+        principal: Principal,
         folder_id: str,
         moment: int,
         options: RewindOptions = DEFAULT_OPTIONS,
@@ -109,10 +109,10 @@ class Rewinds:
 
         Raises: RewindSuperseded, PreconditionFailed, and see `rewinding.prepare_job`.
         """
-        job = await self._db.read(rewinding.prepare_job, person, folder_id, moment, options)
+        job = await self._db.read(rewinding.prepare_job, principal, folder_id, moment, options)
         return await self._run_job(job, if_match)
 
-    async def resume(self, person: Principal, rewind_id: int) -> RewindResult:
+    async def resume(self, principal: Principal, rewind_id: int) -> RewindResult:
         """Continue the rewind that an earlier request returned, without ever starting a new one.
 
         A phone may sleep between two requests while the job queue finishes its rewind. Starting a new rewind would then
@@ -120,15 +120,15 @@ class Rewinds:
 
         Raises: see `rewinding.get_started_job`.
         """
-        job, is_finished = await self._db.read(rewinding.get_started_job, person, rewind_id)
+        job, is_finished = await self._db.read(rewinding.get_started_job, principal, rewind_id)
         if not is_finished:
             return await self._run_job(job)
         left_count = await self._db.read(rewinding.count_remaining, job)
         return RewindResult(rewind_id, left_count, is_finished=True)
 
-    async def dismiss(self, person: Principal, key_id: str) -> None:
+    async def dismiss(self, principal: Principal, key_id: str) -> None:
         """Dismiss a mass change report because the change was intentional."""
-        await self._db.run(mass_changes.dismiss, person, key_id)
+        await self._db.run(mass_changes.dismiss, principal, key_id)
 
     async def run_maintenance(self) -> None:
         """Report mass changes, resume interrupted rewinds, and delete expired holds and undo log rows.

@@ -54,23 +54,23 @@ class Trash:
         self._age_us = int(settings.trash_days * DAY_US)
 
     async def list(
-        self, person: Principal, page_size: int, page_token: str, folder_id: str = ""
+        self, principal: Principal, page_size: int, page_token: str, folder_id: str = ""
     ) -> tuple[list[TrashedEntry], str]:
         """Return a page, newest first, and the next page's token ("" after the last). Raises: InvalidField."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         trashed_entries, last = await self._db.read(
-            trash.list_page, person, read_token(page_token, int, str), limit, folder_id=folder_id
+            trash.list_page, principal, read_token(page_token, int, str), limit, folder_id=folder_id
         )
         entries = [TrashedEntry(entry, entry.trashed_at + self._age_us) for entry in trashed_entries]
         return entries, write_token(*last) if last else ""
 
-    async def restore(self, person: Principal, entry_id: str, target: RestoreTarget) -> str:
+    async def restore(self, principal: Principal, entry_id: str, target: RestoreTarget) -> str:
         """Restore an entry, and return its new path. Raises: InvalidField, and see `trash.restore`."""
         if target.name:
             paths.check_name(target.name, "new_name")
-        return await self._db.run(trash.restore, person, entry_id, target, self._limits)
+        return await self._db.run(trash.restore, principal, entry_id, target, self._limits)
 
-    async def restore_since(self, person: Principal, since: int, key_id: str = "") -> TrashRestoreResult:
+    async def restore_since(self, principal: Principal, since: int, key_id: str = "") -> TrashRestoreResult:
         """Restore everything that was deleted at or after the timestamp `since`, in batches.
 
         If `key_id` is given, restore only what was deleted with that access key.
@@ -79,38 +79,38 @@ class Trash:
         after = None
         while True:
             restored, after = await self._db.run(
-                trash.restore_since, person, since, after, RESTORE_BATCH_SIZE, self._limits, key_id=key_id
+                trash.restore_since, principal, since, after, RESTORE_BATCH_SIZE, self._limits, key_id=key_id
             )
             total += restored
             if after is None:
                 return total
 
-    async def purge(self, person: Principal, entry_id: str) -> None:
+    async def purge(self, principal: Principal, entry_id: str) -> None:
         """Permanently delete one entry from the trash. Raises: NotInTrash."""
-        await self._db.run(trash.purge, person, entry_id)
-        await finish_deletions(self._db, person.account_id)
+        await self._db.run(trash.purge, principal, entry_id)
+        await finish_deletions(self._db, principal.account_id)
 
-    async def preview_purge(self, person: Principal, entry_ids: Sequence[str]) -> Sequence[Loss]:
+    async def preview_purge(self, principal: Principal, entry_ids: Sequence[str]) -> Sequence[Loss]:
         """Count what permanently deleting each entry would destroy, whether or not it's in the trash.
 
         Raises: InvalidField.
         """
         if len(entry_ids) > MAX_PAGE_SIZE:
             raise InvalidField(field="file_ids", reason=f"has more than {MAX_PAGE_SIZE} IDs")
-        return await self._db.read(losses.preview_entries, person, entry_ids)
+        return await self._db.read(losses.preview_entries, principal, entry_ids)
 
-    async def preview_empty(self, person: Principal) -> Loss:
-        return await self._db.read(losses.preview_trash, person)
+    async def preview_empty(self, principal: Principal) -> Loss:
+        return await self._db.read(losses.preview_trash, principal)
 
-    async def empty(self, person: Principal, if_match: str = "") -> EmptyTrashResult:
+    async def empty(self, principal: Principal, if_match: str = "") -> EmptyTrashResult:
         """Permanently delete everything that is in the trash now, in batches. Raises: PreconditionFailed."""
-        until = await self._db.read(trash.get_last_trashed_at, person, if_match)
+        until = await self._db.read(trash.get_last_trashed_at, principal, if_match)
         entries = 0
         size = 0
-        while (emptied := await self._db.run(trash.empty, person, until, DELETE_BATCH_SIZE)).entries:
+        while (emptied := await self._db.run(trash.empty, principal, until, DELETE_BATCH_SIZE)).entries:
             entries += emptied.entries
             size += emptied.size_bytes
-        await finish_deletions(self._db, person.account_id)
+        await finish_deletions(self._db, principal.account_id)
         return trash.EmptyTrashResult(entries, size)
 
     async def delete_expired(self) -> None:

@@ -40,33 +40,35 @@ class FileVersions:
         self._pause_until = 0.0
 
     async def list(
-        self, person: Principal, file_id: str, page_size: int, page_token: str
+        self, principal: Principal, file_id: str, page_size: int, page_token: str
     ) -> tuple[list[ListedVersion], str]:
         """Return a page, newest first, and the next page's token ("" after the last). Raises: Missing, InvalidField."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         (before,) = read_token(page_token, int) or (None,)
-        page, last = await self._db.read(versions.list_page, person, file_id, before, limit)
+        page, last = await self._db.read(versions.list_page, principal, file_id, before, limit)
         return page, write_token(last) if last is not None else ""
 
-    async def restore(self, person: Principal, file_id: str, number: int, expected_version: int | None) -> int:
+    async def restore(self, principal: Principal, file_id: str, number: int, expected_version: int | None) -> int:
         """Make a previous version current again and return its new number. Raises: see `versions.restore`."""
-        return await self._db.run(versions.restore, person, file_id, number, expected_version, self._keep)
+        return await self._db.run(versions.restore, principal, file_id, number, expected_version, self._keep)
 
-    async def delete(self, person: Principal, file_id: str, number: int, if_match: str = "") -> None:
+    async def delete(self, principal: Principal, file_id: str, number: int, if_match: str = "") -> None:
         """Delete one version of a file. Raises: see `versions.delete`."""
-        await self._db.run(versions.delete, person, file_id, number, if_match)
+        await self._db.run(versions.delete, principal, file_id, number, if_match)
 
-    async def preview_delete_older(self, person: Principal, entry_id: str) -> Loss:
-        return await self._db.read(losses.preview_previous_versions, person, entry_id)
+    async def preview_delete_older(self, principal: Principal, entry_id: str) -> Loss:
+        return await self._db.read(losses.preview_previous_versions, principal, entry_id)
 
-    async def delete_previous(self, person: Principal, entry_id: str, if_match: str = "") -> VersionDeletionResult:
+    async def delete_previous(self, principal: Principal, entry_id: str, if_match: str = "") -> VersionDeletionResult:
         """Delete the previous versions of a file, or of all files under a folder.
 
         Raises: Missing, OwnerOnly, PreconditionFailed.
         """
-        file_ids = await self._db.read(versions.find_files_with_previous, person, entry_id, if_match)
+        file_ids = await self._db.read(versions.find_files_with_previous, principal, entry_id, if_match)
         batches = [
-            await self._db.run(versions.delete_previous, person, entry_id, file_ids[start : start + PRUNE_BATCH_SIZE])
+            await self._db.run(
+                versions.delete_previous, principal, entry_id, file_ids[start : start + PRUNE_BATCH_SIZE]
+            )
             for start in range(0, len(file_ids), PRUNE_BATCH_SIZE)
         ]
         return versions.VersionDeletionResult(

@@ -28,12 +28,12 @@ class Albums:
     def __init__(self, database: Database) -> None:
         self._db = database
 
-    async def create(self, person: Principal, name: str, entry_ids: Sequence[str]) -> ListedAlbum:
+    async def create(self, principal: Principal, name: str, entry_ids: Sequence[str]) -> ListedAlbum:
         """Create an album. Raises: InvalidField, and see `albums.create`."""
-        return await self._db.run(albums.create, person, check_album_name(name), entry_ids)
+        return await self._db.run(albums.create, principal, check_album_name(name), entry_ids)
 
     async def change(
-        self, person: Principal, album_id: str, name: str | None, added: Sequence[str], removed: Sequence[str]
+        self, principal: Principal, album_id: str, name: str | None, added: Sequence[str], removed: Sequence[str]
     ) -> ListedAlbum:
         """Change an album's members, and rename it unless `name` is None. Raises: see `albums.change`."""
         name = "" if name is None else check_album_name(name)
@@ -41,34 +41,34 @@ class Albums:
         # batches.
         *earlier_batches, last_batch = list(split_batches(removed)) or [[]]
         for batch in earlier_batches:
-            await self._db.run(albums.change, person, album_id, "", [], batch)
-        return await self._db.run(albums.change, person, album_id, name, added, last_batch)
+            await self._db.run(albums.change, principal, album_id, "", [], batch)
+        return await self._db.run(albums.change, principal, album_id, name, added, last_batch)
 
-    async def delete(self, person: Principal, album_id: str, if_match: str = "") -> None:
-        while not await self._db.run(links.delete_album, person, album_id, if_match):
+    async def delete(self, principal: Principal, album_id: str, if_match: str = "") -> None:
+        while not await self._db.run(links.delete_album, principal, album_id, if_match):
             # The first step already checked the token, and disabling links has changed it since.
             if_match = ""
 
-    async def find(self, person: Principal, album_id: str) -> ListedAlbum:
-        return await self._db.read(albums.find, person, album_id)
+    async def find(self, principal: Principal, album_id: str) -> ListedAlbum:
+        return await self._db.read(albums.find, principal, album_id)
 
     async def list_own(
-        self, person: Principal, size: int, token: str, words: str = ""
+        self, principal: Principal, size: int, token: str, words: str = ""
     ) -> tuple[list[ListedAlbum], str]:
         """Return a page of the person's albums, and the next page's token ("" after the last)."""
         limit = check_page_size(size, MAX_ALBUM_PAGE_SIZE, MAX_ALBUM_PAGE_SIZE)
         page, last = await self._db.read(
-            albums.list_page, person, read_token(token, int, str), limit, check_words(words)
+            albums.list_page, principal, read_token(token, int, str), limit, check_words(words)
         )
         return page, write_token(*last) if last else ""
 
     async def list_members(
-        self, person: Principal, album_id: str, size: int, token: str
+        self, principal: Principal, album_id: str, size: int, token: str
     ) -> tuple[list[SearchHit], str]:
         """Return a page of album members, which may be empty even if more follow. Raises: AlbumUnknown."""
         limit = check_page_size(size, MAX_MEMBER_PAGE_SIZE, MAX_MEMBER_PAGE_SIZE)
         (after,) = read_token(token, int) or (0,)
-        page, last = await self._db.read(albums.list_members_with_motions, person, album_id, after, limit)
+        page, last = await self._db.read(albums.list_members_with_motions, principal, album_id, after, limit)
         count = count_fitting(len(member.path.encode()) for member in page.values())
         if count < len(page):
             last = list(page)[count - 1]

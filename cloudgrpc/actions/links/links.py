@@ -10,7 +10,7 @@ from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.config import MIB
 from cloudgrpc.core import field_errors, units
 from cloudgrpc.core.files.link_policy import LinkPolicy
-from cloudgrpc.core.files.link_secrets import TOKEN_BYTES, token_digest
+from cloudgrpc.core.files.link_secrets import TOKEN_BYTES, hash_token
 from cloudgrpc.core.files.link_urls import JOIN_PATH, PATH, extract_token
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, LinksReported
 from cloudgrpc.core.nodes.peers import VISITOR
@@ -62,17 +62,23 @@ class PublicLinks:
         return token and f"{self.page}{JOIN_PATH if link.terms.is_invitation else PATH}{token}"
 
     async def create(
-        self, person: Principal, entry_id: str, options: Options, *, album_id: str = "", entry_ids: Sequence[str] = ()
+        self,
+        principal: Principal,
+        entry_id: str,
+        options: Options,
+        *,
+        album_id: str = "",
+        entry_ids: Sequence[str] = (),
     ) -> ListedLink:
         """Create a link to an entry, an album or several entries. Raises: LinksOff, and see `links.create`."""
         if not self.is_enabled:
             raise LinksOff
         sealed = self._key.encrypt_token(secrets.token_bytes(TOKEN_BYTES))
-        overrides = await self._parse_options(person, options)
-        digest = token_digest(self._key.token(sealed))
+        overrides = await self._parse_options(principal, options)
+        digest = hash_token(self._key.token(sealed))
         return await self._db.run(
             links.create,
-            person,
+            principal,
             LinkTarget(entry_id, album_id, entry_ids),
             overrides,
             self.policy,
@@ -80,33 +86,35 @@ class PublicLinks:
             sealed_token=sealed,
         )
 
-    async def change(self, person: Principal, link_id: str, options: Options) -> ListedLink:
+    async def change(self, principal: Principal, link_id: str, options: Options) -> ListedLink:
         link = await self._db.run(
-            links.change, person, link_id, await self._parse_options(person, options), self.policy
+            links.change, principal, link_id, await self._parse_options(principal, options), self.policy
         )
         # Abort any open uploads that the link no longer allows, to free the quota they reserved.
-        await self._db.run(revoked_uploads.clean_up, person.account_id)
+        await self._db.run(revoked_uploads.clean_up, principal.account_id)
         return link
 
-    async def end(self, person: Principal, link_id: str) -> None:
-        await self._db.run(links.disable, person, link_id)
+    async def end(self, principal: Principal, link_id: str) -> None:
+        await self._db.run(links.disable, principal, link_id)
         # Abort the link's open uploads, to free the quota they reserved.
-        await self._db.run(revoked_uploads.clean_up, person.account_id)
+        await self._db.run(revoked_uploads.clean_up, principal.account_id)
 
-    async def get_invitation(self, person: Principal, link: str) -> FolderInvitation:
+    async def get_invitation(self, principal: Principal, link: str) -> FolderInvitation:
         """Return what an invitation link offers. `link` is its URL or token. Raises: LinkEnded."""
-        return await self._db.read(invitation_links.find, person, self._invitation_digest(link))
+        return await self._db.read(invitation_links.find, principal, self._hash_invitation(link))
 
-    async def join(self, person: Principal, link: str) -> FolderInvitation:
+    async def join(self, principal: Principal, link: str) -> FolderInvitation:
         """Accept an invitation. Raises: see `invitation_links.join`."""
-        return await self._db.run(invitation_links.join, person, self._invitation_digest(link))
+        return await self._db.run(invitation_links.join, principal, self._hash_invitation(link))
 
     async def list_own(
-        self, person: Principal, entry_id: str, size: int, token: str, album_id: str = ""
+        self, principal: Principal, entry_id: str, size: int, token: str, album_id: str = ""
     ) -> tuple[list[ListedLink], str]:
         """Return a page of the person's links, and the next page's token ("" after the last)."""
         limit = check_page_size(size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
-        page, last = await self._db.read(links.list_own, person, entry_id, read_token(token, int, str), limit, album_id)
+        page, last = await self._db.read(
+            links.list_own, principal, entry_id, read_token(token, int, str), limit, album_id
+        )
         return page, write_token(*last) if last else ""
 
     async def list_all(self, user: str, link: str, size: int, token: str) -> tuple[list[ListedLink], str]:
@@ -145,21 +153,21 @@ class PublicLinks:
     async def get_warnings(self) -> list[AdminWarning]:
         return [LinksReported(count=count)] if (count := await self._db.read(reports.count_open)) else []
 
-    def _invitation_digest(self, link: str) -> str:
+    def _hash_invitation(self, link: str) -> str:
         if not self.is_enabled:
             raise LinkEnded
-        return token_digest(extract_token(link) or link)
+        return hash_token(extract_token(link) or link)
 
-    async def _parse_options(self, person: Principal, options: Options) -> dict[str, Any]:
+    async def _parse_options(self, principal: Principal, options: Options) -> dict[str, Any]:
         """Convert a request's options to their stored form, with the expiry in microseconds and a password hash."""
         overrides = dict(options)
         if (until := overrides.pop("until", None)) is not None:
             overrides["until_at"] = units.parse_timestamp_us(until, "until") if until else None
         if (password := overrides.pop("password", None)) is not None:
-            overrides["password_hash"] = await self._passwords.hash(person.account_id, password)
+            overrides["password_hash"] = await self._passwords.hash(principal.account_id, password)
         return overrides
 
 
 def _build_filter(user: str, link: str) -> LinkFilter:
     token = extract_token(link)
-    return LinkFilter(user, digest=token_digest(token)) if token else LinkFilter(user, link)
+    return LinkFilter(user, digest=hash_token(token)) if token else LinkFilter(user, link)

@@ -41,39 +41,39 @@ class LocationStrippedDownloads(Downloads):
     no digest.
     """
 
-    def __init__(self, parts: TransferContext, fetches: ChunkFetches) -> None:
-        super().__init__(parts, fetches)
+    def __init__(self, context: TransferContext, fetches: ChunkFetches) -> None:
+        super().__init__(context, fetches)
         # Keyed by version ID. The value is None if the version's location can't be stripped.
         self._known: OrderedDict[str, LocationStrippingPlan | None] = OrderedDict()
         self._turns = asyncio.Semaphore(MAX_CONCURRENT_SCANS)
 
     async def open(
-        self, person: Principal, file_id: str, version: int = 0, offset: int = 0, length: int | None = None
+        self, principal: Principal, file_id: str, version: int = 0, offset: int = 0, length: int | None = None
     ) -> OpenDownload:
         """Open the stripped copy of a file. Raises: PositionStays, and see `Downloads.open`."""
-        opened = await super().open(person, file_id, version, offset, length)
+        opened = await super().open(principal, file_id, version, offset, length)
         size_bytes = (await self._get_edits(opened.file)).size_bytes
         copy = replace(opened.file, size_bytes=size_bytes, digest="")
         return replace(opened, file=copy, length=max(0, min(opened.length, size_bytes - offset)))
 
     async def send(self, opened: OpenDownload, write: Write, delivered_bytes: Callable[[], int] = lambda: 0) -> None:
-        cleaning = await self._get_edits(opened.file)
+        plan = await self._get_edits(opened.file)
         offset = opened.offset
 
-        async def cleaned(piece: memoryview) -> None:
+        async def write_stripped(piece: memoryview) -> None:
             nonlocal offset
             offset += len(piece)
-            await write(memoryview(cleaning.apply(offset - len(piece), piece)))
+            await write(memoryview(plan.apply(offset - len(piece), piece)))
 
-        await super().send(opened, cleaned, delivered_bytes)
+        await super().send(opened, write_stripped, delivered_bytes)
 
     async def read_small(self, opened: OpenDownload) -> None:  # noqa: ARG002 - every file takes the way through `send`
         return None
 
-    async def read_batch(self, person: Principal, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
+    async def read_batch(self, principal: Principal, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
         """Return stripped copies, also skipping files that can't be stripped. `open` reports the error for those."""
         copies = []
-        for file, content in await super().read_batch(person, file_ids):
+        for file, content in await super().read_batch(principal, file_ids):
             with suppress(LocationNotRemovable):
                 copy = await _strip_location(file.name, file.mime_type, content)
                 copies.append((replace(file, size_bytes=len(copy), digest=""), copy))
@@ -87,12 +87,12 @@ class LocationStrippedDownloads(Downloads):
                 if file.version_id not in self._known:
                     self._known[file.version_id] = await self._find_edits(file)
         self._known.move_to_end(file.version_id)
-        cleaning = self._known[file.version_id]
+        plan = self._known[file.version_id]
         if len(self._known) > CACHE_SIZE:
             self._known.popitem(last=False)
-        if cleaning is None:
+        if plan is None:
             raise PositionStays(name=file.name)
-        return cleaning
+        return plan
 
     async def _find_edits(self, file: File) -> LocationStrippingPlan | None:
         """Find the edits that strip a file's location, or return None if it can't be stripped.
@@ -102,18 +102,18 @@ class LocationStrippedDownloads(Downloads):
         cached_chunks = dict[int, bytes]()
         fetches = 0
 
-        async def chunk(number: int) -> bytes:
+        async def read_chunk(number: int) -> bytes:
             nonlocal fetches
             if number not in cached_chunks:
                 fetches += 1
                 if fetches > MAX_FETCHES:
                     raise LocationNotRemovable
-                pieces = await self._db.read(chunk_lists.list_chunks, file.version_id, number - 1, 1, file.seal)
-                if not pieces:
+                chunks = await self._db.read(chunk_lists.list_chunks, file.version_id, number - 1, 1, file.seal)
+                if not chunks:
                     raise Missing(what=file.name)
                 if len(cached_chunks) > 1:
                     del cached_chunks[next(iter(cached_chunks))]
-                cached_chunks[number] = await self.read_chunk(file.name, pieces[0], CachePriority.CONTENT)
+                cached_chunks[number] = await self.read_chunk(file.name, chunks[0], CachePriority.CONTENT)
             return cached_chunks[number]
 
         async def read(offset: int, length: int) -> bytes:
@@ -123,7 +123,7 @@ class LocationStrippedDownloads(Downloads):
             end = min(offset + length, file.size_bytes)
             while offset + len(data) < end:
                 number, start = divmod(offset + len(data), CHUNK_BYTES)
-                data += (await chunk(number))[start : start + end - offset - len(data)]
+                data += (await read_chunk(number))[start : start + end - offset - len(data)]
             return data
 
         try:
@@ -146,5 +146,5 @@ async def _strip_location(name: str, mime_type: str, content: bytes) -> bytes:
         await asyncio.sleep(0)
         return content[offset : offset + length]
 
-    cleaning = await location_stripping.plan_stripping(name, mime_type, len(content), read)
-    return bytes(cleaning.apply(0, content[: cleaning.size_bytes]))
+    plan = await location_stripping.plan_stripping(name, mime_type, len(content), read)
+    return bytes(plan.apply(0, content[: plan.size_bytes]))

@@ -45,19 +45,21 @@ class SharingPreviews:
         self._downloads = downloads
 
     async def get(
-        self, person: Principal, entry_ids: Sequence[str], album_id: str, *, with_withheld: bool
+        self, principal: Principal, entry_ids: Sequence[str], album_id: str, *, with_withheld: bool
     ) -> SharingPreview:
         """Preview a link to the user's entries or album. Raises: InvalidField, and see `sharing_previews.read`."""
         if bool(entry_ids) == bool(album_id):
             raise InvalidField(field="file_ids", reason="specify either file_ids or album_id")
         if len(entry_ids) > sharing_previews.MAX_ENTRIES:
             raise InvalidField(field="file_ids", reason=f"must have at most {sharing_previews.MAX_ENTRIES} items")
-        contents = await self._db.read(sharing_previews.read, person, entry_ids, album_id)
+        contents = await self._db.read(sharing_previews.read, principal, entry_ids, album_id)
         has_photos = not contents.is_complete or any(map(_is_media, contents.files))
         preview = SharingPreview(has_photos, contents.has_file_request, contents.is_shared_indirectly)
-        return await self._add_withheld(person, contents, preview) if with_withheld else preview
+        return await self._add_withheld(principal, contents, preview) if with_withheld else preview
 
-    async def _add_withheld(self, person: Principal, contents: SharedContents, base: SharingPreview) -> SharingPreview:
+    async def _add_withheld(
+        self, principal: Principal, contents: SharedContents, base: SharingPreview
+    ) -> SharingPreview:
         sidecars = [file.name for file in contents.files if sidecar_files.has_sidecar_name(file.name)]
         candidates = [file for file in contents.files if not sidecar_files.has_sidecar_name(file.name)]
         if len(candidates) > MAX_EXAMINED:
@@ -71,7 +73,7 @@ class SharingPreviews:
         names = []
         for file in candidates[:MAX_EXAMINED]:
             try:
-                await self._downloads.open(person, file.file_id)
+                await self._downloads.open(principal, file.file_id)
             except PositionStays:
                 names.append(file.name)
             except CloudError:

@@ -13,11 +13,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, cast
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
-from cloudgrpc.core.accounts.anonymous_limits import wrong_guess_limits
+from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.link_policy import name_visitor_upload
-from cloudgrpc.core.files.link_secrets import token_digest
+from cloudgrpc.core.files.link_secrets import hash_token
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import (
     DatabaseUnavailable,
@@ -112,7 +112,7 @@ class LinkVisits:
         link = await (
             self._db.quick_read(visits.find_for_review, link_id)
             if link_id
-            else self._db.quick_read(visits.find, token_digest(token))
+            else self._db.quick_read(visits.find, hash_token(token))
         )
         if link_id and link.asked_at > until_at:
             raise LinkEnded
@@ -122,12 +122,12 @@ class LinkVisits:
     async def report(self, token: str, path: str, note: str) -> None:
         """Report a path within a link to the admins. No password is needed. Raises: LinkEnded, TooManyCalls."""
         line = " ".join("".join(char if char.isprintable() else " " for char in note[:MAX_NOTE_CHARS]).split())
-        limits = wrong_guess_limits("reports", VISITOR.get(), REPORTS_PER_HOUR)
-        await self._db.run(reports.add, token_digest(token), path, line, limits)
+        limits = build_guess_limits("reports", VISITOR.get(), REPORTS_PER_HOUR)
+        await self._db.run(reports.add, hash_token(token), path, line, limits)
 
-    async def choose_cover(self, visit: LinkVisit, tiles: list[LinkItem]) -> LinkItem | None:
+    async def choose_cover(self, visit: LinkVisit, items: list[LinkItem]) -> LinkItem | None:
         """Return the picture to use in link previews. See `contents.choose_cover`."""
-        return await self._db.read(contents.choose_cover, visit.link.guest, tiles) if tiles else None
+        return await self._db.read(contents.choose_cover, visit.link.guest, items) if items else None
 
     async def filter_allowed(self, visit: LinkVisit, items: list[LinkItem]) -> list[LinkItem]:
         """Filter out the files that the link won't serve."""
@@ -272,16 +272,16 @@ class LinkVisits:
         `name_visitor_upload`.
         """
         link = visit.link
-        guest = visit.link.guest
+        visitor = visit.link.guest
         name = name_visitor_upload(file.sender, file.name)
         if visit.is_album:
-            guest = await self._db.run(visitor_uploads.prepare_album_uploader, guest, self._uploads.limits)
+            visitor = await self._db.run(visitor_uploads.prepare_album_uploader, visitor, self._uploads.limits)
         # Identify a visitor who has no cookie by more than their IP address, because many people may share one and
         # choose the same `request_id`.
         sender = [visit.browser] if visit.browser else [VISITOR.get().host, file.sender, file.name]
         return UploadRequest(
-            person=guest,
-            parent_id=guest.root_id if visit.is_album else cast("Folder", visit.entry).folder_id,
+            principal=visitor,
+            parent_id=visitor.root_id if visit.is_album else cast("Folder", visit.entry).folder_id,
             name=name,
             size_bytes=file.size_bytes,
             mime_type=file.mime_type,

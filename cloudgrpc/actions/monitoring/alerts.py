@@ -43,7 +43,7 @@ class AlertSender:
     def __init__(
         self,
         database: Database,
-        overviews: StatusCollector,
+        collector: StatusCollector,
         channels: Mapping[str, Send],
         probe: Callable[[], Awaitable[None]],
         *,
@@ -53,7 +53,7 @@ class AlertSender:
     ) -> None:
         self._figures = figures
         self._db = database
-        self._overviews = overviews
+        self._collector = collector
         self._channels = channels
         self._probe = probe
         self._delay_s = delay_s
@@ -79,7 +79,7 @@ class AlertSender:
         now = clock.wall_us()
         report_lines = []
         try:
-            status = await self._overviews.status()
+            status = await self._collector.status()
             report_lines = _build_report_lines(status) + await self._figures()
             self._warnings = status.warnings
             self._resumed_at = status.figures.resumed_at
@@ -127,10 +127,10 @@ class AlertSender:
 
 def _build_report_lines(status: ClusterStatus) -> list[str]:
     """Return the cluster summary lines for the weekly report."""
-    figures = status.figures
+    cluster_overview = status.figures
     made_at = status.figures.backups.made_at
     revenue = {status.currency: 0} | status.count.revenue
-    taken_bytes = figures.used_bytes if status.has_shared_space else figures.promised_bytes
+    taken_bytes = cluster_overview.used_bytes if status.has_shared_space else cluster_overview.promised_bytes
     available = SizeFact(size_bytes=max(0, status.promisable_bytes - taken_bytes))
     if not status.has_no_sales:
         space = [
@@ -149,15 +149,15 @@ def _build_report_lines(status: ClusterStatus) -> list[str]:
     return [
         Phrase(
             "Accounts: {accounts}, files: {files} ({size})",
-            accounts=CountFact(value=figures.users),
+            accounts=CountFact(value=cluster_overview.users),
             files=CountFact(value=status.count.files),
-            size=SizeFact(size_bytes=figures.used_bytes),
+            size=SizeFact(size_bytes=cluster_overview.used_bytes),
         ),
         Phrase("Nodes online: {online} of {total}", online=online, total=len(status.nodes)),
         Phrase(
             "Disks: {used} of {capacity} used",
             used=SizeFact(size_bytes=status.disk_used_bytes),
-            capacity=SizeFact(size_bytes=figures.capacity_bytes),
+            capacity=SizeFact(size_bytes=cluster_overview.capacity_bytes),
         ),
         *space,
         backup,

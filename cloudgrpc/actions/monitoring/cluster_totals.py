@@ -26,7 +26,7 @@ class ClusterTotalsReader:
         self._began_at = 0.0
         self._trend: list[ProgressSample] = []
 
-    async def latest(self) -> ClusterTotals:
+    async def read_latest(self) -> ClusterTotals:
         """Return a count that was started after this call. Callers that are waiting share the same count.
 
         Raises: DatabaseUnavailable.
@@ -42,9 +42,9 @@ class ClusterTotalsReader:
 
     @property
     def repair_bytes_s(self) -> float:
-        return trends.rate(self._trend)
+        return trends.compute_rate(self._trend)
 
     @property
     def repair_seconds_left(self) -> float:
         """Return the estimated repair time remaining: 0 if nothing is missing, or negative if unknown."""
-        return trends.seconds_left(self._trend)
+        return trends.estimate_seconds_left(self._trend)

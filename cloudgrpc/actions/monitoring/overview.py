@@ -10,13 +10,13 @@ from cloudgrpc.core.monitoring import cluster_health, trends
 from cloudgrpc.core.monitoring.admin_warnings import ServerMoveInProgress, ServerReplaced
 from cloudgrpc.core.monitoring.cluster_health import AcceptedRisk, ClusterHealthInputs, NodeHealthInputs
 from cloudgrpc.core.monitoring.trends import ProgressSample
-from cloudgrpc.core.replication.placement import promised_copies
+from cloudgrpc.core.replication.placement import count_expected_copies
 from cloudgrpc.meta import connection
 from cloudgrpc.meta.accounts import overcommit, site
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.monitoring import overview, task_errors
 from cloudgrpc.system import clock
-from cloudgrpc.system.machine_clocks import clock_id
+from cloudgrpc.system.machine_clocks import read_clock_id
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
@@ -160,16 +160,16 @@ class StatusCollector:
 
     async def status(self) -> ClusterStatus:
         """Return the cluster status. Raises: DatabaseUnavailable."""
-        totals = await self._db.read(overview.overview, self._campay_mode)
-        count = await self._totals_reader.latest()
+        totals = await self._db.read(overview.get_overview, self._campay_mode)
+        count = await self._totals_reader.read_latest()
         site_settings = await self._db.read(site.get_current, self._configured_site)
         nodes = await self.nodes()
         _, quorum = await self._nodes.copy_counts()
-        promisable = await self._db.read(overcommit.limit_bytes, self._overcommit_policy)
+        promisable = await self._db.read(overcommit.compute_limit_bytes, self._overcommit_policy)
         remaining = [node.record.state for node in nodes if node.record.state.draining_at is None]
-        is_all_local = all(state.machine in {"", clock_id()} for state in remaining)
+        is_all_local = all(state.machine in {"", read_clock_id()} for state in remaining)
         other_warnings = await self._get_warnings()
-        facts = ClusterHealthInputs(
+        inputs = ClusterHealthInputs(
             whole=count.whole,
             missing=count.missing,
             lost=count.lost,
@@ -182,7 +182,7 @@ class StatusCollector:
             payments_attention=totals.payments_attention,
             restored_at=totals.restored_at,
             is_key_unsaved=self.is_key_unsaved(),
-            endings=await self._certificate_expiry.list_expiring(),
+            expiring_certificates=await self._certificate_expiry.list_expiring(),
             nodes=[await self._collect_node_facts(node) for node in nodes],
             has_other_gateways=self._has_other_gateways(),
             together=count.together,
@@ -191,7 +191,7 @@ class StatusCollector:
             awaits_backup=totals.awaits_backup,
             disk=count.disk,
             copies_wanted=count.copies_wanted,
-            copies_promised=promised_copies(
+            copies_promised=count_expected_copies(
                 self._overcommit_policy.copies, len(remaining), self._overcommit_policy.accepted_copies
             ),
             copies_accepted=self._overcommit_policy.accepted_copies,
@@ -210,23 +210,23 @@ class StatusCollector:
             quorum=quorum,
             promisable_bytes=promisable,
             has_shared_space=self._overcommit_policy.has_shared_quotas,
-            zone_safe_bytes=await self._db.read(overcommit.safe_across_zones_bytes, self._overcommit_policy),
+            zone_safe_bytes=await self._db.read(overcommit.get_zone_safe_bytes, self._overcommit_policy),
             repair_bytes_s=self._totals_reader.repair_bytes_s,
             repair_seconds_left=self._totals_reader.repair_seconds_left,
-            can_write=facts.can_write and not totals.is_stopped,
+            can_write=inputs.can_write and not totals.is_stopped,
             encrypts=sealing.is_encryption_enabled(),
-            health=cluster_health.compute_score(facts),
-            warnings=[stopped_warning] if totals.is_stopped else cluster_health.list_warnings(facts),
-            task_errors=facts.task_errors,
-            disk_used_bytes=facts.used_bytes,
-            copies_promised=facts.copies_promised,
-            accepted_risk=cluster_health.get_accepted_risk(facts),
+            health=cluster_health.compute_score(inputs),
+            warnings=[stopped_warning] if totals.is_stopped else cluster_health.list_warnings(inputs),
+            task_errors=inputs.task_errors,
+            disk_used_bytes=inputs.used_bytes,
+            copies_promised=inputs.copies_promised,
+            accepted_risk=cluster_health.get_accepted_risk(inputs),
             database=f"PostgreSQL, {connection.describe_security(self._settings)}" if self._settings.host else "SQLite",
         )
 
     async def nodes(self) -> list[NodeView]:
         """Return all nodes, sorted by ID. Raises: DatabaseUnavailable."""
-        return [self._build_node_view(record) for record in await self._db.read(overview.node_records)]
+        return [self._build_node_view(record) for record in await self._db.read(overview.list_node_records)]
 
     def probe_nodes_soon(self) -> None:
         self._nodes.probe_soon()
@@ -236,11 +236,11 @@ class StatusCollector:
         return next((node for node in await self.nodes() if node.record.state.node_id == node_id), None)
 
     async def _collect_node_facts(self, node: NodeView) -> NodeHealthInputs:
-        facts = _to_node_facts(node, has_proofs=self._nodes.settings.proof_s > 0)
+        inputs = _to_node_facts(node, has_proofs=self._nodes.settings.proof_s > 0)
         # Don't touch a healthy node's disk, so that it can spin down.
-        if self._local_disks and facts.problem:
-            return replace(facts, disk=await self._local_disks.check_disk(facts.node_id))
-        return facts
+        if self._local_disks and inputs.problem:
+            return replace(inputs, disk=await self._local_disks.check_disk(inputs.node_id))
+        return inputs
 
     def _build_node_view(self, record: NodeRecord) -> NodeView:
         """Build a node's view. If it's draining, also sample its progress to estimate the time remaining."""
@@ -252,7 +252,7 @@ class StatusCollector:
         else:
             samples = trends.add_sample(self._drains.get(state.node_id, []), ProgressSample(clock.monotonic(), left))
             self._drains[state.node_id] = samples
-            seconds_left = trends.seconds_left(samples)
+            seconds_left = trends.estimate_seconds_left(samples)
         nodes = self._nodes
         return NodeView(
             record,

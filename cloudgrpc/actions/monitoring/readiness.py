@@ -31,22 +31,22 @@ class ReadinessResult:
 class ReadinessCheck:
     def __init__(self, nodes: NodeRegistry) -> None:
         self._nodes = nodes
-        self._asking = SingleFlight(self._run_check, PATIENCE_S)
+        self._shared_check = SingleFlight(self._run_check, PATIENCE_S)
 
     async def check(self) -> ReadinessResult:
         """Check readiness, returning within `PATIENCE_S` even if the database hangs."""
         try:
-            return await self._asking.get_result()
+            return await self._shared_check.get_result()
         except TimeoutError:
             return ReadinessResult(False, False, [f"The database didn't respond within {PATIENCE_S:g} s."])
 
     async def close(self) -> None:
-        await self._asking.close()
+        await self._shared_check.close()
 
     async def _run_check(self) -> ReadinessResult:
         """Check that the database responds and that enough nodes accept new chunks for a write quorum."""
         try:
-            writable_nodes = len(await self._nodes.writable_nodes())
+            writable_nodes = len(await self._nodes.find_writable_nodes())
             (_, quorum) = await self._nodes.copy_counts()
         except CloudError as error:
             return ReadinessResult(False, False, [str(error)])

@@ -40,25 +40,25 @@ class _SpeedSample:
     up: float
     down: float
 
-    def since(self, earlier: _SpeedSample) -> TransferSpeed:
+    def compute_speed_since(self, earlier: _SpeedSample) -> TransferSpeed:
         span_s = max(self.at_s - earlier.at_s, 1e-3)
         return TransferSpeed((self.up - earlier.up) / span_s, (self.down - earlier.down) / span_s, span_s)
 
 
 class SpeedMonitor:
-    def __init__(self, meters: ProcessMetrics, traffic: TrafficLog) -> None:
+    def __init__(self, metrics: ProcessMetrics, traffic: TrafficLog) -> None:
         self._traffic = traffic
-        self._meters = meters
+        self._metrics = metrics
         first = self._read()
         self._newest = collections.deque([first], maxlen=int(AVERAGING_WINDOW_S / SAMPLE_INTERVAL_S) + 1)
-        self._span_began = first
+        self._span_start = first
         self._saved_s = first.at_s
         self._spans: collections.deque[TransferSpeed] = collections.deque(maxlen=HISTORY_LENGTH)
 
     @property
     def now(self) -> TransferSpeed:
         """Return the speed over the last few seconds."""
-        return self._read().since(self._newest[0])
+        return self._read().compute_speed_since(self._newest[0])
 
     @property
     def spans(self) -> list[TransferSpeed]:
@@ -81,14 +81,14 @@ class SpeedMonitor:
         self._traffic.save()
 
     def take_sample(self) -> None:
-        reading = self._read()
+        sample = self._read()
         last = self._newest[-1]
-        self._traffic.add(clock.wall_s(), int(reading.up - last.up), int(reading.down - last.down))
-        self._newest.append(reading)
-        if reading.at_s - self._span_began.at_s >= AVERAGING_WINDOW_S:
-            self._spans.append(reading.since(self._span_began))
-            self._span_began = reading
+        self._traffic.add(clock.wall_s(), int(sample.up - last.up), int(sample.down - last.down))
+        self._newest.append(sample)
+        if sample.at_s - self._span_start.at_s >= AVERAGING_WINDOW_S:
+            self._spans.append(sample.compute_speed_since(self._span_start))
+            self._span_start = sample
 
     def _read(self) -> _SpeedSample:
-        up, down = self._meters.transferred()
+        up, down = self._metrics.transferred()
         return _SpeedSample(clock.monotonic(), up, down)

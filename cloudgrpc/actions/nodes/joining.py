@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.read_cache import ReadCache
 from cloudgrpc.core import field_errors
-from cloudgrpc.core.accounts.anonymous_limits import wrong_guess_limits
+from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.certificate_expiry import REJOIN_GRACE_US
@@ -39,8 +39,8 @@ from cloudgrpc.meta.nodes import certificates
 from cloudgrpc.meta.nodes.certificates import NewCertificate
 from cloudgrpc.system import clock
 from cloudgrpc.trust import key_proof
-from cloudgrpc.trust.ca_bundle import bundle_digest
-from cloudgrpc.trust.certificate_authority import csr_key_digest
+from cloudgrpc.trust.ca_bundle import compute_bundle_digest
+from cloudgrpc.trust.certificate_authority import compute_csr_key_digest
 from cloudgrpc.trust.identity import NODE, RESERVED_NODE_IDS, node_identity
 
 if TYPE_CHECKING:
@@ -147,7 +147,7 @@ class NodeCertificates:
         # The digest of the CA bundle that each node last reported.
         self._trusted: dict[str, str] = {}
         self._revoked = ReadCache[list[str]](
-            partial(database.read, certificates.revoked_serials), REVOKED_CACHE_TTL_S, initial=[]
+            partial(database.read, certificates.list_revoked_serials), REVOKED_CACHE_TTL_S, initial=[]
         )
         # When each certificate was last confirmed to be in the database, by serial number.
         self._recorded_at: dict[str, float] = {}
@@ -168,7 +168,12 @@ class NodeCertificates:
         host, port = _parse_address(address) if address else (endpoint.host, endpoint.port)
         secret = secrets.token_urlsafe(32)
         expires_at = await self._db.run(
-            certificates.create_join_code, _digest(secret), node_id, CODE_LIFETIME_S * MICROS, operator, limit_bytes
+            certificates.create_join_code,
+            _hash_secret(secret),
+            node_id,
+            CODE_LIFETIME_S * MICROS,
+            operator,
+            limit_bytes,
         )
         cluster_id = (await self._db.read(restore_mode.get_state)).cluster_id
         cluster_address = self._cluster_place[0] or host, self._cluster_place[1]
@@ -187,11 +192,11 @@ class NodeCertificates:
         if self._authority is None:
             raise AuthorityMissing
         _check_node_id(node_id)
-        key_digest = await _key_digest(request)
-        rules = wrong_guess_limits("join tries", VISITOR.get(), self._tries_per_hour)
+        key_digest = await _hash_public_key(request)
+        rules = build_guess_limits("join tries", VISITOR.get(), self._tries_per_hour)
         if wait := await self._db.read(rate_limits.get_wait_us, rules):
             raise TooManyTries(seconds=ceil_seconds(wait))
-        digest = _digest(secret)
+        digest = _hash_secret(secret)
         try:
             # Mark the code as used before signing anything. A crash after this point is harmless, because a machine
             # with the same key can reuse the code.
@@ -215,7 +220,7 @@ class NodeCertificates:
         if self._authority is None:
             raise AuthorityMissing
         _check_node_id(node_id)
-        await _key_digest(request)
+        await _hash_public_key(request)
         await self._db.read(certificates.check, serial, node_id)
         await self._enforce_rate_limit(node_id)
         issued = await self._issue(node_id, request)
@@ -264,7 +269,7 @@ class NodeCertificates:
         log.warning("certificates for %s were revoked by %s", node_id, operator)
         return revoked
 
-    async def revoked_serials(self) -> Sequence[str]:
+    async def list_revoked_serials(self) -> Sequence[str]:
         """Return the serial numbers of certificates that must be rejected even though they haven't expired."""
         return await self._revoked.get()
 
@@ -272,7 +277,7 @@ class NodeCertificates:
         """Return the error to reject an unexpired certificate with, or None if the certificate is accepted."""
         if presented.identity.role == NODE:
             await self._record_if_unknown(presented)
-        if presented.serial not in await self.revoked_serials():
+        if presented.serial not in await self.list_revoked_serials():
             return None
         if presented.identity.role == NODE and await self._db.read(certificates.is_removed, presented.serial):
             return NodeRemoved(node_id=presented.identity.name)
@@ -310,12 +315,14 @@ class NodeCertificates:
         if self._authority is None or not trusted_digest:
             return b""
         bundle = self._authority.bundle
-        return b"" if trusted_digest == bundle_digest(bundle) else bundle
+        return b"" if trusted_digest == compute_bundle_digest(bundle) else bundle
 
     async def get_overview(self) -> CertificateOverview:
         """Return all certificates, join codes and CAs."""
         known, digest = (
-            (self._authority.trusted_cas, bundle_digest(self._authority.bundle)) if self._authority else ([], "")
+            (self._authority.trusted_cas, compute_bundle_digest(self._authority.bundle))
+            if self._authority
+            else ([], "")
         )
         listing = await self._db.read(certificates.list_all)
         certified = {item.node_id for item in listing.certificates if listing.is_valid(item)}
@@ -353,11 +360,11 @@ def _check_node_id(node_id: str) -> None:
         raise InvalidField(field="node_id", reason=f"can't be {node_id}, which is reserved for the cluster's own files")
 
 
-async def _key_digest(request: bytes) -> str:
+async def _hash_public_key(request: bytes) -> str:
     """Return the digest of the public key in a certificate request. Raises: InvalidField."""
     if len(request) > MAX_CSR_BYTES:
         raise InvalidField(field="csr", reason="is too long")
-    return await asyncio.to_thread(csr_key_digest, request)
+    return await asyncio.to_thread(compute_csr_key_digest, request)
 
 
 def _parse_address(address: str) -> tuple[str, int]:
@@ -368,6 +375,6 @@ def _parse_address(address: str) -> tuple[str, int]:
     return host, int(port)
 
 
-def _digest(secret: str) -> str:
+def _hash_secret(secret: str) -> str:
     """Return an unkeyed digest, which is sufficient because the secret is long and random."""
     return hashlib.sha256(secret.encode(errors="surrogatepass")).hexdigest()

@@ -27,19 +27,19 @@ class NodeAdmin:
         self._db = database
         self._nodes = nodes
 
-    async def drain(self, operator: AdminIdentity, node_id: str, *, should_undrain: bool = False) -> DrainResult:
+    async def drain(self, admin: AdminIdentity, node_id: str, *, should_undrain: bool = False) -> DrainResult:
         """Start draining a node, or stop if `should_undrain` is set. Raises: NodeUnknown, LastNode."""
         change = node_admin.undrain if should_undrain else node_admin.drain
-        draining = await self._db.run(change, node_id, self._nodes.settings.replication_factor, operator.name)
+        draining = await self._db.run(change, node_id, self._nodes.settings.replication_factor, admin.name)
         self._wake_maintenance()
         return draining
 
     async def change(
-        self, operator: AdminIdentity, node_id: str, limit_bytes: int | None, *, trusts: bool, upgrade: bool | None
+        self, admin: AdminIdentity, node_id: str, limit_bytes: int | None, *, trusts: bool, upgrade: bool | None
     ) -> None:
         """Change a node's capacity limit, trust or upgrade state. Raises: InvalidField, NodeUnknown."""
         check_capacity_limit(limit_bytes or 0)
-        await self._db.run(node_admin.update_node, node_id, limit_bytes, operator.name, trusts=trusts, upgrade=upgrade)
+        await self._db.run(node_admin.update_node, node_id, limit_bytes, admin.name, trusts=trusts, upgrade=upgrade)
         self._wake_maintenance()
 
     async def calculate_loss(self, node_id: str, *, is_lost: bool) -> NodeRemovalLoss:
@@ -53,7 +53,7 @@ class NodeAdmin:
             raise NodeNotOffline(node_id=node_id)
         return await self._db.read(node_admin.calculate_loss, node_id)
 
-    async def remove(self, operator: AdminIdentity, node_id: str, *, is_lost: bool) -> NodeRemovalLoss:
+    async def remove(self, admin: AdminIdentity, node_id: str, *, is_lost: bool) -> NodeRemovalLoss:
         """Remove a node, and return what was lost with it.
 
         `is_lost` means that the node won't come back, in which case it must be offline. Otherwise it must be empty.
@@ -68,25 +68,25 @@ class NodeAdmin:
             forgotten += count
             if not after:
                 break
-        lost = await self._db.run(node_admin.remove, node_id, operator.name, is_lost=is_lost, forgotten=forgotten)
-        log.warning("%s was removed by %s, along with %d copies", node_id, operator.name, lost.copies)
+        loss = await self._db.run(node_admin.remove, node_id, admin.name, is_lost=is_lost, forgotten=forgotten)
+        log.warning("%s was removed by %s, along with %d copies", node_id, admin.name, loss.copies)
         self._wake_maintenance()
-        return lost
+        return loss
 
-    async def repair(self, operator: AdminIdentity, *, is_immediate: bool) -> tuple[int, int]:
+    async def repair(self, admin: AdminIdentity, *, is_immediate: bool) -> tuple[int, int]:
         """Request a repair, and return the number of under-replicated chunks and the number of lost chunks.
 
         If `is_immediate` is set, the repair doesn't wait for offline nodes to come back.
         """
-        await self._db.run(node_admin.request_repair, operator.name, is_immediate=is_immediate)
+        await self._db.run(node_admin.request_repair, admin.name, is_immediate=is_immediate)
         self._wake_maintenance()
-        count = await self._db.read(cluster_totals.count, self._nodes.settings.replication_factor)
-        return count.missing, count.lost
+        totals = await self._db.read(cluster_totals.count, self._nodes.settings.replication_factor)
+        return totals.missing, totals.lost
 
-    async def scrub(self, operator: AdminIdentity, node_id: str) -> Sequence[str]:
+    async def scrub(self, admin: AdminIdentity, node_id: str) -> Sequence[str]:
         """Start a scrub on a node, or on all nodes if `node_id` is "". Return their IDs. Raises: NodeUnknown."""
-        return await self._db.run(scrubs.request_pass, node_id, operator.name)
+        return await self._db.run(scrubs.request_pass, node_id, admin.name)
 
     def _wake_maintenance(self) -> None:
         self._nodes.invalidate_view()
-        self._nodes.repair_wanted.set()
+        self._nodes.repair_requested.set()

@@ -56,27 +56,33 @@ class NodeRouter:
         self._decisions: dict[str, _RouteDecision] = {}
 
     def get_route(self, node: NodeState) -> str:
-        return self._decision(node).way
+        return self._get_decision(node).way
 
     def get_address(self, node: NodeState) -> tuple[str, int]:
         """Return the host and port that this gateway connects to."""
         return (
-            self._tunnels.local_address(_tunnel_key(node)) if self.get_route(node) == TUNNEL else (node.host, node.port)
+            self._tunnels.ensure_local_address(_tunnel_key(node))
+            if self.get_route(node) == TUNNEL
+            else (node.host, node.port)
         )
 
-    async def find(self, intro: NodeRegistration) -> str:
+    async def find(self, registration: NodeRegistration) -> str:
         """Detect the route to a registering node that opens tunnels."""
-        return INBOUND if await self._answers(intro.node_id, (intro.host, intro.port), DIRECT_TIMEOUT_S) else TUNNEL
+        return (
+            INBOUND
+            if await self._answers(registration.node_id, (registration.host, registration.port), DIRECT_TIMEOUT_S)
+            else TUNNEL
+        )
 
     def forget(self, node_id: str) -> None:
         self._decisions.pop(node_id, None)
 
-    async def review(self, node: NodeState, *, is_failing: bool) -> bool:
+    async def reconsider_route(self, node: NodeState, *, is_failing: bool) -> bool:
         """Switch to the other route if it's now better, and return whether the route changed.
 
         While a node is reached through its tunnel, its direct address is retried with increasing backoff.
         """
-        decision = self._decision(node)
+        decision = self._get_decision(node)
         now_s = clock.monotonic()
         if decision.way == TUNNEL:
             backoff_s = min(decision.tried_at - decision.decided_at, MAX_BACKOFF_S)
@@ -90,7 +96,7 @@ class NodeRouter:
         if route == decision.way:
             return False
         if route == TUNNEL and not await self._answers(
-            node.node_id, self._tunnels.local_address(_tunnel_key(node)), TUNNEL_TIMEOUT_S
+            node.node_id, self._tunnels.ensure_local_address(_tunnel_key(node)), TUNNEL_TIMEOUT_S
         ):
             return False
         decision.way = route
@@ -101,7 +107,7 @@ class NodeRouter:
             log.info("%s is responding at %s:%d; no longer using its tunnel", node.node_id, node.host, node.port)
         return True
 
-    def _decision(self, node: NodeState) -> _RouteDecision:
+    def _get_decision(self, node: NodeState) -> _RouteDecision:
         registered = (node.instance_id, node.host, node.port, node.way)
         decision = self._decisions.get(node.node_id)
         if decision is None or decision.registered != registered:

@@ -51,7 +51,7 @@ class _NodeRequestHistory:
     """Recent requests and probes for one node."""
 
     def __init__(self) -> None:
-        self.calls = DecayingSum()
+        self.requests = DecayingSum()
         self.failures = DecayingSum()
         self.probes = DecayingSum()
         self.probe_s = DecayingSum()
@@ -77,26 +77,26 @@ class NodeStats:
 
         A missing chunk, a full disk or a rejected request doesn't count as a node failure.
         """
-        record = self._records[node_id]
+        history = self._records[node_id]
         now_s = self._clock()
-        record.calls.add(1, now_s)
-        record.idle_since = None
+        history.requests.add(1, now_s)
+        history.idle_since = None
         if isinstance(error, NodeUnavailable | DiskFailed):
-            record.failures.add(1, now_s)
+            history.failures.add(1, now_s)
 
     def error_rate(self, node_id: str) -> float:
         """Return the fraction of recent requests that failed (0 to 1), or 0 if there were too few requests."""
-        record = self._records[node_id]
+        history = self._records[node_id]
         now_s = self._clock()
-        calls = record.calls.value_at(now_s)
-        return min(1.0, record.failures.value_at(now_s) / calls) if calls >= MIN_REQUESTS else 0.0
+        calls = history.requests.value_at(now_s)
+        return min(1.0, history.failures.value_at(now_s) / calls) if calls >= MIN_REQUESTS else 0.0
 
     def latency_s(self, node_id: str) -> float | None:
         """Return the average latency of recent probes, or None before the first one."""
-        record = self._records[node_id]
+        history = self._records[node_id]
         now_s = self._clock()
-        probes = record.probes.value_at(now_s)
-        return record.probe_s.value_at(now_s) / probes if probes else None
+        probes = history.probes.value_at(now_s)
+        return history.probe_s.value_at(now_s) / probes if probes else None
 
     def failing_s(self, node_id: str) -> float:
         """Return how long all probes of the node have been failing."""
@@ -105,18 +105,18 @@ class NodeStats:
 
     def is_probe_due(self, node_id: str, idle_interval_s: float) -> bool:
         """Return whether to probe a node in this run. Idle, responsive nodes are only probed occasionally."""
-        record = self._records[node_id]
+        history = self._records[node_id]
         now_s = self._clock()
         has_failed_recently = (
-            node_id in self._failing_since or record.failures.value_at(now_s) > NEGLIGIBLE_FAILURE_WEIGHT
+            node_id in self._failing_since or history.failures.value_at(now_s) > NEGLIGIBLE_FAILURE_WEIGHT
         )
-        if has_failed_recently or record.idle_since is None:
+        if has_failed_recently or history.idle_since is None:
             return True
-        return now_s - record.idle_since >= idle_interval_s
+        return now_s - history.idle_since >= idle_interval_s
 
     def make_probes_due(self) -> None:
-        for record in self._records.values():
-            record.idle_since = None
+        for history in self._records.values():
+            history.idle_since = None
 
     def prune_failures(self, node_ids: Collection[str]) -> None:
         """Discard probe failures for nodes that aren't in `node_ids`, because they are no longer probed."""
@@ -155,9 +155,9 @@ class NodeStats:
             return False
         self._failing_since.pop(node_id, None)
         self.answered.add(node_id)
-        record = self._records[node_id]
+        history = self._records[node_id]
         now_s = self._clock()
-        record.idle_since = now_s
-        record.probes.add(1, now_s)
-        record.probe_s.add(now_s - started_at, now_s)
+        history.idle_since = now_s
+        history.probes.add(1, now_s)
+        history.probe_s.add(now_s - started_at, now_s)
         return True

@@ -17,7 +17,7 @@ from cloudgrpc.core.nodes.health import NodeVitals
 from cloudgrpc.core.nodes.node_registration import INBOUND, INSTANCE_ID, has_valid_ids
 from cloudgrpc.core.replication import placement
 from cloudgrpc.core.replication.placement import PlacementCandidate
-from cloudgrpc.core.replication.pool import outgrown_node_ids
+from cloudgrpc.core.replication.pool import find_outgrown_node_ids
 from cloudgrpc.core.replication.scrub import PROOFS_FOR_FULL_SHARE
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import (
@@ -105,19 +105,19 @@ class NodeRegistry:
         database: Database,
         settings: Cluster,
         cluster_id: str,
-        watch: NodeStats,
+        stats: NodeStats,
         connect: Callable[[NodeState], NodeClient],
         *,
         router: NodeRouter | None = None,
     ) -> None:
         self.settings = settings
         self.cluster_id = cluster_id
-        self.repair_wanted = asyncio.Event()
+        self.repair_requested = asyncio.Event()
         # Whether each node that has sent this process a heartbeat stores on a disk, rather than in an object store.
         self.stores_on_disk: dict[str, bool] = {}
         self._db = database
-        self._watch = watch
-        self._reachability = ReachabilityMonitor(database, settings, watch, self._on_reachability_change)
+        self._watch = stats
+        self._reachability = ReachabilityMonitor(database, settings, stats, self._on_reachability_change)
         self._disk_spindown = DiskSpindown()
         self._connect = connect
         self._router = router
@@ -136,7 +136,7 @@ class NodeRegistry:
         self._background: set[asyncio.Task[None]] = set()
 
     async def register(
-        self, intro: NodeRegistration, cluster_id: str, *, opens_tunnels: bool = False
+        self, registration: NodeRegistration, cluster_id: str, *, opens_tunnels: bool = False
     ) -> tuple[int, str]:
         """Register a node, and return the pool's total capacity and the route to the node.
 
@@ -148,27 +148,27 @@ class NodeRegistry:
             await self._db.run(restore_mode.await_backup, cluster_id)
             await self.reload_cluster_id()
         if cluster_id and cluster_id != self.cluster_id:
-            log.warning("rejected %s: its folder belongs to cluster %s", intro.node_id, cluster_id)
-            raise NodeForeign(node_id=intro.node_id, theirs=cluster_id, ours=self.cluster_id)
+            log.warning("rejected %s: its folder belongs to cluster %s", registration.node_id, cluster_id)
+            raise NodeForeign(node_id=registration.node_id, theirs=cluster_id, ours=self.cluster_id)
         if opens_tunnels and self._router:
-            intro = replace(intro, way=await self._router.find(intro))
-        pool = await self._save_registration(intro)
+            registration = replace(registration, way=await self._router.find(registration))
+        pool = await self._save_registration(registration)
         if self._router:
-            self._router.forget(intro.node_id)
-        await self._reconnect(intro.node_id)
-        self._on_node_recovered(intro.node_id)
+            self._router.forget(registration.node_id)
+        await self._reconnect(registration.node_id)
+        self._on_node_recovered(registration.node_id)
         log.info(
             "%s registered at %s:%d%s with %s of storage; pool capacity is now %s",
-            intro.node_id,
-            intro.host,
-            intro.port,
-            "" if intro.way == INBOUND else ", where it's unreachable (using tunnels instead),",
-            format_size(intro.capacity_bytes),
+            registration.node_id,
+            registration.host,
+            registration.port,
+            "" if registration.way == INBOUND else ", where it's unreachable (using tunnels instead),",
+            format_size(registration.capacity_bytes),
             format_size(pool),
         )
-        return pool, intro.way
+        return pool, registration.way
 
-    async def _save_registration(self, intro: NodeRegistration) -> int:
+    async def _save_registration(self, registration: NodeRegistration) -> int:
         """Save a registration and return the pool's total capacity.
 
         A node doesn't serve chunks until it has joined, so a known node may join even if the write fails because the
@@ -176,19 +176,19 @@ class NodeRegistry:
         node's row up to date.
         """
         try:
-            return await self._db.run(nodes.register, intro, int(self.settings.offline_after_s * 1_000_000))
+            return await self._db.run(nodes.register, registration, int(self.settings.offline_after_s * 1_000_000))
         except DatabaseUnavailable:
-            known = (await self.view()).get(intro.node_id)
-            if known is None or not known.matches_registration(intro):
+            known = (await self.view()).get(registration.node_id)
+            if known is None or not known.matches_registration(registration):
                 raise
-        return await self._db.read(nodes.pool_capacity)
+        return await self._db.read(nodes.get_pool_capacity)
 
     async def reload_cluster_id(self) -> None:
         """Reload the cluster ID from the database. It changes when any gateway restores a backup."""
         self.cluster_id = (await self._db.read(restore_mode.get_state)).cluster_id
         self.invalidate_view()
 
-    async def heartbeat(
+    async def record_heartbeat(
         self,
         node_id: str,
         instance_id: str,
@@ -227,7 +227,7 @@ class NodeRegistry:
             # reads. Other callers use a reader thread, because the readiness check has to notice when all reader
             # threads are stuck.
             query = self._db.quick_read if ACCOUNT.get() else self._db.read
-            self._view = {node.node_id: node for node in await query(nodes.all_nodes)}
+            self._view = {node.node_id: node for node in await query(nodes.list_nodes)}
             self._read_at = clock.monotonic()
             # If the view was invalidated during this read, it may be missing that change, so make the next caller read
             # again.
@@ -253,7 +253,7 @@ class NodeRegistry:
         await asyncio.gather(*map(self._review_route, (await self.view()).values()))
 
     def candidate(self, node: NodeState) -> PlacementCandidate:
-        is_crowded = self.store(node).line.outward.is_congested
+        is_crowded = self.store(node).line.outbound.is_congested
         free_bytes = self._free_bytes(node)
         is_suspect = self.is_suspect(node.node_id)
         return PlacementCandidate(
@@ -270,7 +270,7 @@ class NodeRegistry:
 
     def is_congested(self) -> bool:
         """Return whether a new chunk would have to wait for a slow connection."""
-        congested_ids = {key[0] for key, store in self._stores.items() if store.line.outward.is_congested}
+        congested_ids = {key[0] for key, store in self._stores.items() if store.line.outbound.is_congested}
         free = sum(
             node.is_online and not node.exclusion_reason
             for node in self._view.values()
@@ -283,17 +283,17 @@ class NodeRegistry:
 
     def speeds(self, node: NodeState) -> tuple[float, float]:
         """Return the last measured speeds from and to the node, in bytes per second (0 if not measured)."""
-        line = self.store(node).line
-        return line.inward.bytes_s, line.outward.bytes_s
+        monitor = self.store(node).line
+        return monitor.inward.bytes_s, monitor.outbound.bytes_s
 
-    async def writable_nodes(self) -> dict[str, PlacementCandidate]:
+    async def find_writable_nodes(self) -> dict[str, PlacementCandidate]:
         """Return the nodes currently accepting new chunks, by ID. Every new copy goes to one of them.
 
         If there are too few healthy nodes for a quorum, unhealthy nodes are included and tried last. A copy that a slow
         node has acknowledged is as safe as any other, and rejecting all uploads would be worse.
         """
         view = await self.view()
-        return self._writable_nodes(view, self._copy_counts(view)[1])
+        return self._find_writable_nodes(view, self._copy_counts(view)[1])
 
     def health(self, node: NodeState) -> NodeHealth:
         """Return the node's health as seen by this gateway. `reason` is empty if it accepts new chunks."""
@@ -311,14 +311,14 @@ class NodeRegistry:
             failing_s=self._watch.failing_s(node.node_id),
         )
         if node.is_unreachable and age_s < self.settings.offline_after_s:
-            return health.unreachable(vitals)
+            return health.assess_unreachable(vitals)
         if not node.is_online:
-            return health.offline(vitals)
-        if node.trust.has_only_stalled and not _exclusion_reason(node):
+            return health.assess_offline(vitals)
+        if node.trust.has_only_stalled and not _find_exclusion_reason(node):
             # An unhealthy node still gets chunks if there are too few others, so stalls alone never block uploads.
-            return replace(health.offline(vitals), problem=problems.StalledReads(), is_faulty=True)
+            return replace(health.assess_offline(vitals), problem=problems.StalledReads(), is_faulty=True)
         if node.distrusted_at is not None:
-            return replace(health.offline(vitals), problem=node.exclusion_reason)
+            return replace(health.assess_offline(vitals), problem=node.exclusion_reason)
         return health.evaluate(vitals, self.settings, node.exclusion_reason)
 
     async def probe(self, round_s: float = PROBE_INTERVAL_S) -> None:
@@ -377,18 +377,20 @@ class NodeRegistry:
         if online < quorum:
             self.invalidate_view()
             raise NodesTooFew(online=online, quorum=quorum)
-        candidates = list(self._writable_nodes(view, quorum).values())
+        candidates = list(self._find_writable_nodes(view, quorum).values())
         placements = []
         for length in lengths:
-            ordered = placement.order(candidates, length, [random.uniform(1e-9, 1) for _ in candidates])  # noqa: S311 - no secret
+            ordered = placement.rank_candidates(candidates, length, [random.uniform(1e-9, 1) for _ in candidates])  # noqa: S311 - no secret
             if len(ordered) < quorum:
-                raise self.placement_error(length, len(ordered), quorum, {candidate.node_id for candidate in ordered})
+                raise self.build_placement_error(
+                    length, len(ordered), quorum, {candidate.node_id for candidate in ordered}
+                )
             placements.append(
                 ChunkPlacement([self.store(view[candidate.node_id]) for candidate in ordered], wanted, quorum)
             )
         return placements
 
-    def placement_error(self, length: int, usable: int, quorum: int, chosen: set[str]) -> CloudError:
+    def build_placement_error(self, length: int, usable: int, quorum: int, chosen: set[str]) -> CloudError:
         """Return the error that explains why a chunk of `length` bytes can't get `quorum` copies.
 
         `chosen` is the set of nodes that placement has already considered, and `usable` is how many of them can accept
@@ -401,16 +403,18 @@ class NodeRegistry:
         others = [node for node in self._view.values() if node.node_id not in chosen and node.draining_at is None]
         with_storage = [node for node in others if self._free_bytes(node) >= max(length, 1)]
 
-        eligible = [node for node in with_storage if not _exclusion_reason(node)]
+        eligible = [node for node in with_storage if not _find_exclusion_reason(node)]
         unavailable = [node for node in eligible if not node.is_online or self.health(node).is_faulty]
         if usable + len(unavailable) >= quorum:
             return NodesTooFew(online=usable, quorum=quorum)
 
-        distrusted = [node for node in with_storage if isinstance(_exclusion_reason(node), problems.DistrustedProblem)]
+        distrusted = [
+            node for node in with_storage if isinstance(_find_exclusion_reason(node), problems.DistrustedProblem)
+        ]
         if usable + len(unavailable) + len(distrusted) >= quorum:
             return NodesDistrusted(online=usable, quorum=quorum)
 
-        unwritable = [node for node in with_storage if isinstance(_exclusion_reason(node), problems.UNWRITABLE)]
+        unwritable = [node for node in with_storage if isinstance(_find_exclusion_reason(node), problems.UNWRITABLE)]
         if usable + len(unavailable) + len(distrusted) + len(unwritable) >= quorum:
             return NodesUnwritable(online=usable, quorum=quorum)
 
@@ -454,7 +458,7 @@ class NodeRegistry:
         for store in self._stores.values():
             await store.close()
 
-    def _writable_nodes(self, view: dict[str, NodeState], quorum: int) -> dict[str, PlacementCandidate]:
+    def _find_writable_nodes(self, view: dict[str, NodeState], quorum: int) -> dict[str, PlacementCandidate]:
         """Return the healthy online nodes. If there are fewer than `quorum`, add unhealthy nodes as suspects."""
         healths = {node_id: self.health(node) for node_id, node in view.items() if node.is_online}
         writable = {node_id: self.candidate(view[node_id]) for node_id, item in healths.items() if not item.problem}
@@ -463,23 +467,25 @@ class NodeRegistry:
             writable |= {node_id: replace(item, is_suspect=True) for node_id, item in unhealthy.items()}
         return writable
 
-    def required_nodes(self, view: dict[str, NodeState]) -> list[NodeState]:
+    def find_required_nodes(self, view: dict[str, NodeState]) -> list[NodeState]:
         """Return the nodes that uploads depend on: all but draining nodes and small nodes that have filled up."""
         staying = [node for node in view.values() if node.draining_at is None]
         staying.sort(key=lambda node: node.registered_at)
         usage = {node.node_id: (node.capacity_bytes - self._free_bytes(node), node.capacity_bytes) for node in staying}
-        outgrown_ids = outgrown_node_ids(usage, self.settings.replication_factor, self.settings.accepted_copies)
+        outgrown_ids = find_outgrown_node_ids(usage, self.settings.replication_factor, self.settings.accepted_copies)
         return [node for node in staying if node.node_id not in outgrown_ids]
 
     def _copy_counts(self, view: dict[str, NodeState]) -> tuple[int, int]:
         """Return the target and minimum number of copies."""
         factor = self.settings.replication_factor
         staying_count = sum(node.draining_at is None for node in view.values())
-        required_count = len(self.required_nodes(view))
-        quorum = placement.write_quorum(self.settings.write_quorum, placement.wanted_copies(factor, required_count))
+        required_count = len(self.find_required_nodes(view))
+        quorum = placement.write_quorum(
+            self.settings.write_quorum, placement.count_target_copies(factor, required_count)
+        )
         if self.settings.accepted_copies:
-            quorum = placement.accepted_quorum(quorum, required_count)
-        return placement.wanted_copies(factor, staying_count), quorum
+            quorum = placement.lower_quorum(quorum, required_count)
+        return placement.count_target_copies(factor, staying_count), quorum
 
     def _key(self, node: NodeState) -> tuple[str, str, int]:
         return node.node_id, *(self._router.get_address(node) if self._router else (node.host, node.port))
@@ -489,7 +495,7 @@ class NodeRegistry:
         if not self._router or node.heartbeat_age_s >= self.settings.offline_after_s:
             return
         is_failing = self._watch.failing_s(node.node_id) > 0 or self.is_suspect(node.node_id)
-        if await self._router.review(node, is_failing=is_failing):
+        if await self._router.reconsider_route(node, is_failing=is_failing):
             # Close any connection left over from an earlier use of the new route, because it may be dead. The old
             # route's connection stays open so that its requests can finish.
             stale = self._stores.pop(self._key(node), None)
@@ -526,7 +532,7 @@ class NodeRegistry:
         self._suspects.pop(node_id, None)
         self._watch.reset_history(node_id)
         self.invalidate_view()
-        self.repair_wanted.set()
+        self.repair_requested.set()
 
     def _on_reachability_change(self, node_id: str, is_reachable: bool) -> None:
         if is_reachable:
@@ -535,7 +541,7 @@ class NodeRegistry:
 
     async def _mark_bad(self, chunk_id: str, node_id: str, reason: str) -> None:
         if await self._db.run(copies.mark_bad, chunk_id, node_id, reason):
-            self.repair_wanted.set()
+            self.repair_requested.set()
 
     def _run_in_background(self, work: object) -> None:
         task = asyncio.ensure_future(work)  # type: ignore[call-overload]
@@ -543,7 +549,7 @@ class NodeRegistry:
         task.add_done_callback(self._background.discard)
 
 
-def _exclusion_reason(node: NodeState) -> problems.NodeProblem | None:
+def _find_exclusion_reason(node: NodeState) -> problems.NodeProblem | None:
     """Return why a node gets no chunks even when there are too few others, or None.
 
     A node that is only distrusted because its reads have stalled isn't excluded for that reason.

@@ -42,11 +42,11 @@ class ReachabilityMonitor:
     """
 
     def __init__(
-        self, database: Database, settings: Cluster, watch: NodeStats, on_change: Callable[[str, bool], None]
+        self, database: Database, settings: Cluster, stats: NodeStats, on_change: Callable[[str, bool], None]
     ) -> None:
         self._db = database
         self._silence_s = settings.offline_after_s
-        self._watch = watch
+        self._stats = stats
         self._on_change = on_change
         self._probes: dict[str, asyncio.Task[None]] = {}
 
@@ -57,11 +57,11 @@ class ReachabilityMonitor:
         running = [
             node for node in known if node.is_online or (node.is_unreachable and node.heartbeat_age_s < self._silence_s)
         ]
-        self._watch.prune_failures({node.node_id for node in running})
+        self._stats.prune_failures({node.node_id for node in running})
         self._probes = {node_id: task for node_id, task in self._probes.items() if not task.done()}
         idle_interval_s = RUNS_PER_IDLE_PROBE * round_s
         due = [
-            node for node in running if node.is_unreachable or self._watch.is_probe_due(node.node_id, idle_interval_s)
+            node for node in running if node.is_unreachable or self._stats.is_probe_due(node.node_id, idle_interval_s)
         ]
         new = {
             node.node_id: asyncio.create_task(self._probe(node, store(node)))
@@ -72,7 +72,7 @@ class ReachabilityMonitor:
         if new:
             await asyncio.wait(new.values(), timeout=PATIENCE_S)
         for node in running:
-            if node.is_online and self._watch.failing_s(node.node_id) >= self._silence_s:
+            if node.is_online and self._stats.failing_s(node.node_id) >= self._silence_s:
                 # Wait at least one idle interval: another gateway may still reach the node, but only probe it that
                 # often.
                 await self._mark_unreachable(node, max(self._silence_s, idle_interval_s) + 2 * round_s)
@@ -85,7 +85,7 @@ class ReachabilityMonitor:
     async def _probe(self, node: NodeState, store: ProbeableStore) -> None:
         """Probe a node, and record the response if the node was unreachable or the last record is getting old."""
         is_due = node.is_unreachable or node.answer_age_s >= self._silence_s / MAX_RECORDS_PER_TIMEOUT
-        if not await self._watch.probe(node.node_id, store) or not is_due:
+        if not await self._stats.probe(node.node_id, store) or not is_due:
             return
         try:
             if await self._db.run(nodes.record_probe_response, node.node_id, node.instance_id):

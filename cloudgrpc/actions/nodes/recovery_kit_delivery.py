@@ -85,11 +85,11 @@ class RecoveryKitDelivery:
         return kit.sealed
 
     def _load_current_kit(self) -> CurrentRecoveryKit | None:
-        key = SealingKeys(secrets_folder(self._config)).active_key()
+        key = SealingKeys(secrets_folder(self._config)).load_current_key()
         if key is None:
             return None
         kit = secrets_backup.build_kit(self._config, self._config_file, key)
-        kit_id = recovery_kit_sealing.kit_id(kit.files, key)
+        kit_id = recovery_kit_sealing.compute_kit_id(kit.files, key)
         record = secrets_backup.DeliveredRecoveryKit(key.made_at, kit.fingerprints)
         if self._kit and self._kit.kit_id == kit_id:
             sealed = self._kit.sealed

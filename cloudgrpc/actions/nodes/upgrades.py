@@ -33,11 +33,11 @@ class NodeUpgrades:
     """
 
     def __init__(
-        self, database: Database, nodes: NodeRegistry, watch: NodeStats, offer: Callable[[], OfferedRelease]
+        self, database: Database, nodes: NodeRegistry, stats: NodeStats, offer: Callable[[], OfferedRelease]
     ) -> None:
         self._db = database
         self._nodes = nodes
-        self._watch = watch
+        self._stats = stats
         self._offer = offer
 
     async def offer(self) -> OfferedRelease:
@@ -54,7 +54,7 @@ class NodeUpgrades:
             return None
 
         offer = await self.offer()
-        state = rules.next_state(node.upgrade, report, offer.version)
+        state = rules.decide_next_state(node.upgrade, report, offer.version)
         if node.version != report.version or node.upgrade != state:
             await self._db.run(upgrades.record_report, node_id, report, offer.version)
             self._nodes.invalidate_view()
@@ -64,7 +64,7 @@ class NodeUpgrades:
         node = await self._get_node(node_id)
         if node is None or node.upgrade not in rules.RUNNING:
             return None
-        return rules.UpgradeInstruction(await self._next_step(node, report), offer.version, offer.download_command)
+        return rules.UpgradeInstruction(await self._get_next_step(node, report), offer.version, offer.download_command)
 
     async def _get_node(self, node_id: str) -> NodeState | None:
         return (await self._nodes.view()).get(node_id)
@@ -76,7 +76,7 @@ class NodeUpgrades:
         await self._db.run(upgrades.try_start_switch, node_id, patience_us=int(2 * test_timeout_s * SECOND_US))
         self._nodes.invalidate_view()
 
-    async def _next_step(self, node: NodeState, report: rules.UpgradeReport) -> str:
+    async def _get_next_step(self, node: NodeState, report: rules.UpgradeReport) -> str:
         """Return the next step of a running upgrade: fetch the release, switch to it or keep it."""
         if node.upgrade != rules.SWITCHING:
             return rules.FETCH
@@ -98,6 +98,6 @@ class NodeUpgrades:
 
     async def _is_responding(self, node: NodeState) -> bool:
         try:
-            return await asyncio.wait_for(self._watch.probe(node.node_id, self._nodes.store(node)), PROBE_TIMEOUT_S)
+            return await asyncio.wait_for(self._stats.probe(node.node_id, self._nodes.store(node)), PROBE_TIMEOUT_S)
         except TimeoutError:
             return False

@@ -125,7 +125,7 @@ class PaymentClaims:
         settings = await self._db.read(site.get_current, self._configured_site)
         return await self._db.read(claim_lists.list_unclaimed_orders, settings.currency)
 
-    async def confirm(self, operator: AdminIdentity, confirmation: ClaimConfirmation) -> Payment:
+    async def confirm(self, admin: AdminIdentity, confirmation: ClaimConfirmation) -> Payment:
         """Confirm and credit a claim. Raises: InvalidField, and anything that `claims.confirm` raises."""
         _check_amount("received_amount", confirmation.received_amount, minimum=1)
         if confirmation.difference not in ["", *AmountDifferenceAction]:
@@ -134,12 +134,12 @@ class PaymentClaims:
             )
         if confirmation.claimed_id is not None:
             confirmation = replace(confirmation, transaction_id=_clean_transaction_id(confirmation.transaction_id))
-        payment = await self._db.run(auto_confirm.confirm, confirmation, VISITOR.get(), operator.name)
+        payment = await self._db.run(auto_confirm.confirm, confirmation, VISITOR.get(), admin.name)
         await self.save_changes()
         return payment
 
     async def reject(
-        self, operator: AdminIdentity, payment_id: str, reason: str, returned_amount: int = 0, transaction_id: str = ""
+        self, admin: AdminIdentity, payment_id: str, reason: str, returned_amount: int = 0, transaction_id: str = ""
     ) -> Payment:
         """Reject a claim. Raises: InvalidField, and anything that `claims.reject` raises."""
         _check_amount("returned_amount", returned_amount, minimum=0)
@@ -148,22 +148,22 @@ class PaymentClaims:
             claims.reject, transaction_id=_clean_transaction_id(transaction_id) if transaction_id else ""
         )
         payment = await self._db.run(
-            reject_claim, payment_id, checked_reason, returned_amount, VISITOR.get(), operator.name
+            reject_claim, payment_id, checked_reason, returned_amount, VISITOR.get(), admin.name
         )
         await self.save_changes()
         return payment
 
-    async def places(self) -> Sequence[PaymentNumber]:
+    async def list_payment_numbers(self) -> Sequence[PaymentNumber]:
         return await self._db.read(payment_numbers.get_current)
 
     async def looks_mistyped(self, number: str) -> bool:
         settings = await self._db.read(site.get_current, self._configured_site)
         return phone.looks_mistyped(number, settings.country)
 
-    async def set_payment_numbers(self, operator: AdminIdentity, numbers: Sequence[PaymentNumber]) -> None:
+    async def set_payment_numbers(self, admin: AdminIdentity, numbers: Sequence[PaymentNumber]) -> None:
         """Replace all payment numbers. Raises: InvalidField."""
         check_places(numbers)
-        await self._db.run(payment_numbers.replace, numbers, VISITOR.get(), operator.name)
+        await self._db.run(payment_numbers.replace, numbers, VISITOR.get(), admin.name)
         await self.save_changes()
 
     async def expire_orders(self) -> None:
@@ -172,7 +172,7 @@ class PaymentClaims:
         This also confirms the claims that were only waiting for the daily cap.
         """
         settings = await self._db.read(site.get_current, self._configured_site)
-        for payment_id in await self._db.read(claims.stale_orders, settings.currency, ORDER_BATCH_SIZE):
+        for payment_id in await self._db.read(claims.list_stale_orders, settings.currency, ORDER_BATCH_SIZE):
             await self._db.run(claims.cancel_order, payment_id)
         if await self._db.read(transactions.has_expired_rows):
             await self._db.run(transactions.expire)
@@ -213,7 +213,7 @@ def _clean_transaction_id(text: str) -> str:
     Raises: InvalidField, TransactionIdUnclear.
     """
     transaction_id = _clean_optional_line("transaction_id", text, transaction_ids.MAX_ID_LENGTH).upper()
-    if len(transaction_ids.key(transaction_id)) < transaction_ids.MIN_KEY_LENGTH:
+    if len(transaction_ids.make_key(transaction_id)) < transaction_ids.MIN_KEY_LENGTH:
         raise TransactionIdUnclear
     return transaction_id
 

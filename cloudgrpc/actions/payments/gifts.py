@@ -44,7 +44,7 @@ class Gifts:
     async def get_voucher(self, caller: Caller, payment_id: str) -> GiftVoucher:
         """Return the voucher for a paid, unredeemed gift. Raises: PaymentUnknown, NoGiftToSend, VoucherUsed."""
         code = voucher_codes.derive_gift_code(self._key, payment_id)
-        is_new = await self._db.run(gifts.issue_voucher, caller, payment_id, voucher_codes.digest(code))
+        is_new = await self._db.run(gifts.issue_voucher, caller, payment_id, voucher_codes.hash_code(code))
         if is_new:
             # A link that has been sent must still work if the server is lost a moment later.
             await self._save_changes()

@@ -95,32 +95,32 @@ class IncomingTransactions:
         """Compare each open claim against these entries alone, and return the findings."""
         open_claims = await self._db.read(claim_lists.open_claims, await self._get_currency())
         claimed = [claim.claimed for claim in open_claims]
-        findings = await asyncio.to_thread(matching.reconcile, entries, claimed, await self._db.read(now))
-        return list(zip(open_claims, findings, strict=True))
+        matches = await asyncio.to_thread(matching.reconcile, entries, claimed, await self._db.read(now))
+        return list(zip(open_claims, matches, strict=True))
 
-    async def import_entries(self, operator: AdminIdentity, entries: list[Entry]) -> int:
+    async def import_entries(self, admin: AdminIdentity, entries: list[Entry]) -> int:
         """Store the transactions in these entries, and return how many are new. Raises: DriveRestored."""
-        added = await self._db.run(intake.import_entries, entries, VISITOR.get(), operator.name)
+        added = await self._db.run(intake.import_entries, entries, VISITOR.get(), admin.name)
         await self._save_changes()
         return added
 
     async def list_transactions(self, search: str) -> TransactionListing:
         return await self._db.read(_read_listing, search.strip()[:MAX_SEARCH_LENGTH])
 
-    async def dismiss_alarm(self, operator: AdminIdentity, payment_id: str) -> None:
-        await self._db.run(alarms.dismiss, payment_id, VISITOR.get(), operator.name)
+    async def dismiss_alarm(self, admin: AdminIdentity, payment_id: str) -> None:
+        await self._db.run(alarms.dismiss, payment_id, VISITOR.get(), admin.name)
 
-    async def exclude(self, operator: AdminIdentity, transaction_id: str) -> None:
+    async def exclude(self, admin: AdminIdentity, transaction_id: str) -> None:
         """Mark a transaction as not for storage. Raises: the same errors as `claims.exclude`."""
-        await self._db.run(claims.exclude, transaction_id, VISITOR.get(), operator.name)
+        await self._db.run(claims.exclude, transaction_id, VISITOR.get(), admin.name)
         await self._save_changes()
 
-    async def confirm_balance(self, operator: AdminIdentity, sms_id: str) -> None:
-        await self._db.run(auto_confirm.confirm_balance, sms_id, VISITOR.get(), operator.name)
+    async def confirm_balance(self, admin: AdminIdentity, sms_id: str) -> None:
+        await self._db.run(auto_confirm.confirm_balance, sms_id, VISITOR.get(), admin.name)
         await self._save_changes()
 
-    async def remove_layout(self, operator: AdminIdentity, layout_id: str) -> None:
-        await self._db.run(learning.remove_layout, layout_id, VISITOR.get(), operator.name)
+    async def remove_layout(self, admin: AdminIdentity, layout_id: str) -> None:
+        await self._db.run(learning.remove_layout, layout_id, VISITOR.get(), admin.name)
         await self._save_changes()
 
     async def check_key(self, key: str) -> None:
@@ -141,7 +141,7 @@ class IncomingTransactions:
     async def get_forwarder_state(self) -> ForwarderState:
         return await self._db.read(_read_forwarder_state, self._configured_site)
 
-    async def set_forwarder(self, operator: AdminIdentity, rules: ForwarderRules, *, new_key: bool) -> str:
+    async def set_forwarder(self, admin: AdminIdentity, rules: ForwarderRules, *, new_key: bool) -> str:
         """Replace the rules, and return the new forwarding URL, or "" if no new key was requested.
 
         Raises: InvalidField, ForwarderNeedsPage.
@@ -151,14 +151,12 @@ class IncomingTransactions:
         if new_key and not self._page:
             raise ForwarderNeedsPage
         key = secrets.token_hex(KEY_BYTES)
-        await self._db.run(
-            forwarder.configure, full_rules, hash_key(key) if new_key else "", VISITOR.get(), operator.name
-        )
+        await self._db.run(forwarder.configure, full_rules, hash_key(key) if new_key else "", VISITOR.get(), admin.name)
         await self._save_changes()
         return f"{self._page}{PATH}{key}" if new_key else ""
 
-    async def disconnect_forwarder(self, operator: AdminIdentity) -> None:
-        await self._db.run(forwarder.disconnect, VISITOR.get(), operator.name)
+    async def disconnect_forwarder(self, admin: AdminIdentity) -> None:
+        await self._db.run(forwarder.disconnect, VISITOR.get(), admin.name)
         await self._save_changes()
 
     async def _get_currency(self) -> str:
@@ -166,7 +164,7 @@ class IncomingTransactions:
         return settings.currency
 
     async def _get_own_numbers(self) -> list[str]:
-        return [place.number for place in await self._db.read(payment_numbers.get_current)]
+        return [payment_number.number for payment_number in await self._db.read(payment_numbers.get_current)]
 
 
 def _read_listing(search: str) -> TransactionListing:

@@ -46,21 +46,23 @@ class PaymentAdmin:
         self._campay = campay
         self._reconciler = reconciler
 
-    async def list(self, wanted: PaymentListFilter, page_size: int, page_token: str) -> tuple[list[Payment], str]:
+    async def list(
+        self, payment_filter: PaymentListFilter, page_size: int, page_token: str
+    ) -> tuple[list[Payment], str]:
         """Return a page of payments, newest first, and the next page's token ("" on the last page).
 
         Raises: InvalidField.
         """
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
         after = read_token(page_token, int, str)
-        results, cursor = await self._db.read(payment_lists.get_page, wanted, after, limit)
+        results, cursor = await self._db.read(payment_lists.get_page, payment_filter, after, limit)
         return results, write_token(*cursor) if cursor else ""
 
     async def get_totals(
-        self, wanted: PaymentListFilter, currency: str = DEFAULT_CURRENCY, campay_mode: str = ""
+        self, payment_filter: PaymentListFilter, currency: str = DEFAULT_CURRENCY, campay_mode: str = ""
     ) -> PaymentTotals:
         """Count the selected payments, and add up the amounts of those in `currency`."""
-        return await self._db.read(payment_lists.calculate_totals, wanted, currency, campay_mode)
+        return await self._db.read(payment_lists.calculate_totals, payment_filter, currency, campay_mode)
 
     async def get_balance(self) -> int | None:
         """Return the balance at Campay in XAF, or None if it is not available."""
@@ -70,14 +72,14 @@ class PaymentAdmin:
         except (CampayDown, TimeoutError):
             return None
 
-    async def reconcile(self, operator: AdminIdentity, payment_id: str) -> Payment:
+    async def reconcile(self, admin: AdminIdentity, payment_id: str) -> Payment:
         """Check a payment with Campay and return it. Raises: PaymentUnknown, PaymentsOff, CampayDown."""
         await self._check_not_transfer(payment_id)
-        await self._db.run(payment_admin.record_reconciliation, payment_id, VISITOR.get(), operator.name)
+        await self._db.run(payment_admin.record_reconciliation, payment_id, VISITOR.get(), admin.name)
         await self._reconciler.reconcile(payment_id)
         return await self._db.read(payments.get_payment, payment_id)
 
-    async def set_reference(self, operator: AdminIdentity, payment_id: str, reference: str) -> Payment:
+    async def set_reference(self, admin: AdminIdentity, payment_id: str, reference: str) -> Payment:
         """Set the Campay reference on a payment that has none, if Campay's record matches. Return the payment.
 
         Raises: InvalidField, and anything that `PaymentReconciler.attach_reference` raises.
@@ -86,25 +88,25 @@ class PaymentAdmin:
         if not REFERENCE_PATTERN.fullmatch(checked):
             raise InvalidField(field="transaction_ref", reason=field_errors.BadCampayReference())
         await self._check_not_transfer(payment_id)
-        await self._reconciler.attach_reference(payment_id, checked, VISITOR.get(), operator.name)
+        await self._reconciler.attach_reference(payment_id, checked, VISITOR.get(), admin.name)
         return await self._db.read(payments.get_payment, payment_id)
 
-    async def refund(self, operator: AdminIdentity, payment_id: str, reason: str) -> tuple[Payment, int, int]:
+    async def refund(self, admin: AdminIdentity, payment_id: str, reason: str) -> tuple[Payment, int, int]:
         """Remove the storage that a refunded payment bought.
 
         Return the payment, and the account's new quota and usage in bytes.
 
         Raises: InvalidField, PaymentUnknown, NotRefundable.
         """
-        return await self._db.run(payment_admin.refund, payment_id, _clean_reason(reason), VISITOR.get(), operator.name)
+        return await self._db.run(payment_admin.refund, payment_id, _clean_reason(reason), VISITOR.get(), admin.name)
 
-    async def close(self, operator: AdminIdentity, payment_id: str, reason: str) -> Payment:
+    async def close(self, admin: AdminIdentity, payment_id: str, reason: str) -> Payment:
         """Close a payment that no longer needs review. If the money arrives later, it will still be credited.
 
         Raises: InvalidField, PaymentUnknown, NotClosable.
         """
         await self._check_not_transfer(payment_id)
-        return await self._db.run(payment_admin.close, payment_id, _clean_reason(reason), VISITOR.get(), operator.name)
+        return await self._db.run(payment_admin.close, payment_id, _clean_reason(reason), VISITOR.get(), admin.name)
 
     async def _check_not_transfer(self, payment_id: str) -> None:
         """Check that the payment exists and isn't a transfer. Raises: PaymentUnknown, PaymentIsTransfer."""
@@ -132,12 +134,12 @@ def parse_filter(
     )
 
 
-def with_reference(wanted: PaymentListFilter, text: str) -> PaymentListFilter:
+def with_reference(payment_filter: PaymentListFilter, text: str) -> PaymentListFilter:
     """Add a reference to a filter, ignoring the full stop that follows it in an SMS. Raises: InvalidField."""
     reference = text.strip().rstrip(".")
     if text and not REFERENCE_PATTERN.fullmatch(reference):
         raise InvalidField(field="reference", reason=field_errors.BadCampayReference())
-    return replace(wanted, reference=reference)
+    return replace(payment_filter, reference=reference)
 
 
 def _clean_reason(text: str) -> str:

@@ -29,7 +29,7 @@ from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.clock.confirmed_time import earliest_now
 from cloudgrpc.meta.payments import payment_rebuild, payments, webhook_calls
 from cloudgrpc.system import clock
-from cloudgrpc.system.shielding import shielded
+from cloudgrpc.system.shielding import run_shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
@@ -115,7 +115,7 @@ class PaymentReconciler:
             task = asyncio.create_task(self._check(payment_id))
             self._checks[payment_id] = task
             task.add_done_callback(lambda done: self._on_check_done(payment_id, done))
-        await shielded(task)
+        await run_shielded(task)
 
     async def poll_due(self) -> None:
         """Check every due payment with Campay. Called on every maintenance run."""
@@ -175,10 +175,10 @@ class PaymentReconciler:
             await self._search_history(payment)
         await self.poll(payment_id)
 
-    async def attach_reference(self, payment_id: str, reference: str, visitor: PeerInfo, operator: str) -> None:
+    async def attach_reference(self, payment_id: str, reference: str, peer: PeerInfo, operator: str) -> None:
         """Set the Campay reference on a payment that has none, if Campay's record for it matches the payment.
 
-        `visitor` is the caller who supplied the reference, and `operator` is the admin's name.
+        `peer` is the caller who supplied the reference, and `operator` is the admin's name.
 
         Raises: PaymentsOff, CampayDown, PaymentUnknown, ReferenceKnown, ReferenceTaken, ReferenceWrong.
         """
@@ -191,7 +191,7 @@ class PaymentReconciler:
         )
         if record is None or mismatch:
             raise ReferenceWrong(reference=reference, reason=str(mismatch))
-        await self._record_reference(payment, record, visitor, operator)
+        await self._record_reference(payment, record, peer, operator)
 
     async def close(self) -> None:
         """Cancel in-flight requests. Their payments will be checked again after the next start."""
@@ -275,11 +275,11 @@ class PaymentReconciler:
             await self._record_reference(payment, record)
 
     async def _record_reference(
-        self, payment: Payment, record: CampayRecord, visitor: PeerInfo | None = None, operator: str = ""
+        self, payment: Payment, record: CampayRecord, peer: PeerInfo | None = None, operator: str = ""
     ) -> None:
         """Store Campay's reference for a payment and apply the record. Raises: ReferenceTaken.
 
-        `visitor` and `operator` are set if an admin entered the reference manually.
+        `peer` and `operator` are set if an admin entered the reference manually.
         """
         is_recorded = await self._db.run(
             payments.record_reference,
@@ -287,7 +287,7 @@ class PaymentReconciler:
             record.reference,
             "",
             self._fast_poll_us,
-            visitor=visitor,
+            peer=peer,
             operator=operator,
         )
         if is_recorded:
@@ -309,7 +309,7 @@ class PaymentReconciler:
         has_new_details = sms_transaction_id != payment.operator_reference or fee_cents is not None
         is_for_this_payment = record.external_reference == payment.payment_id
         if has_new_details and is_for_this_payment:
-            await self._db.run(payments.record_details, payment.payment_id, sms_transaction_id, fee_cents)
+            await self._db.run(payments.record_transaction_details, payment.payment_id, sms_transaction_id, fee_cents)
         match verdict:
             case PaymentVerdict.COMPLETE if not payment.account_id:
                 if not await self._db.run(payment_rebuild.complete, payment.payment_id, self._default_settings):

@@ -15,7 +15,7 @@ from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.encryption.sealing import decrypt_text
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.payments.money import check_client_currency
-from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY, StorageOffer, build_offer, charged_xaf
+from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY, StorageOffer, build_offer, compute_charge_xaf
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import (
     InvalidField,
@@ -83,7 +83,7 @@ class CustomerPayments:
         campay: CampayClient | None,
         reconciler: PaymentReconciler,
         config: Config,
-        promise: OvercommitPolicy,
+        overcommit_policy: OvercommitPolicy,
         *,
         digest_key: str,
     ) -> None:
@@ -91,7 +91,7 @@ class CustomerPayments:
         self._key = digest_key.encode()
         self._payments_per_hour = config.limits.payments_per_hour
         self._default_settings = from_config(config)
-        self._promise = promise
+        self._overcommit_policy = overcommit_policy
         self._demo_max_xaf = config.campay.demo_max_xaf
         # The Campay account's mode (see `config.Campay.mode`), or "" if there's no account.
         self.mode = campay.mode if campay else ""
@@ -118,7 +118,7 @@ class CustomerPayments:
         mode = next(iter(await self.list_modes(settings)), "")
         return [self._build_offer(tier, 1, settings, mode) for tier in settings.tiers]
 
-    async def seller(self) -> str:
+    async def get_seller(self) -> str:
         """Return the seller's name, address and tax number for receipts, one per line."""
         return (await self.settings()).seller
 
@@ -208,7 +208,9 @@ class CustomerPayments:
             terms.payer,
         )
         rate_limits = [per_hour(f"payments of {caller.account_id}", self._payments_per_hour), *terms.rate_limits]
-        payment, is_new = await self._db.run(payments.begin, caller, order, self._promise, rate_limits, VISITOR.get())
+        payment, is_new = await self._db.run(
+            payments.begin, caller, order, self._overcommit_policy, rate_limits, VISITOR.get()
+        )
         # An existing payment can also be pending, if its caller disconnected or its gateway crashed before starting it.
         # A retry may specify a different provider from the first attempt, and that provider must not start the payment.
         if payment.state == PaymentState.PENDING and payment.provider in payment_provider.methods:
@@ -286,7 +288,7 @@ class CustomerPayments:
 
     def _build_offer(self, tier: Tier, quantity: int, settings: SiteSettings, mode: str) -> StorageOffer:
         # In Campay's demo mode, the amount charged can be less than the price.
-        amount = charged_xaf(tier.price_xaf * quantity, mode, self._demo_max_xaf)
+        amount = compute_charge_xaf(tier.price_xaf * quantity, mode, self._demo_max_xaf)
         return build_offer(tier, quantity, amount, settings.currency)
 
 

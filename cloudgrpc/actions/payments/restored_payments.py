@@ -61,7 +61,7 @@ class RestoredPayments:
         """Check all payments once after each restore. Called on every maintenance run, which retries failures."""
         if not await self._replay() or self._campay is None:
             return
-        due = await self._db.read(restore_mode.payments_to_recheck, self._campay.mode)
+        due = await self._db.read(restore_mode.list_payments_to_recheck, self._campay.mode)
         if due is None:
             self._checked.clear()
             if clock.monotonic() >= self._next_compare_at_s:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core import field_errors
-from cloudgrpc.core.accounts.anonymous_limits import wrong_guess_limits
+from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.accounts.notifications import IDLE, OVER_QUOTA
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_hour
 from cloudgrpc.core.accounts.site import from_config
@@ -52,13 +52,13 @@ class Shop:
         database: Database,
         payments: CustomerPayments,
         config: Config,
-        promise: OvercommitPolicy,
+        overcommit_policy: OvercommitPolicy,
         save: Callable[[], Awaitable[None]],
     ) -> None:
         self._save_changes = save
         self._db = database
         self._payments = payments
-        self._promise = promise
+        self._overcommit_policy = overcommit_policy
         self._settings = config.payments
         self._campay_mode = config.campay.mode
         self._site = from_config(config)
@@ -75,7 +75,7 @@ class Shop:
         if clock.monotonic() >= self._next_countdown_s:
             days = await self._db.read(self._countdown_days)
             for account_id, kind in await self._db.read(
-                deletion_countdowns.find_candidates, days, self._promise.new_account_bytes
+                deletion_countdowns.find_candidates, days, self._overcommit_policy.new_account_bytes
             ):
                 while await self._db.run(self._advance_countdown, account_id, kind):
                     pass
@@ -94,7 +94,7 @@ class Shop:
         # Changing the site settings also takes this lock, so nothing is deleted after the admin has stopped selling.
         overcommit.lock_quotas()
         return deletion_countdowns.advance(
-            account_id, kind, self._countdown_days()[kind], self._promise.new_account_bytes
+            account_id, kind, self._countdown_days()[kind], self._overcommit_policy.new_account_bytes
         )
 
     async def has_unused_vouchers(self) -> bool:
@@ -103,23 +103,23 @@ class Shop:
     async def redeem(self, caller: Caller, code: str) -> Payment:
         """Redeem a voucher code. Raises: VoucherUnknown, VoucherUsed, TooManyTries, SoldOut."""
         async with self._limit_guesses(caller):
-            digest = voucher_codes.digest(code)
-            seller = await self._payments.seller()
-            payment = await self._db.run(vouchers.redeem, caller, digest, self._promise, seller)
+            digest = voucher_codes.hash_code(code)
+            seller = await self._payments.get_seller()
+            payment = await self._db.run(vouchers.redeem, caller, digest, self._overcommit_policy, seller)
         await self._save_changes()
         return payment
 
     async def preview(self, caller: Caller, code: str) -> vouchers.VoucherPreview:
         """Preview the effect of redeeming a code. Raises: VoucherUnknown, VoucherUsed, TooManyTries."""
         async with self._limit_guesses(caller):
-            return await self._db.read(vouchers.preview, caller, voucher_codes.digest(code))
+            return await self._db.read(vouchers.preview, caller, voucher_codes.hash_code(code))
 
     @asynccontextmanager
     async def _limit_guesses(self, caller: Caller) -> AsyncIterator[None]:
         """Count an attempt to use a code as a wrong guess, unless it succeeds."""
         rules = [
             per_hour(f"vouchers of {caller.account_id}", GUESSES_PER_HOUR),
-            *wrong_guess_limits("vouchers", VISITOR.get(), GUESSES_PER_HOUR),
+            *build_guess_limits("vouchers", VISITOR.get(), GUESSES_PER_HOUR),
         ]
         # Count the guess before trying it, so that concurrent guesses count too.
         if wait := await self._db.run(rate_limits.take, rules):
@@ -128,7 +128,7 @@ class Shop:
         await self._db.run(rate_limits.refund, rules)
 
     async def create_vouchers(
-        self, operator: AdminIdentity, tier_id: str, count: int, note: str, *, is_gift: bool
+        self, admin: AdminIdentity, tier_id: str, count: int, note: str, *, is_gift: bool
     ) -> list[tuple[Voucher, str]]:
         """Create vouchers and return them with their codes, which are never stored.
 
@@ -141,7 +141,7 @@ class Shop:
         offer = await self._payments.get_offer(tier_id)
         codes = [voucher_codes.from_bytes(secrets.token_bytes(voucher_codes.LENGTH)) for _ in range(count)]
         sold = replace(offer, amount_xaf=0 if is_gift else offer.price_xaf)
-        created = await self._db.run(vouchers.add, [*map(voucher_codes.digest, codes)], sold, note, operator.name)
+        created = await self._db.run(vouchers.add, [*map(voucher_codes.hash_code, codes)], sold, note, admin.name)
         await self._save_changes()
         return list(zip(created, codes, strict=True))
 
@@ -149,12 +149,12 @@ class Shop:
         results = await self._db.read(vouchers.get_page, read_token(page_token, int, str), PAGE)
         return results, write_token(results[-1].created_at, results[-1].digest) if len(results) == PAGE else ""
 
-    async def revoke_voucher(self, operator: AdminIdentity, voucher_id: str) -> None:
+    async def revoke_voucher(self, admin: AdminIdentity, voucher_id: str) -> None:
         """Revoke an unused voucher. Raises: VoucherUnknown, VoucherUsed."""
         if not re.fullmatch(f"[0-9a-f]{{{voucher_codes.ID_LENGTH}}}", voucher_id):
             raise VoucherUnknown
-        await self._db.run(vouchers.revoke, voucher_id, operator.name)
+        await self._db.run(vouchers.revoke, voucher_id, admin.name)
         await self._save_changes()
 
     async def report(self) -> shop_report.ShopReport:
-        return await self._db.read(shop_report.build, self._promise.new_account_bytes, self._campay_mode)
+        return await self._db.read(shop_report.build, self._overcommit_policy.new_account_bytes, self._campay_mode)

@@ -29,12 +29,12 @@ async def extract_text(content: bytes, password: str = "") -> str:
     Raises: StatementTooLong, StatementNotText, StatementLocked, WorkbookEncrypted, DecoderUnavailable.
     """
     if len(content) > MAX_BYTES:
-        raise _too_long_error()
+        raise _build_too_long_error()
     text = (
         await _extract_from_document(content, password) if content.startswith(DOCUMENT_SIGNATURES) else _decode(content)
     )
     if text.count("\n") > MAX_LINES:
-        raise _too_long_error()
+        raise _build_too_long_error()
     return text
 
 
@@ -62,12 +62,12 @@ async def _extract_from_document(content: bytes, password: str) -> str:
     if document.problem == "encrypted_workbook":
         raise WorkbookEncrypted
     if document.problem == "too_long":
-        raise _too_long_error()
+        raise _build_too_long_error()
     # A scanned PDF opens, but has no text.
     if not document.text.strip():
         raise StatementNotText
     return document.text
 
 
-def _too_long_error() -> StatementTooLong:
+def _build_too_long_error() -> StatementTooLong:
     return StatementTooLong(maximum_kb=MAX_BYTES >> 10, maximum_lines=MAX_LINES)

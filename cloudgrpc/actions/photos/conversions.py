@@ -19,7 +19,7 @@ from cloudgrpc.actions.transfers.downloads import FileChunks
 from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES, open_spool
 from cloudgrpc.chunks.cache import CachePriority
 from cloudgrpc.core.photos.media import MAX_CONVERTED_BYTES, MOTION_PHOTO_EXTENSIONS
-from cloudgrpc.core.transfers.chunking import chunk_count
+from cloudgrpc.core.transfers.chunking import count_chunks
 from cloudgrpc.decoder import programs
 from cloudgrpc.decoder.messages import Conversion, PdfLayout
 from cloudgrpc.errors import BodyTooLarge, DecoderUnavailable, Missing
@@ -97,31 +97,31 @@ class FileConverter:
 
     async def get_jpeg(self, file: File) -> ConvertedFile:
         if not self.has_jpeg(file):
-            raise _missing(file)
+            raise _build_missing_error(file)
         return await self._get(file, Conversion(file.size_bytes, "jpeg", MAX_JPEG_BYTES))
 
     async def get_motion(self, file: File, *, hide_location: bool) -> ConvertedFile:
         """Return a Motion Photo's video as a small copy without metadata, or as it is if ffmpeg isn't installed."""
         if not self.has_motion(file, hide_location=hide_location):
-            raise _missing(file)
+            raise _build_missing_error(file)
         target: ConversionTarget = "motion" if hide_location or _has_ffmpeg() else "original_motion"
         return await self._get(file, Conversion(file.size_bytes, target, MAX_CONVERTED_BYTES))
 
     async def get_layout(self, file: File) -> PdfLayout:
         if not self.has_pages(file):
-            raise _missing(file)
+            raise _build_missing_error(file)
         converted = await self._get(file, Conversion(file.size_bytes, "layout", MAX_LAYOUT_BYTES))
         content = await asyncio.to_thread(converted.spool.read_at, 0, converted.spool.size_bytes)
         try:
             return msgspec.json.decode(content, type=PdfLayout)
         except msgspec.MsgspecError as error:
-            raise _missing(file) from error
+            raise _build_missing_error(file) from error
 
     async def get_page(self, file: File, number: int) -> ConvertedFile:
         """Return a page of a PDF as a JPEG. Pages are counted from 1."""
         layout = await self.get_layout(file)
         if not 1 <= number <= layout.page_count:
-            raise _missing(file)
+            raise _build_missing_error(file)
         return await self._get(file, Conversion(file.size_bytes, "page", MAX_PAGE_BYTES, page=number))
 
     def _is_decodable(self, file: File, kind: str) -> bool:
@@ -136,7 +136,7 @@ class FileConverter:
                 ACCOUNT.get(), partial(self._convert, key, file, request)
             )
         if converted is None:
-            raise _missing(file)
+            raise _build_missing_error(file)
         return converted
 
     async def _convert(self, key: _CacheKey, file: File, request: Conversion, decoder: Decoder) -> ConvertedFile | None:
@@ -163,8 +163,8 @@ class FileConverter:
         asyncio.get_running_loop().call_later(CACHE_TTL_S, lambda: self._cache.pop(key, None))
 
     async def _read_content(self, file: File) -> AsyncGenerator[memoryview]:
-        page = partial(chunk_lists.list_chunks, file.version_id, seal=file.seal)
-        chunks = FileChunks(file.name, chunk_count(file.size_bytes), page, priority=lambda _: CachePriority.CONTENT)
+        page = partial(chunk_lists.list_chunks, file.version_id, cipher=file.seal)
+        chunks = FileChunks(file.name, count_chunks(file.size_bytes), page, priority=lambda _: CachePriority.CONTENT)
         async with contextlib.aclosing(self._downloads.read(chunks, position=0)) as read:
             async for _, chunk in read:
                 for piece in chunk:
@@ -175,5 +175,5 @@ def _has_ffmpeg() -> bool:
     return bool(programs.find("video"))
 
 
-def _missing(file: File) -> Missing:
+def _build_missing_error(file: File) -> Missing:
     return Missing(what=f"A converted copy of {file.name}")

@@ -27,32 +27,32 @@ class HiddenPhotos:
         self._db = database
 
     async def set_hidden(
-        self, person: Principal, entry_ids: Sequence[str], *, is_hidden: bool | None, keeps_choice: bool
+        self, principal: Principal, entry_ids: Sequence[str], *, is_hidden: bool | None, keeps_choice: bool
     ) -> list[str]:
         """Hide or show entries. See `hidden_photos.set_hidden`."""
         _check_count(entry_ids, "file_ids")
         return await self._db.run(
-            hidden_photos.set_hidden, person, entry_ids, is_hidden=is_hidden, keeps_choice=keeps_choice
+            hidden_photos.set_hidden, principal, entry_ids, is_hidden=is_hidden, keeps_choice=keeps_choice
         )
 
-    async def set_screenshots_hidden(self, person: Principal, *, is_hidden: bool) -> None:
-        await self._db.run(hidden_photos.set_screenshots_hidden, person, is_hidden=is_hidden)
+    async def set_screenshots_hidden(self, principal: Principal, *, is_hidden: bool) -> None:
+        await self._db.run(hidden_photos.set_screenshots_hidden, principal, is_hidden=is_hidden)
 
-    async def page(self, person: Principal, page_size: int, page_token: str) -> tuple[HiddenPhotosPage, str]:
+    async def page(self, principal: Principal, page_size: int, page_token: str) -> tuple[HiddenPhotosPage, str]:
         """Return a page of hidden items and the next page token ("" on the last page). Raises: InvalidField."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
-        page = await self._db.read(hidden_photos.list_page, person, decode_page_token(page_token), limit)
+        page = await self._db.read(hidden_photos.list_page, principal, decode_page_token(page_token), limit)
         return page, encode_page_token(page.last)
 
-    async def import_marks(self, person: Principal, photos: Sequence[ImportedMetadata]) -> MetadataImportResult:
+    async def import_marks(self, principal: Principal, photos: Sequence[ImportedMetadata]) -> MetadataImportResult:
         """Apply the marks in steps. A retry completes an interrupted request. Raises: OwnerOnly, InvalidField."""
         _check_count(photos, "photos")
-        missing_ids = await self._db.run(imported_metadata.apply, person, photos)
-        ids_to_hide = await self._db.read(imported_metadata.find_hidden, person, photos)
+        missing_ids = await self._db.run(imported_metadata.apply, principal, photos)
+        ids_to_hide = await self._db.read(imported_metadata.find_hidden, principal, photos)
         hidden_ids = []
         for start in range(0, len(ids_to_hide), MAX_ENTRIES_PER_REQUEST):
             hidden_ids += await self._db.run(
-                imported_metadata.hide, person, ids_to_hide[start : start + MAX_ENTRIES_PER_REQUEST]
+                imported_metadata.hide, principal, ids_to_hide[start : start + MAX_ENTRIES_PER_REQUEST]
             )
         return imported_metadata.MetadataImportResult(missing_ids, hidden_ids)
 

@@ -21,15 +21,15 @@ class OnThisDayPhotos:
     def __init__(self, database: Database) -> None:
         self._db = database
 
-    async def list_earlier_days(self, person: Principal, today: str) -> list[EarlierDay]:
+    async def list_earlier_days(self, principal: Principal, today: str) -> list[EarlierDay]:
         """Return this day in previous years, with photos. `today` is the user's local date. Raises: InvalidField."""
-        return await self._db.read(on_this_day.list_earlier_days, person, _parse_date(today, "today"))
+        return await self._db.read(on_this_day.list_earlier_days, principal, _parse_date(today, "today"))
 
-    async def choices(self, person: Principal) -> OnThisDayPreferences:
-        return await self._db.read(on_this_day.choices, person.account_id)
+    async def choices(self, principal: Principal) -> OnThisDayPreferences:
+        return await self._db.read(on_this_day.get_preferences, principal.account_id)
 
     async def update_preferences(
-        self, person: Principal, *, is_enabled: bool | None, hide_day: str, show_day: str
+        self, principal: Principal, *, is_enabled: bool | None, hide_day: str, show_day: str
     ) -> OnThisDayPreferences:
         """Update the preferences and return them. None and "" leave a value unchanged.
 
@@ -40,7 +40,7 @@ class OnThisDayPhotos:
             day_to_hide=_parse_date(hide_day, "hide_day") if hide_day else None,
             day_to_show=_parse_date(show_day, "show_day") if show_day else None,
         )
-        return await self._db.run(on_this_day.update_preferences, person.account_id, change)
+        return await self._db.run(on_this_day.update_preferences, principal.account_id, change)
 
 
 def _parse_date(text: str, field: str) -> date:

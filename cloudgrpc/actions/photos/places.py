@@ -6,7 +6,7 @@ import contextlib
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.search.places import pack_place
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.decoder.messages import LocationRequest
 from cloudgrpc.meta.files import checksums
 from cloudgrpc.meta.photos import locations
@@ -31,15 +31,15 @@ async def read_place(
     """
     is_read, location = await database.quick_read(locations.read, version_id)
     if not is_read:
-        seal = (await database.quick_read(checksums.get_content, version_id)).seal
+        cipher = (await database.quick_read(checksums.get_content, version_id)).seal
         location = await _read_location(decoder, size_bytes, read_chunk)
-        await database.run(locations.store, version_id, locations.encrypt(seal, location))
+        await database.run(locations.store, version_id, locations.encrypt(cipher, location))
     return pack_place(await decoder.find_place(location)) if location else b""
 
 
 async def _read_location(decoder: Decoder, size_bytes: int, read_chunk: ChunkReader) -> Location | None:
     # A chunk is the least that can be verified and decrypted. WebP, and some HEIC and PNG files, end with their tags.
-    for position in sorted({0, chunk_count(size_bytes) - 1}):
+    for position in sorted({0, count_chunks(size_bytes) - 1}):
         request = LocationRequest(min(CHUNK_BYTES, size_bytes - position * CHUNK_BYTES))
         async with contextlib.aclosing(read_chunk(position)) as content:
             result = await decoder.read_location(request, content)

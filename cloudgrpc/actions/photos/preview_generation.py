@@ -14,7 +14,7 @@ from cloudgrpc.actions.transfers.readability import check_readable
 from cloudgrpc.chunks.cache import CachePriority
 from cloudgrpc.chunks.sealed_store import build_chunk
 from cloudgrpc.core.photos import media
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.decoder import programs
 from cloudgrpc.decoder.messages import Request
 from cloudgrpc.errors import PreviewPending
@@ -41,14 +41,14 @@ PRIORITIES: dict[media.Size, CachePriority] = {"thumbnail": CachePriority.THUMBN
 
 
 class PreviewGenerator:
-    def __init__(self, parts: TransferContext, downloads: Downloads, jobs: Jobs, grace_s: float) -> None:
-        self._parts = parts
+    def __init__(self, context: TransferContext, downloads: Downloads, jobs: Jobs, grace_s: float) -> None:
+        self._context = context
         self._jobs = jobs
-        self._db = parts.db
-        self._nodes = parts.nodes
-        self._storing = parts.storing
+        self._db = context.db
+        self._nodes = context.nodes
+        self._writer = context.writer
         self._downloads = downloads
-        self._cache = parts.cache
+        self._cache = context.cache
         self.grace_us = int(grace_s * 1_000_000)
 
     async def attempt(self, version_id: str, decoder: Decoder, *, is_urgent: bool = False) -> int:
@@ -61,11 +61,11 @@ class PreviewGenerator:
         claimed = await self._db.run(backlog.claim, version_id, is_urgent=is_urgent)
         if claimed is None:
             return 0
-        parts = media.ranges_to_decode(claimed.kind, claimed.size_bytes)
+        parts = media.list_ranges_to_decode(claimed.kind, claimed.size_bytes)
         request = Request(
             claimed.size_bytes,
             parts,
-            *media.size_budgets(claimed.size_bytes),
+            *media.compute_size_budgets(claimed.size_bytes),
             is_wary=claimed.is_wary,
             with_location=claimed.kind == "picture",
         )
@@ -82,14 +82,14 @@ class PreviewGenerator:
         Raises: CopiesUnreachable, DataLost, NodesTooFew, PoolFull.
         """
         for offset, length in parts:
-            await check_readable(self._parts, claimed.name, claimed.version_id, offset=offset, length=length)
+            await check_readable(self._context, claimed.name, claimed.version_id, offset=offset, length=length)
         await self._nodes.place(result_bytes)
 
     async def _make(self, claimed: ClaimedMediaJob, request: Request, decoder: Decoder) -> None:
         """Decode a version and record the outcome: its images, the reason it has none, or a decoder crash."""
         version_id = claimed.version_id
-        seal = (await self._db.quick_read(checksums.get_content, version_id)).seal
-        async with contextlib.aclosing(self.content(claimed, seal, request.parts)) as content:
+        cipher = (await self._db.quick_read(checksums.get_content, version_id)).seal
+        async with contextlib.aclosing(self.content(claimed, cipher, request.parts)) as content:
             result = await decoder.decode(request, content)
         if result is None:
             log.warning("decoder crashed or timed out on version %s", version_id)
@@ -104,66 +104,66 @@ class PreviewGenerator:
             # decoder as missing would therefore requeue the version forever.
             is_missing = result.needs in programs.REQUIRED_BY_FORMAT and not programs.find(result.needs)
             await self._db.run(
-                backlog.finish_undecoded, claimed, _to_metadata(result, seal), result.needs if is_missing else ""
+                backlog.finish_undecoded, claimed, _to_metadata(result, cipher), result.needs if is_missing else ""
             )
         else:
-            await self._store_result(claimed, seal, result)
+            await self._store_result(claimed, cipher, result)
 
     async def content(
-        self, claimed: ClaimedMediaJob, seal: ContentCipher | None, parts: list[tuple[int, int]]
+        self, claimed: ClaimedMediaJob, cipher: ContentCipher | None, parts: list[tuple[int, int]]
     ) -> AsyncGenerator[memoryview]:
         """Yield the content of a version's `parts`, each given as (offset, length)."""
-        page = functools.partial(chunk_lists.list_chunks, claimed.version_id, seal=seal)
+        page = functools.partial(chunk_lists.list_chunks, claimed.version_id, cipher=cipher)
 
-        def priority(piece: VersionChunk) -> CachePriority | None:
+        def priority(chunk: VersionChunk) -> CachePriority | None:
             """Prioritise what a player needs: the start of a video, and its index, which may be at the end."""
-            is_start = not 0 < piece.position < chunk_count(claimed.size_bytes) - 2
+            is_start = not 0 < chunk.position < count_chunks(claimed.size_bytes) - 2
             return CachePriority.VIDEO_START if claimed.kind == "video" and is_start else None
 
         for offset, length in parts:
-            chunks = FileChunks(claimed.name, chunk_count(offset + length), page, priority)
+            chunks = FileChunks(claimed.name, count_chunks(offset + length), page, priority)
             async with contextlib.aclosing(self._downloads.read(chunks, offset // CHUNK_BYTES)) as read:
                 async for _, chunk in read:
                     for piece in chunk:
                         yield piece
 
     async def store(
-        self, seal: ContentCipher | None, images: dict[int, bytes], cached: dict[int, CachePriority]
+        self, cipher: ContentCipher | None, images: dict[int, bytes], cached: dict[int, CachePriority]
     ) -> list[StoredRendition]:
         """Store each image as a chunk on the nodes, and also cache the images listed in `cached`.
 
         `images` and `cached` are keyed by chunk position, which distinguishes a version's images.
         """
         chunks = {
-            position: build_chunk(seal, secrets.token_hex(16), position, [data]) for position, data in images.items()
+            position: build_chunk(cipher, secrets.token_hex(16), position, [data]) for position, data in images.items()
         }
         planned = [(chunk.chunk_id, len(chunk.data)) for chunk in chunks.values()]
-        await self._db.run(functools.partial(backlog.plan_chunks, is_sealed=seal is not None), planned)
+        await self._db.run(functools.partial(backlog.plan_chunks, is_sealed=cipher is not None), planned)
 
         # Small chunks sent to the same node at the same time share one request.
-        placing = await self._storing.place_together(sum(length for _, length in planned))
-        copies = await asyncio.gather(*(self._storing.store(chunk, placing) for chunk in chunks.values()))
-        pictures = []
+        placing = await self._writer.place_together(sum(length for _, length in planned))
+        copies = await asyncio.gather(*(self._writer.store(chunk, placing) for chunk in chunks.values()))
+        renditions = []
         for (position, chunk), stored in zip(chunks.items(), copies, strict=True):
-            pictures.append(
+            renditions.append(
                 StoredRendition(
                     position, len(images[position]), EncryptedChunk(chunk.chunk_id, chunk.checksum, stored.node_ids)
                 )
             )
             # The cache only accepts encrypted chunks, because it relies on decryption to detect corruption.
-            if seal and position in cached:
+            if cipher and position in cached:
                 self._cache.put(chunk, cached[position])
-        return pictures
+        return renditions
 
-    async def _store_result(self, claimed: ClaimedMediaJob, seal: ContentCipher | None, result: DecodeResult) -> None:
+    async def _store_result(self, claimed: ClaimedMediaJob, cipher: ContentCipher | None, result: DecodeResult) -> None:
         made = {media.POSITIONS["thumbnail"]: result.thumbnail, media.POSITIONS["preview"]: result.preview}
-        pictures = await self.store(seal, made, {at: PRIORITIES[size] for size, at in media.POSITIONS.items()})
-        if not await self._db.run(backlog.finish, claimed, _to_metadata(result, seal), pictures, self.grace_us):
+        renditions = await self.store(cipher, made, {at: PRIORITIES[size] for size, at in media.POSITIONS.items()})
+        if not await self._db.run(backlog.finish, claimed, _to_metadata(result, cipher), renditions, self.grace_us):
             raise PreviewPending(name=claimed.name)
 
 
-def _to_metadata(result: DecodeResult, seal: ContentCipher | None) -> DecodedMetadata:
-    location = locations.encrypt(seal, result.location)
+def _to_metadata(result: DecodeResult, cipher: ContentCipher | None) -> DecodedMetadata:
+    location = locations.encrypt(cipher, result.location)
     return DecodedMetadata(
         result.width, result.height, result.duration_ms, result.taken, result.is_transposed, result.is_motion, location
     )

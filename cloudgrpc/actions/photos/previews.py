@@ -65,7 +65,7 @@ class PreviewProvider:
         self._examined_id = ""
 
     async def read(
-        self, person: Principal, file_id: str, version: int, size: Size, is_known: IsKnown = lambda _: False
+        self, principal: Principal, file_id: str, version: int, size: Size, is_known: IsKnown = lambda _: False
     ) -> PreviewImage:
         """Look up a file version, including in the user's trash, and return its image as `get_or_generate` does.
 
@@ -73,11 +73,15 @@ class PreviewProvider:
 
         Raises: VersionUnknown, and the errors of `get_or_generate` and `DownloadAccessCheck.admit`.
         """
-        (reader,) = await self.read_many(person, [RequestedVersion(file_id, version)], size, is_known)
+        (reader,) = await self.read_many(principal, [RequestedVersion(file_id, version)], size, is_known)
         return await reader()
 
     async def read_many(
-        self, person: Principal, wanted: Sequence[RequestedVersion], size: Size, is_known: IsKnown = lambda _: False
+        self,
+        principal: Principal,
+        requested: Sequence[RequestedVersion],
+        size: Size,
+        is_known: IsKnown = lambda _: False,
     ) -> list[PreviewReader]:
         """Look up these versions in one batch, and return a function for each that does the rest of `read`.
 
@@ -87,13 +91,13 @@ class PreviewProvider:
         async def finish(outcome: tuple[File, PreviewLookup] | CloudError) -> PreviewImage:
             if isinstance(outcome, CloudError):
                 raise outcome
-            file, found = outcome
-            payer = await self._downloads.access_check.admit(person, file)
-            picture = await self.get_or_generate(file, size, is_known, found)
-            self._downloads.access_check.count(payer, len(picture.content))
-            return picture
+            file, lookup = outcome
+            payer = await self._downloads.access_check.admit(principal, file)
+            image = await self.get_or_generate(file, size, is_known, lookup)
+            self._downloads.access_check.count(payer, len(image.content))
+            return image
 
-        outcomes = await self._db.quick_read(previews.find_many, person, wanted, size)
+        outcomes = await self._db.quick_read(previews.find_many, principal, requested, size)
         return [partial(finish, outcome) for outcome in outcomes]
 
     async def get_or_generate(
@@ -109,15 +113,15 @@ class PreviewProvider:
         try:
             async with asyncio.timeout(PATIENCE_S):
                 for tries in itertools.count():
-                    found = (
+                    lookup = (
                         first
                         if first and not tries
                         else await self._db.quick_read(previews.find, file.version_id, size)
                     )
-                    picture = await self._fetch(file, size, found.picture, is_known) if found.picture else None
-                    if picture:
-                        return picture
-                    if not (self._scheduler.is_enabled and (found.is_waiting or found.picture)):
+                    image = await self._fetch(file, size, lookup.picture, is_known) if lookup.picture else None
+                    if image:
+                        return image
+                    if not (self._scheduler.is_enabled and (lookup.is_waiting or lookup.picture)):
                         break
                     # A background worker or another gateway is generating the image.
                     await asyncio.sleep(min(tries * POLL_INTERVAL_S, 1))
@@ -148,11 +152,11 @@ class PreviewProvider:
         for version_id in lost:
             await self._db.run(previews.discard, version_id)
 
-    async def store_thumbnail(self, person: Principal, file_id: str, version: int, picture: bytes) -> None:
+    async def store_thumbnail(self, principal: Principal, file_id: str, version: int, picture: bytes) -> None:
         """Store a client's thumbnail for a version (0 is the latest). Raises: see `thumbnails.store`."""
         if not picture.startswith(SIGNATURE):
             raise InvalidField(field="body", reason="must be a JPEG image")
-        await self._db.run(thumbnails.store, person, file_id, version, picture)
+        await self._db.run(thumbnails.store, principal, file_id, version, picture)
 
     async def _fetch(
         self, file: File, size: Size, stored: VersionChunk | bytes, is_known: IsKnown

@@ -18,7 +18,7 @@ from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.photos import backlog
 from cloudgrpc.system.fair_semaphore import FairSemaphore
-from cloudgrpc.system.shielding import shielded
+from cloudgrpc.system.shielding import run_shielded
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
@@ -53,7 +53,7 @@ class PreviewScheduler:
     def __init__(
         self,
         database: Database,
-        making: PreviewGenerator,
+        generator: PreviewGenerator,
         side_files: SidecarFiles,
         *,
         restore_mode: RestoreMode,
@@ -61,7 +61,7 @@ class PreviewScheduler:
         settings: Settings,
     ) -> None:
         self._db = database
-        self._making = making
+        self._generator = generator
         self._side_files = side_files
         self._fingerprint = ""
         self._restore_mode = restore_mode
@@ -69,7 +69,7 @@ class PreviewScheduler:
         self._background = [Decoder() for _ in range(settings.background_workers if settings.enabled else 0)]
         self._on_request = [Decoder() for _ in range(MAX_ON_DEMAND if settings.enabled else 0)]
         self._free = list(self._on_request)
-        self.turns = FairSemaphore(MAX_ON_DEMAND, MAX_ON_DEMAND_PER_ACCOUNT)
+        self.semaphore = FairSemaphore(MAX_ON_DEMAND, MAX_ON_DEMAND_PER_ACCOUNT)
         self._asked: set[asyncio.Task[Any]] = set()
         self._backlog_turns = JobTurns(database, PREVIEW, restore_mode.is_paused)
         self._last_failure = ""
@@ -83,36 +83,36 @@ class PreviewScheduler:
         Raises: DriveRestored, and the errors of `PreviewGenerator.attempt`.
         """
         await self._restore_mode.check()
-        await self.run_with_decoder(account_id, partial(self._making.attempt, version_id, is_urgent=True))
+        await self.run_with_decoder(account_id, partial(self._generator.attempt, version_id, is_urgent=True))
 
     async def run_with_decoder(self, account_id: str, work: Callable[[Decoder], Coroutine[Any, Any, T]]) -> T:
         """Wait for the account's turn, run `work` with an on-demand decoder, and return its result."""
-        turn = await self.turns.take(account=account_id)
+        slot = await self.semaphore.take(account=account_id)
         decoder = self._free.pop()
         task = asyncio.create_task(work(decoder))
         self._asked.add(task)
 
-        def done(_: object) -> None:
+        def on_done(_: object) -> None:
             self._asked.discard(task)
             self._free.append(decoder)
-            turn.release()
+            slot.release()
 
-        task.add_done_callback(done)
-        return await shielded(task)
+        task.add_done_callback(on_done)
+        return await run_shielded(task)
 
     async def is_busy(self) -> bool:
         """Return whether a user is waiting for a decoder, or this gateway has previews to generate."""
         return bool(self._asked) or (bool(self._background) and await self._db.read(queue.is_any_due, PREVIEW))
 
-    def workers(self) -> list[Step]:
+    def build_worker_steps(self) -> list[Step]:
         """Return one step per background decoder, each of which works through the backlog."""
-        return [partial(self._work, decoder) for decoder in self._background]
+        return [partial(self._process_backlog, decoder) for decoder in self._background]
 
     async def resume_supported(self) -> None:
         """Requeue files whose decoder has been installed or changed."""
         await self.retry_if_decoders_changed()
         for needs in await self._db.read(
-            backlog.filter_unsupported, programs.supported_formats() if self.is_enabled else []
+            backlog.filter_unsupported, programs.list_supported_formats() if self.is_enabled else []
         ):
             count = await self._db.run(backlog.resume, needs)
             log.info("a decoder for %s is now installed; generating previews for %d files", needs, count)
@@ -125,7 +125,7 @@ class PreviewScheduler:
         """Requeue failed jobs, as `retry` does, if a decoder has changed."""
         if not self.is_enabled:
             return
-        fingerprint = programs.fingerprint()
+        fingerprint = programs.compute_fingerprint()
         if fingerprint != self._fingerprint:
             if count := await self._db.run(backlog.register_decoders, fingerprint):
                 log.info("a decoder has changed; retrying %d files that have no preview", count)
@@ -137,7 +137,7 @@ class PreviewScheduler:
         await asyncio.gather(*self._asked, return_exceptions=True)
         await asyncio.gather(*(decoder.close() for decoder in (*self._background, *self._on_request)))
 
-    async def _work(self, decoder: Decoder) -> bool:
+    async def _process_backlog(self, decoder: Decoder) -> bool:
         """Read some sidecar files and generate some previews. Return False if there were none."""
         try:
             has_read = await self._side_files.read_batch()
@@ -151,4 +151,4 @@ class PreviewScheduler:
         return has_read or has_made
 
     async def _attempt(self, decoder: Decoder, version_id: str) -> None:
-        await self._throttle.acquire(await self._making.attempt(version_id, decoder))
+        await self._throttle.acquire(await self._generator.attempt(version_id, decoder))

@@ -27,9 +27,9 @@ FILES_AT_ONCE = 50
 
 
 class SidecarFiles:
-    def __init__(self, parts: TransferContext, downloads: Downloads, jobs: Jobs, restore_mode: RestoreMode) -> None:
-        self._parts = parts
-        self._db = parts.db
+    def __init__(self, context: TransferContext, downloads: Downloads, jobs: Jobs, restore_mode: RestoreMode) -> None:
+        self._context = context
+        self._db = context.db
         self._downloads = downloads
         self._jobs = jobs
         self._restore_mode = restore_mode
@@ -61,9 +61,9 @@ class SidecarFiles:
         if attempt is None:
             return
         name = f"Sidecar file {version_id}"
-        check = partial(check_readable, self._parts, name, version_id, length=takeout.MAX_BYTES)
+        check = partial(check_readable, self._context, name, version_id, length=takeout.MAX_BYTES)
         async with self._jobs.running(attempt, check=check):
             # A sidecar file has one chunk, or none if it has just been purged.
-            pieces = await self._db.read(chunk_lists.list_chunks, version_id, after=-1, limit=1)
-            content = await self._downloads.read_chunk(name, pieces[0]) if pieces else b""
+            chunks = await self._db.read(chunk_lists.list_chunks, version_id, after=-1, limit=1)
+            content = await self._downloads.read_chunk(name, chunks[0]) if chunks else b""
             await self._db.run(photo_dates.record_sidecar, version_id, due.account_id, takeout.parse_sidecar(content))

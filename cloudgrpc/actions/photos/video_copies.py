@@ -55,17 +55,17 @@ class VideoCopies:
 
     def __init__(
         self,
-        parts: TransferContext,
-        making: PreviewGenerator,
+        context: TransferContext,
+        generator: PreviewGenerator,
         jobs: Jobs,
         *,
         restore_mode: RestoreMode,
         throttle: Throttle,
         settings: Settings,
     ) -> None:
-        self._db = parts.db
-        self._spool_folder = parts.spool_folder
-        self._making = making
+        self._db = context.db
+        self._spool_folder = context.spool_folder
+        self._generator = generator
         self._jobs = jobs
         self._restore_mode = restore_mode
         self._throttle = throttle
@@ -103,9 +103,9 @@ class VideoCopies:
         copy = replace(file, name=name, mime_type=bounds.MIME_TYPE, size_bytes=size_bytes, digest="")
         return replace(original, file=copy, length=size_bytes, first_position=bounds.FIRST_POSITION), tag
 
-    def workers(self) -> list[Step]:
+    def build_worker_steps(self) -> list[Step]:
         """Return one step per worker, each of which creates one copy."""
-        return [partial(self._work, worker) for worker in self._workers]
+        return [partial(self._run_next_job, worker) for worker in self._workers]
 
     async def close(self) -> None:
         await asyncio.gather(*(worker.decoder.close() for worker in self._workers))
@@ -124,9 +124,9 @@ class VideoCopies:
             return 0 < media.duration_ms <= self._limits.duration_ms
         return media.state == "waiting"
 
-    async def _work(self, worker: _VideoWorker) -> bool:
+    async def _run_next_job(self, worker: _VideoWorker) -> bool:
         """Run the next account's job within the worker's limits. Return False if there is none or it fails."""
-        due = await self._db.read(video_copies.next_due, worker.last_account_id, worker.limits)
+        due = await self._db.read(video_copies.find_next_due, worker.last_account_id, worker.limits)
         if not due or not programs.find("video") or await self._restore_mode.is_paused():
             return False
         worker.last_account_id = due.account_id
@@ -140,25 +140,25 @@ class VideoCopies:
         return True
 
     async def _attempt(self, claimed: ClaimedVideo, decoder: Decoder) -> None:
-        video = claimed.video
-        max_bytes = bounds.max_bytes(claimed.duration_ms)
-        request = Conversion(video.size_bytes, "video", max_bytes, bounds.max_cpu_s(claimed.duration_ms))
-        async with self._jobs.running(video.attempt, check=partial(self._check_resources, video, request, max_bytes)):
-            await self._throttle.acquire(video.size_bytes)
-            await self._convert(video, request, decoder)
+        job = claimed.video
+        max_bytes = bounds.estimate_max_bytes(claimed.duration_ms)
+        request = Conversion(job.size_bytes, "video", max_bytes, bounds.max_cpu_s(claimed.duration_ms))
+        async with self._jobs.running(job.attempt, check=partial(self._check_resources, job, request, max_bytes)):
+            await self._throttle.acquire(job.size_bytes)
+            await self._convert(job, request, decoder)
 
-    async def _check_resources(self, video: ClaimedMediaJob, request: Conversion, max_bytes: int) -> None:
+    async def _check_resources(self, job: ClaimedMediaJob, request: Conversion, max_bytes: int) -> None:
         """Check that the gateway's disk and the nodes are ready.
 
         Raises: DecoderUnavailable, and the errors of `check_nodes`.
         """
         # The original and the copy are spooled to this disk, which may also contain the database.
         self._spool_folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        if shutil.disk_usage(self._spool_folder).free < 2 * video.size_bytes + MIN_RESERVE_BYTES:
+        if shutil.disk_usage(self._spool_folder).free < 2 * job.size_bytes + MIN_RESERVE_BYTES:
             raise DecoderUnavailable(reason="the gateway's disk is nearly full")
-        await self._making.check_nodes(video, request.parts, max_bytes)
+        await self._generator.check_nodes(job, request.parts, max_bytes)
 
-    async def _convert(self, video: ClaimedMediaJob, request: Conversion, decoder: Decoder) -> None:
+    async def _convert(self, job: ClaimedMediaJob, request: Conversion, decoder: Decoder) -> None:
         """Convert a video, store the output on the nodes as it arrives, and record the copy.
 
         The copy is encrypted like the original, and its first chunk is cached. If the decoder rejects the video, record
@@ -166,18 +166,18 @@ class VideoCopies:
 
         Raises: PreviewPending.
         """
-        seal = (await self._db.read(checksums.get_content, video.version_id)).seal
+        cipher = (await self._db.read(checksums.get_content, job.version_id)).seal
         chunks: list[StoredRendition] = []
 
         async def store(data: bytes) -> None:
             position = bounds.FIRST_POSITION + len(chunks)
             cached = {bounds.FIRST_POSITION: CachePriority.VIDEO_START}
-            chunks.extend(await self._making.store(seal, {position: data}, cached))
+            chunks.extend(await self._generator.store(cipher, {position: data}, cached))
 
-        async with contextlib.aclosing(self._making.content(video, seal, request.parts)) as content:
+        async with contextlib.aclosing(self._generator.content(job, cipher, request.parts)) as content:
             is_converted = await decoder.convert(request, content, store)
         if not is_converted:
-            log.info("can't create a smaller copy of video version %s", video.version_id)
-            await self._db.run(video_copies.decline, video.version_id)
-        elif not await self._db.run(video_copies.finish, video, chunks, self._making.grace_us):
-            raise PreviewPending(name=video.name)
+            log.info("can't create a smaller copy of video version %s", job.version_id)
+            await self._db.run(video_copies.decline, job.version_id)
+        elif not await self._db.run(video_copies.finish, job, chunks, self._generator.grace_us):
+            raise PreviewPending(name=job.name)

@@ -169,5 +169,5 @@ class ChunkCopier:
                 self._nodes.report(source, order.chunk_id, error)
             else:
                 self._nodes.record_placement(order.target, order.length, heartbeat_at)
-                return await self._db.run(copies.add_good, order.chunk_id, order.target)
+                return await self._db.run(copies.record_good_copy, order.chunk_id, order.target)
         return False

@@ -113,8 +113,8 @@ class ConsistencyCheck:
         while True:
             page = await self._db.read(METADATA_CHECKS[part], after)
             counts[part] += page.count
-            for fault in page.faults:
-                yield ConsistencyFinding(FindingLevel.WRONG, fault.subject, fault.message)
+            for inconsistency in page.faults:
+                yield ConsistencyFinding(FindingLevel.WRONG, inconsistency.subject, inconsistency.message)
             if not page.last:
                 break
             after = page.last
@@ -127,7 +127,7 @@ class ConsistencyCheck:
         """
         lists = _NodeLists()
         for node in await self._add_new_nodes(lists):
-            yield _unreachable_finding(
+            yield _build_unreachable_finding(
                 node.node_id, "no gateway can read from it" if node.is_unreachable else "it's offline"
             )
         after = ""
@@ -140,7 +140,7 @@ class ConsistencyCheck:
             async for finding in self._compare_range(lists, id_range, after, counts):
                 yield finding
             for node_id, reason in lists.take_failures():
-                yield _unreachable_finding(node_id, reason)
+                yield _build_unreachable_finding(node_id, reason)
             if not id_range.last:
                 break
             after = id_range.last
@@ -294,5 +294,5 @@ def _split(listed: list[str], last: str) -> tuple[list[str], list[str]]:
     return listed[:index], listed[index:]
 
 
-def _unreachable_finding(node_id: str, reason: str) -> ConsistencyFinding:
+def _build_unreachable_finding(node_id: str, reason: str) -> ConsistencyFinding:
     return ConsistencyFinding(FindingLevel.NOTE, node_id, f"can't be reached, so its files weren't checked: {reason}")

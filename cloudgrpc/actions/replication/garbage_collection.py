@@ -80,7 +80,7 @@ class GarbageCollector:
         """
         if await self._db.quick_read(restore_mode.is_awaiting_backup):
             return
-        due_ids = await self._db.read(nodes.due_for_inventory, int(self._settings.inventory_s * 1_000_000))
+        due_ids = await self._db.read(nodes.list_due_for_inventory, int(self._settings.inventory_s * 1_000_000))
         self._is_listing = True
         try:
             for node_id in due_ids:
@@ -139,7 +139,7 @@ class GarbageCollector:
         if inventory is None or not inventory.is_still_valid_for(node):
             inventory = NodeInventory(node, await self._db.read(now))
             self._inventories[node.node_id] = inventory
-        target_files = inventory.files + self._files_per_run(node, inventory)
+        target_files = inventory.files + self._compute_files_per_run(node, inventory)
         while inventory.files < target_files:
             await self._compare_page(node, inventory)
             if not inventory.after:
@@ -147,7 +147,7 @@ class GarbageCollector:
                 await self._finish_inventory(inventory)
                 return
 
-    def _files_per_run(self, node: NodeState, inventory: NodeInventory) -> float:
+    def _compute_files_per_run(self, node: NodeState, inventory: NodeInventory) -> float:
         """Return how many files to compare per run to spread an inventory over the period in which it's due.
 
         There's no limit for an overdue inventory.
@@ -176,7 +176,7 @@ class GarbageCollector:
         if missing:
             log.warning("%d chunks are missing from %s", missing, node.node_id)
             inventory.missing += missing
-            self._nodes.repair_wanted.set()
+            self._nodes.repair_requested.set()
         inventory.after = last
         inventory.files += len(listed)
         inventory.unknown += diff.unknown

@@ -38,7 +38,7 @@ class ReplicationManager:
         *,
         audit: ChunkAudit,
         repair: ChunkRepair,
-        extras: SurplusCopies,
+        surplus_copies: SurplusCopies,
         rebalance: Rebalancer,
     ) -> None:
         self._db = database
@@ -46,7 +46,7 @@ class ReplicationManager:
         self._delay_us = int(settings.repair_delay_s * 1_000_000)
         self.audit = audit
         self._repair = repair
-        self._surplus = extras
+        self._surplus = surplus_copies
         self._rebalance = rebalance
         # The earliest time at which newly reported work can interrupt a batch. Without this, surveys would crowd out
         # the copying.
@@ -58,18 +58,18 @@ class ReplicationManager:
         began = clock.monotonic()
         is_counted = await self.audit.recount_changed()
         factor = self._nodes.settings.replication_factor
-        earned = {node_id: taker.earned for node_id, taker in (await self._nodes.writable_nodes()).items()}
-        survey = await self._db.read(spread.take_survey, factor, self._delay_us, list(earned))
+        earned = {node_id: target.earned for node_id, target in (await self._nodes.find_writable_nodes()).items()}
+        distribution = await self._db.read(spread.take_survey, factor, self._delay_us, list(earned))
         self._not_before = clock.monotonic() + MIN_BATCH_TO_SURVEY_RATIO * (clock.monotonic() - began)
-        has_more, had_repairs = await self._repair.restore_missing(survey, self._make_stop_check())
+        has_more, had_repairs = await self._repair.restore_missing(distribution, self._make_stop_check())
         removed = 0
         may_delete = await self._db.read(is_confirmed)
         if may_delete:
-            removed = await self._surplus.drop_surplus(survey, self._make_stop_check())
-        removed += await self._surplus.drop_from_draining_nodes(survey, self._make_stop_check())
+            removed = await self._surplus.drop_surplus(distribution, self._make_stop_check())
+        removed += await self._surplus.drop_from_draining_nodes(distribution, self._make_stop_check())
         if had_repairs or removed or not may_delete or not is_counted:
             return has_more or removed > 0
-        return await self._rebalance.move_batch(survey, earned, self._make_stop_check()) > 0
+        return await self._rebalance.move_batch(distribution, earned, self._make_stop_check()) > 0
 
     async def record_drained(self) -> None:
         for node in (await self._nodes.view()).values():
@@ -84,6 +84,6 @@ class ReplicationManager:
 
         def stop() -> bool:
             now = clock.monotonic()
-            return now > deadline or (self._nodes.repair_wanted.is_set() and now > self._not_before)
+            return now > deadline or (self._nodes.repair_requested.is_set() and now > self._not_before)
 
         return stop

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.nodes.nodes import VIEW_S
 from cloudgrpc.actions.replication.garbage_collection import DELETE_BATCH_SIZE, GarbageCollector
 from cloudgrpc.core.accounts.item_limits import DELETED_CHUNKS
-from cloudgrpc.core.replication.pool import excess_bytes, pool_excess_bytes, unused_limit_bytes
+from cloudgrpc.core.replication.pool import compute_excess_bytes, compute_pool_excess_bytes, compute_unused_limit_bytes
 from cloudgrpc.errors import DatabaseDamaged
 from cloudgrpc.meta.backups import recent_backups
 from cloudgrpc.meta.files import versions
@@ -48,7 +48,7 @@ class SpaceReclaimer:
         self._trash = trash
         # An unused chunk is kept for transfers that are still finishing, for downloads that started before background
         # encryption replaced it, and for backups that refer to it.
-        self._holds = ChunkRetentionPeriods(
+        self._retention_periods = ChunkRetentionPeriods(
             transfer_us=int(config.drive.silence_s * 1_000_000),
             unsealed_us=int(config.drive.upload_lease_s * 1_000_000) if config.encryption.at_rest else 0,
             backup_us=int(config.upkeep.grace_s * 1_000_000),
@@ -76,10 +76,10 @@ class SpaceReclaimer:
         # In a damaged database, a chunk that a file still needs can look unused.
         if self._db.damage:
             return
-        await self._db.run(recent_backups.delete_expired, self._holds.backup_us)
+        await self._db.run(recent_backups.delete_expired, self._retention_periods.backup_us)
         await self._drop_extra_versions()
         for node in (await self._nodes.view()).values():
-            excess = excess_bytes(node.used_bytes, node.capacity_bytes, is_read_only=node.is_read_only)
+            excess = compute_excess_bytes(node.used_bytes, node.capacity_bytes, is_read_only=node.is_read_only)
             if excess and node.is_online and self._outdated.get(node.node_id) != node.last_heartbeat_at:
                 await self._trim_node(node, excess)
 
@@ -89,10 +89,10 @@ class SpaceReclaimer:
             if not self._is_space_coming or clock.monotonic() >= self._answer_valid_until:
                 await self._trash.sweep()
                 await self.trim_full_nodes()
-                within_us = self._holds.transfer_us
+                within_us = self._retention_periods.transfer_us
                 report_us = int(self._report_s * 1_000_000)
                 self._is_space_coming = await self._db.read(
-                    reclaiming.is_freeing_space, self._holds, within_us, report_us
+                    reclaiming.is_freeing_space, self._retention_periods, within_us, report_us
                 )
                 self._answer_valid_until = clock.monotonic() + FREE_SPACE_TTL_S
             return self._is_space_coming
@@ -105,14 +105,14 @@ class SpaceReclaimer:
         await self._trash.sweep(account_id)
         if not await self._trim_rows(account_id, DELETED_CHUNKS.for_quota(quota_bytes)):
             return False
-        allowed_bytes = unused_limit_bytes(quota_bytes)
+        allowed_bytes = compute_unused_limit_bytes(quota_bytes)
         while True:
             excess = await self._db.read(
-                reclaiming.find_excess, account_id, allowed_bytes, self._holds, TRIM_BATCH_SIZE
+                reclaiming.find_excess, account_id, allowed_bytes, self._retention_periods, TRIM_BATCH_SIZE
             )
             marked = 0
             for batch in split_batches(excess.chunk_ids):
-                marked += await self._db.run(reclaiming.mark_excess, account_id, batch, self._holds)
+                marked += await self._db.run(reclaiming.mark_excess, account_id, batch, self._retention_periods)
             if not marked:
                 return not (excess.chunk_ids or excess.rest_bytes)
             await self._delete_marked()
@@ -124,27 +124,27 @@ class SpaceReclaimer:
         await self._db.read(reclaiming.check_reconciled)
         # Sweep first, so that recently deleted files are included.
         await self._trash.sweep()
-        return await self._db.read(reclaiming.estimate_reclaim, until_at, self._holds.backup_us)
+        return await self._db.read(reclaiming.estimate_reclaim, until_at, self._retention_periods.backup_us)
 
-    async def reclaim(self, operator: AdminIdentity, until_at: int) -> int:
+    async def reclaim(self, admin: AdminIdentity, until_at: int) -> int:
         """Delete all chunks unused as of `until_at`. Return the bytes that unavailable nodes will delete later.
 
         Raises: DatabaseDamaged.
         """
         if self._db.damage:
             raise DatabaseDamaged(reason=self._db.damage)
-        while await self._db.run(reclaiming.reclaim, until_at, operator.name, DELETE_BATCH_SIZE):
+        while await self._db.run(reclaiming.reclaim, until_at, admin.name, DELETE_BATCH_SIZE):
             pass
         await self._delete_marked()
         return await self._db.read(reclaiming.sum_pending_bytes)
 
     async def _drop_extra_versions(self) -> None:
         """Delete the oldest extra versions if the pool would be nearly full even without its unused chunks."""
-        nodes = self._nodes.required_nodes(await self._nodes.view())
+        nodes = self._nodes.find_required_nodes(await self._nodes.view())
         # A node's reported usage still includes what it has just deleted until its next heartbeat.
         if any(self._outdated.get(node.node_id) == node.last_heartbeat_at for node in nodes if node.is_online):
             return
-        if not pool_excess_bytes(((node.used_bytes, node.capacity_bytes) for node in nodes), self._copies):
+        if not compute_pool_excess_bytes(((node.used_bytes, node.capacity_bytes) for node in nodes), self._copies):
             return
         # Sweep first, so that the chunks from deleted versions count as unused.
         await self._trash.sweep()
@@ -153,7 +153,7 @@ class SpaceReclaimer:
             for node in nodes
         ]
         shares = await self._db.read(
-            versions.sum_oldest_extra, pool_excess_bytes(needed, self._copies), DELETE_BATCH_SIZE
+            versions.sum_oldest_extra, compute_pool_excess_bytes(needed, self._copies), DELETE_BATCH_SIZE
         )
         for owner_id, size_bytes in shares.items():
             await self._db.run(versions.drop_extra, owner_id, DELETE_BATCH_SIZE, size_bytes)
@@ -181,7 +181,9 @@ class SpaceReclaimer:
         excess isn't freed twice.
         """
         while excess > 0:
-            size = await self._db.run(reclaiming.free_node_space, node.node_id, excess, self._holds, DELETE_BATCH_SIZE)
+            size = await self._db.run(
+                reclaiming.free_node_space, node.node_id, excess, self._retention_periods, DELETE_BATCH_SIZE
+            )
             if not size:
                 break
             excess -= size

@@ -74,7 +74,7 @@ class ChunkRepair:
         database: Database,
         nodes: NodeRegistry,
         copier: ChunkCopier,
-        meters: ProcessMetrics,
+        metrics: ProcessMetrics,
         *,
         fast: Throttle,
         slow: Throttle,
@@ -84,13 +84,13 @@ class ChunkRepair:
         self._copier = copier
         self._fast_throttle = fast
         self._slow_throttle = slow
-        self._meters = meters
+        self._metrics = metrics
         self._checked_at: dict[tuple[str, str], float] = {}
         self._backoff = RepairBackoff()
         # The chunk ID after which the scan of bad copies resumes.
         self._bad_copy_cursor = ""
 
-    async def restore_missing(self, survey: CopyDistribution, stop: Stop) -> tuple[bool, bool]:
+    async def restore_missing(self, distribution: CopyDistribution, stop: Stop) -> tuple[bool, bool]:
         """Restore one batch of missing copies.
 
         Return whether to continue immediately with another batch, and whether this batch had any copies to make.
@@ -101,28 +101,28 @@ class ChunkRepair:
         """
         # Only ask the nodes for their maintenance hours when there's work to do, to avoid traffic on idle nodes'
         # connections.
-        paused = await self._copier.get_paused_nodes() if survey.lacks_copies else set()
-        survey = survey.with_offline_nodes(paused).without_targets(paused)
-        suspects = self._get_suspect_nodes(survey)
-        orders = await self._plan(survey.with_offline_nodes(suspects), self._backoff.get_delayed_chunks())
+        paused = await self._copier.get_paused_nodes() if distribution.lacks_copies else set()
+        distribution = distribution.with_offline_nodes(paused).without_targets(paused)
+        suspects = self._get_suspect_nodes(distribution)
+        orders = await self._plan(distribution.with_offline_nodes(suspects), self._backoff.get_delayed_chunks())
         is_last_resort = not orders
         if is_last_resort and (suspects or self._backoff.get_delayed_chunks()):
-            orders = await self._plan(survey)
+            orders = await self._plan(distribution)
 
         def stop_or_replan() -> bool:
             """Return whether to end the batch: on request, or to plan around a node that has just failed."""
-            return stop() or (not is_last_resort and bool(self._get_suspect_nodes(survey) - suspects))
+            return stop() or (not is_last_resort and bool(self._get_suspect_nodes(distribution) - suspects))
 
         result = await self._copier.copy_batch(
             orders, lambda order: self._fast_throttle if order.is_urgent else self._slow_throttle, stop_or_replan
         )
         self._backoff.record(result)
-        made = result.made
-        self._meters.repaired_copies.inc(len(made))
-        self._meters.repaired_bytes.inc(sum(order.length for order in made))
-        if made:
-            log.info("restored %d missing copies", len(made))
-        should_continue = bool(made or (result.failed and not is_last_resort))
+        completed = result.made
+        self._metrics.repaired_copies.inc(len(completed))
+        self._metrics.repaired_bytes.inc(sum(order.length for order in completed))
+        if completed:
+            log.info("restored %d missing copies", len(completed))
+        should_continue = bool(completed or (result.failed and not is_last_resort))
         return should_continue, bool(orders)
 
     async def check_bad_copies(self) -> None:
@@ -131,8 +131,8 @@ class ChunkRepair:
             return
         self._bad_copy_cursor = span.last
         factor = self._nodes.settings.replication_factor
-        if replaced := await self._db.read(copies.find_replaced_bad, factor, BATCH, span):
-            await self._db.run(copies.delete_bad, replaced, factor)
+        if replaced := await self._db.read(copies.find_replaced_bad_copies, factor, BATCH, span):
+            await self._db.run(copies.delete_bad_copies, replaced, factor)
         now = clock.monotonic()
         self._checked_at = {
             pair: checked_at for pair, checked_at in self._checked_at.items() if now - checked_at < RECHECK_INTERVAL_S
@@ -142,26 +142,28 @@ class ChunkRepair:
                 self._checked_at[bad_copy.chunk_id, bad_copy.node_id] = now
                 await self._recheck(bad_copy)
 
-    def _get_suspect_nodes(self, survey: CopyDistribution) -> set[str]:
+    def _get_suspect_nodes(self, distribution: CopyDistribution) -> set[str]:
         """Return the nodes that were recently unreachable."""
-        return {node_id for node_id in survey.members if self._nodes.is_suspect(node_id)}
+        return {node_id for node_id in distribution.members if self._nodes.is_suspect(node_id)}
 
-    async def _plan(self, survey: CopyDistribution, delayed_ids: Collection[str] = frozenset()) -> list[CopyOrder]:
+    async def _plan(
+        self, distribution: CopyDistribution, delayed_ids: Collection[str] = frozenset()
+    ) -> list[CopyOrder]:
         """Choose sources and targets for one batch of under-replicated chunks, excluding those in `delayed_ids`."""
         view = await self._nodes.view()
         online = frozenset(node.node_id for node in view.values() if node.is_online)
         zones = {node.node_id: node.failure_zone for node in view.values()}
-        shortages = await self._db.read(copies.find_shortages, survey, BATCH, delayed_ids)
-        if not shortages:
+        under_replicated = await self._db.read(copies.find_shortages, distribution, BATCH, delayed_ids)
+        if not under_replicated:
             return []
         paused = await self._copier.get_paused_nodes()
         targets = {
             node_id: candidate
-            for node_id, candidate in (await self._nodes.writable_nodes()).items()
+            for node_id, candidate in (await self._nodes.find_writable_nodes()).items()
             if node_id not in paused
         }
         # Placement takes the logarithm of the random number, so it can't be 0.
-        return repair.plan(shortages, targets, online, lambda: random.uniform(1e-9, 1), zones)  # noqa: S311 - no secret
+        return repair.plan_copies(under_replicated, targets, online, lambda: random.uniform(1e-9, 1), zones)  # noqa: S311 - no secret
 
     async def _recheck(self, bad_copy: SuspectCopy) -> None:
         """Mark a bad copy as good if it's readable again, for example because a missing disk or folder is back."""
@@ -179,5 +181,5 @@ class ChunkRepair:
                 error,
             )
         else:
-            if await self._db.run(copies.add_good, bad_copy.chunk_id, bad_copy.node_id):
+            if await self._db.run(copies.record_good_copy, bad_copy.chunk_id, bad_copy.node_id):
                 log.info("the copy of chunk %s on %s is readable again", bad_copy.chunk_id, bad_copy.node_id)

@@ -107,8 +107,8 @@ class RepairThrottle:
         """Return whether a copy can start now. Large copies run one at a time until a node is known to be fast."""
         now = clock.monotonic()
         return max(self._capped_until[source], self._capped_until[target]) <= now and all(
-            pace.free_at <= now and not (length >= LARGE_BYTES and pace.large and pace.bytes_s != math.inf)
-            for pace in (self._from[source], self._to[target])
+            rate.free_at <= now and not (length >= LARGE_BYTES and rate.large and rate.bytes_s != math.inf)
+            for rate in (self._from[source], self._to[target])
         )
 
     async def copy(
@@ -125,36 +125,36 @@ class RepairThrottle:
         """
         began = clock.monotonic()
         is_large = length >= LARGE_BYTES
-        ends = [(self._from[source.name], source.line.inward), (self._to[target.name], target.line.outward)]
+        ends = [(self._from[source.name], source.line.inward), (self._to[target.name], target.line.outbound)]
         for node_id in (source.name, target.name):
             if mib_s := self.limits.get(node_id).repair_mib_s:
                 self._capped_until[node_id] = max(began, self._capped_until[node_id]) + length / (mib_s * (1 << 20))
-        for pace, lane in ends:
+        for rate, lane in ends:
             if is_large:
-                pace.large += 1
+                rate.large += 1
             else:
-                pace.free_at = max(began, pace.free_at) + length / (BANDWIDTH_SHARE * _connection_bytes_s(pace, lane))
+                rate.free_at = max(began, rate.free_at) + length / (BANDWIDTH_SHARE * _connection_bytes_s(rate, lane))
         try:
             await wait
             began = clock.monotonic()
             succeeded = await work()
         finally:
             if is_large:
-                for pace, _ in ends:
-                    pace.large -= 1
+                for rate, _ in ends:
+                    rate.large -= 1
         took_s = clock.monotonic() - began
-        for pace, lane in ends if is_large and succeeded else ():
+        for rate, lane in ends if is_large and succeeded else ():
             # If this node's connection is known to be fast, the other node must have made the copy slow.
             is_quick = took_s < SLOW_COPY_S or lane.bytes_s >= 2 * SLOW_BYTES_S
-            pace.bytes_s = math.inf if is_quick else length / took_s
-            pace.free_at = began + length / (BANDWIDTH_SHARE * pace.bytes_s)
+            rate.bytes_s = math.inf if is_quick else length / took_s
+            rate.free_at = began + length / (BANDWIDTH_SHARE * rate.bytes_s)
         return succeeded
 
 
-def _connection_bytes_s(pace: _CopyRate, lane: TransferLane) -> float:
+def _connection_bytes_s(rate: _CopyRate, lane: TransferLane) -> float:
     """Return the connection's speed if it's slow, or infinity otherwise.
 
     Use the speed of the last large copy if there is one. Otherwise, use the speed of other transfers (`lane`), but only
     if it's below half of `SLOW_BYTES_S`, because a slow disk alone can bring it down to `SLOW_BYTES_S`.
     """
-    return pace.bytes_s or (lane.bytes_s if 0 < lane.bytes_s < SLOW_BYTES_S / 2 else math.inf)
+    return rate.bytes_s or (lane.bytes_s if 0 < lane.bytes_s < SLOW_BYTES_S / 2 else math.inf)

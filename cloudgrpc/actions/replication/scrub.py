@@ -96,11 +96,11 @@ class ChunkScrubber:
         nodes: NodeRegistry,
         settings: Upkeep,
         busy: Callable[[], float],
-        meters: ProcessMetrics,
+        metrics: ProcessMetrics,
         *,
-        pieces: BackupScrubber | None = None,
+        backup_scrubber: BackupScrubber | None = None,
     ) -> None:
-        self._pieces = pieces
+        self._backup_scrubber = backup_scrubber
         self._db = database
         self._nodes = nodes
         self._uses_windows = settings.scrub_days >= MIN_DAYS_FOR_WINDOWS
@@ -111,7 +111,7 @@ class ChunkScrubber:
         self._throttles: defaultdict[str, Throttle] = defaultdict(lambda: Throttle(settings.scrub_mib_s, busy))
         self._mib_s = settings.scrub_mib_s
         self._limits = NodeLimits(nodes)
-        self._meters = meters
+        self._metrics = metrics
         self._proof_states: defaultdict[str, _ProofState] = defaultdict(_ProofState)
         self._reading = asyncio.Semaphore(MAX_CONCURRENT_PROOFS)
 
@@ -152,7 +152,7 @@ class ChunkScrubber:
         state = self._proof_states[node.node_id]
         interval_us = self._nodes.settings.proof_s * 1_000_000
         if self._can_defer_proofs(node) and not state.backlog and node.read_at - node.proved_at >= interval_us:
-            unproven_us = await self._db.read(uptime.elapsed_since, node.proved_at)
+            unproven_us = await self._db.read(uptime.measure_since, node.proved_at)
             state.backlog = max(1, int(min(unproven_us, DAY_US) / interval_us))
 
     def _can_defer_proofs(self, node: NodeState) -> bool:
@@ -182,16 +182,16 @@ class ChunkScrubber:
         """
         state = self._proof_states[node.node_id]
         state.backlog = max(0, state.backlog - 1)
-        claim = await self._choose_claim(node.node_id, state)
-        if claim is None:
+        expected_chunk = await self._choose_claim(node.node_id, state)
+        if expected_chunk is None:
             self._delay_next_proof(node.node_id, length=0)
             await self._db.run(scrubs.record_nothing_to_prove, node.node_id)
             return
 
-        result, reason = await self._read_back(node, claim)
-        self._delay_next_proof(node.node_id, claim.length)
+        result, reason = await self._read_back(node, expected_chunk)
+        self._delay_next_proof(node.node_id, expected_chunk.length)
         if result is ProofResult.STALLED:
-            state.stalled_id = claim.chunk_id
+            state.stalled_id = expected_chunk.chunk_id
             state.attempts += 1
             if await self._is_responsive(node):
                 state.stalls += 1
@@ -200,12 +200,12 @@ class ChunkScrubber:
 
         state.stalled_id = ""
         state.reset_attempts()
-        has_failed = await self._db.run(scrubs.record_proof, node.node_id, claim.chunk_id, result, reason)
+        has_failed = await self._db.run(scrubs.record_proof, node.node_id, expected_chunk.chunk_id, result, reason)
         self._nodes.invalidate_view()
         if has_failed:
             log.warning("%s failed a storage proof: %s", node.node_id, reason)
-            self._meters.scrub_bad_copies.inc()
-            self._nodes.repair_wanted.set()
+            self._metrics.scrub_bad_copies.inc()
+            self._nodes.repair_requested.set()
 
     def _delay_next_proof(self, node_id: str, length: int) -> None:
         """Delay the node's next proof, so that reading `length` bytes stays within the node's own rate limits."""
@@ -234,23 +234,24 @@ class ChunkScrubber:
             if after and after[0].chunk_id == state.stalled_id:
                 return after[0]
         state.stalls = 0
-        claims = await self._db.read(scrubs.list_claims, node_id, secrets.token_hex(16), scrub.BATCH)
-        if len(claims) < scrub.BATCH:
-            claims += await self._db.read(scrubs.list_claims, node_id, "", scrub.BATCH - len(claims))
-        return secrets.choice(list(set(claims))) if claims else None
+        expected_chunks = await self._db.read(scrubs.list_claims, node_id, secrets.token_hex(16), scrub.BATCH)
+        if len(expected_chunks) < scrub.BATCH:
+            expected_chunks += await self._db.read(scrubs.list_claims, node_id, "", scrub.BATCH - len(expected_chunks))
+        return secrets.choice(list(set(expected_chunks))) if expected_chunks else None
 
-    async def _read_back(self, node: NodeState, claim: ExpectedChunk) -> tuple[ProofResult, str]:
+    async def _read_back(self, node: NodeState, expected_chunk: ExpectedChunk) -> tuple[ProofResult, str]:
         """Request the chunk from the node once. Return the result, and the reason if it failed."""
         store = self._nodes.store(node)
         try:
             async with self._reading, asyncio.timeout(PROOF_TIMEOUT_S):
                 require_checksum(
-                    await store.line.inward.run(claim.length, lambda: store.get(claim.chunk_id)), claim.checksum
+                    await store.line.inward.run(expected_chunk.length, lambda: store.get(expected_chunk.chunk_id)),
+                    expected_chunk.checksum,
                 )
         except (ChunkMissing, ChunkCorrupt) as error:
             return ProofResult.LOST, error.code
         except (CloudError, TimeoutError) as error:
-            log.warning("couldn't read back chunk %s from %s: %r", claim.chunk_id, node.node_id, error)
+            log.warning("couldn't read back chunk %s from %s: %r", expected_chunk.chunk_id, node.node_id, error)
             return ProofResult.STALLED, "chunk never returned"
         return ProofResult.PASSED, ""
 
@@ -276,9 +277,9 @@ class ChunkScrubber:
         after = scrub_pass.after if scrub_pass.began_at == began_at else ""
         until = clock.monotonic() + REQUESTED_RUN_S
         while True:
-            claims = await self._db.read(scrubs.list_claims, scrub_pass.node_id, after, scrub.BATCH)
-            if claims:
-                batch = scrub.take_batch(claims)
+            expected_chunks = await self._db.read(scrubs.list_claims, scrub_pass.node_id, after, scrub.BATCH)
+            if expected_chunks:
+                batch = scrub.take_batch(expected_chunks)
                 after = batch[-1].chunk_id
                 has_more = await self._verify_batch(scrub_pass.node_id, began_at, batch)
             else:
@@ -292,7 +293,7 @@ class ChunkScrubber:
         node = (await self._nodes.view()).get(node_id)
         if node is None:
             return False
-        await self._throttles[node_id].acquire(sum(claim.length for claim in batch))
+        await self._throttles[node_id].acquire(sum(expected_chunk.length for expected_chunk in batch))
         try:
             verified = await self._nodes.store(node).verify(batch)
         except CloudError as error:
@@ -300,18 +301,18 @@ class ChunkScrubber:
             return False
         outcomes = list(zip(batch, verified.outcomes, strict=True))
         bad = [
-            (claim.chunk_id, f"found by scrubbing: {outcome.code}")
-            for claim, outcome in outcomes
+            (expected_chunk.chunk_id, f"found by scrubbing: {outcome.code}")
+            for expected_chunk, outcome in outcomes
             # `DiskFailed` also counts as a bad copy, because unreadable sectors are the most common way for a disk to
             # lose chunks.
             if isinstance(outcome, ChunkMissing | ChunkCorrupt | DiskFailed)
         ]
         progress = await self._db.run(scrubs.record_progress, node_id, began_at, batch[-1].chunk_id, bad)
-        self._meters.scrubbed_bytes.inc(verified.bytes_read)
+        self._metrics.scrubbed_bytes.inc(verified.bytes_read)
         if bad:
             log.warning("%d of %d chunks read on %s are bad", len(bad), len(batch), node_id)
-            self._meters.scrub_bad_copies.inc(progress.bad)
-            self._nodes.repair_wanted.set()
+            self._metrics.scrub_bad_copies.inc(progress.bad)
+            self._nodes.repair_requested.set()
         return progress.is_same_pass
 
     async def _verify_pieces(self, node_id: str, began_at: int, after: str) -> str:
@@ -320,14 +321,14 @@ class ChunkScrubber:
         Return the ID to continue from, or "" if the pass can't continue now.
         """
         node = (await self._nodes.view()).get(node_id)
-        if node and self._pieces:
+        if node and self._backup_scrubber:
             try:
-                batch = await self._pieces.verify_batch(node, after)
+                batch = await self._backup_scrubber.verify_batch(node, after)
             except CloudError as error:
                 log.warning("couldn't scrub the backups on %s; will retry: %s", node_id, error)
                 return ""
-            self._meters.scrubbed_bytes.inc(batch.bytes_read)
-            self._meters.scrub_bad_copies.inc(len(batch.bad))
+            self._metrics.scrubbed_bytes.inc(batch.bytes_read)
+            self._metrics.scrub_bad_copies.inc(len(batch.bad))
             progress = await self._db.run(scrubs.record_progress, node_id, began_at, batch.last_id, batch.bad)
             await self._throttles[node_id].acquire(batch.bytes_read)
             if not batch.is_last:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.transfers.downloads import FileChunks
 from cloudgrpc.actions.transfers.readability import check_positions
 from cloudgrpc.core.photos.media import POSITIONS
-from cloudgrpc.core.transfers.chunking import chunk_count
+from cloudgrpc.core.transfers.chunking import count_chunks
 from cloudgrpc.meta.files import chunk_lists
 
 if TYPE_CHECKING:
@@ -67,12 +67,12 @@ class IndexFetcher:
 
 def _get_positions(claimed: ClaimedIndexingJob, position: int | None) -> range:
     if position is None and not claimed.file.is_photo:
-        return range(chunk_count(claimed.file.size_bytes))
+        return range(count_chunks(claimed.file.size_bytes))
     first = POSITIONS["preview"] if position is None else position
     return range(first, first + 1)
 
 
 def _prefer_nodes(chunk: VersionChunk, node_ids: frozenset[str]) -> VersionChunk:
     """Keep only the copies on these nodes, if there are any. A download tries the others if these turn out to fail."""
-    preferred = tuple(holder for holder in chunk.holders if holder.is_good and holder.node_id in node_ids)
+    preferred = tuple(replica for replica in chunk.holders if replica.is_good and replica.node_id in node_ids)
     return replace(chunk, holders=preferred) if preferred else chunk

@@ -14,7 +14,7 @@ from cloudgrpc.meta.files import actors, files
 from cloudgrpc.meta.sharing import dependent_folders, folder_offers, folder_transfer_previews, folder_transfers
 from cloudgrpc.meta.sharing.folder_transfers import FolderTransferRun
 from cloudgrpc.meta.transfers import revoked_uploads
-from cloudgrpc.system.shielding import shielded
+from cloudgrpc.system.shielding import run_shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.large_operations import LargeOperations
@@ -39,16 +39,16 @@ class FolderTransfers:
         self._running: set[asyncio.Task[AccessibleEntry]] = set()
         self._last_offer_id = ""
 
-    async def preview(self, person: Principal, folder_id: str, recipient: str) -> FolderTransferPreview:
+    async def preview(self, principal: Principal, folder_id: str, recipient: str) -> FolderTransferPreview:
         """Describe a transfer. Only the owner names the `recipient`. Raises: see `folder_transfer_previews.preview`."""
         email = recipient and await self._sharing.resolve_address(recipient, "recipient_email")
-        return await self._db.read(folder_transfer_previews.preview, person, folder_id, email)
+        return await self._db.read(folder_transfer_previews.preview, principal, folder_id, email)
 
-    async def offer(self, person: Principal, folder_id: str, recipient: str, if_match: str) -> ProposedTransfer:
+    async def offer(self, principal: Principal, folder_id: str, recipient: str, if_match: str) -> ProposedTransfer:
         """Offer one of the person's folders. Raises: FolderTooLargeToTransfer, and see `folder_transfers.offer`."""
         email = await self._sharing.resolve_address(recipient, "recipient_email")
-        await self._check_size(person.account_id, folder_id, email)
-        return await self._db.run(folder_transfers.offer, person, folder_id, email, if_match)
+        await self._check_size(principal.account_id, folder_id, email)
+        return await self._db.run(folder_transfers.offer, principal, folder_id, email, if_match)
 
     async def offer_as_admin(self, user: str, folder: str, recipient: str, operator: str) -> ProposedTransfer:
         """Offer a disabled account's folder, given by its ID or path.
@@ -69,13 +69,13 @@ class FolderTransfers:
         await self._db.run(folder_offers.withdraw, owner_id, pending.offer.offer_id, operator=operator)
         return pending
 
-    async def list_offers(self, person: Principal) -> list[ProposedTransfer]:
-        return await self._db.read(folder_offers.list_pending, person)
+    async def list_offers(self, principal: Principal) -> list[ProposedTransfer]:
+        return await self._db.read(folder_offers.list_pending, principal)
 
     async def list_dependent_folders(self, owner_id: str) -> DependentFolderList:
         return await self._db.read(dependent_folders.list_for, owner_id)
 
-    async def answer(self, person: Principal, offer_id: str, verb: str, if_match: str) -> AccessibleEntry | None:
+    async def answer(self, principal: Principal, offer_id: str, verb: str, if_match: str) -> AccessibleEntry | None:
         """Accept, decline or withdraw an offer. After accepting, return the new folder.
 
         Raises: InvalidField, FolderOfferUnknown, QuotaExceeded, and see `folder_transfers.begin` and `finish`.
@@ -83,14 +83,14 @@ class FolderTransfers:
         match verb:
             case "accept":
                 # A large folder takes minutes, so the transfer continues if the client's connection drops.
-                task = asyncio.create_task(self._transfer(person, offer_id, if_match))
+                task = asyncio.create_task(self._transfer(principal, offer_id, if_match))
                 self._running.add(task)
                 task.add_done_callback(self._running.discard)
-                return await shielded(task)
+                return await run_shielded(task)
             case "decline":
-                await self._db.run(folder_offers.decline, person, offer_id)
+                await self._db.run(folder_offers.decline, principal, offer_id)
             case "withdraw":
-                await self._db.run(folder_offers.withdraw, person.account_id, offer_id)
+                await self._db.run(folder_offers.withdraw, principal.account_id, offer_id)
             case _:
                 raise InvalidField(field="answer", reason="must be accept, decline or withdraw")
         return None
@@ -110,10 +110,10 @@ class FolderTransfers:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
 
-    async def _transfer(self, person: Principal, offer_id: str, if_match: str) -> AccessibleEntry:
+    async def _transfer(self, principal: Principal, offer_id: str, if_match: str) -> AccessibleEntry:
         # Wait for a turn first, so that the folder can still be edited in the meantime.
         with await self._large_operations.wait_for_turn():
-            run = await self._db.run(folder_transfers.begin, person, offer_id, if_match)
+            run = await self._db.run(folder_transfers.begin, principal, offer_id, if_match)
             if not isinstance(run, FolderTransferRun):
                 return run
             try:

@@ -67,7 +67,7 @@ class ShareManager:
         self._last_guest = ""
 
     async def share(
-        self, person: Principal, entry_id: str, email: str, permission: str, until: str, *, notify: bool = False
+        self, principal: Principal, entry_id: str, email: str, permission: str, until: str, *, notify: bool = False
     ) -> str:
         """Share a file or folder, and return the share ID.
 
@@ -78,26 +78,26 @@ class ShareManager:
         Raises: InvalidField, and the same errors as `sharing.share`.
         """
         address = await self.resolve_address(email, "share_with_email")
-        if address == person.email:
+        if address == principal.email:
             raise InvalidField(field="share_with_email", reason=field_errors.OwnEmailAddress())
         terms = _parse_terms(permission, until)
-        share_id = await self._db.run(sharing.share, person, entry_id, address, terms, notify=notify)
+        share_id = await self._db.run(sharing.share, principal, entry_id, address, terms, notify=notify)
         # If a share has become read-only, abort the recipient's open uploads and release their WebDAV locks.
-        await self._db.run(revoked_uploads.clean_up, person.account_id)
+        await self._db.run(revoked_uploads.clean_up, principal.account_id)
         return share_id
 
     async def share_with_list(
-        self, person: Principal, entry_id: str, text: str, permission: str, until: str, *, notify: bool
+        self, principal: Principal, entry_id: str, text: str, permission: str, until: str, *, notify: bool
     ) -> BulkShareResult:
         """Share with every address in pasted text except the person's own. Raises: the same as `share`."""
         parsed = await self._parse_recipients(text)
         terms = _parse_terms(permission, until)
-        emails = [email for email in parsed.emails if email != person.email]
+        emails = [email for email in parsed.emails if email != principal.email]
         if not emails and not parsed.unclear:
             raise InvalidField(field="addresses", reason=field_errors.OwnEmailAddress())
-        unmailed = await self._db.run(sharing.share_with_all, person, entry_id, emails, terms, notify=notify)
+        unmailed = await self._db.run(sharing.share_with_all, principal, entry_id, emails, terms, notify=notify)
         # If a share has become read-only, abort the recipient's open uploads and release their WebDAV locks.
-        await self._db.run(revoked_uploads.clean_up, person.account_id)
+        await self._db.run(revoked_uploads.clean_up, principal.account_id)
         return BulkShareResult(emails, parsed.unclear, unmailed)
 
     async def resolve_address(self, text: str, field: str) -> str:
@@ -131,32 +131,39 @@ class ShareManager:
         existing = await self._db.read(users.filter_existing_emails, list(addresses.values()))
         return {name: address for name, address in addresses.items() if address in existing}
 
-    async def count_other_readers(self, person: Principal, entry: AccessibleEntry) -> ReaderCounts:
-        return await self._db.read(access_reports.count_others, person, entry)
+    async def count_other_readers(self, principal: Principal, entry: AccessibleEntry) -> ReaderCounts:
+        return await self._db.read(access_reports.count_others, principal, entry)
 
-    async def report_access(self, person: Principal, entry_ids: Sequence[str], album_id: str) -> AccessReport:
+    async def report_access(self, principal: Principal, entry_ids: Sequence[str], album_id: str) -> AccessReport:
         """Return who can read some entries or an album. Raises: InvalidField, Missing, AlbumUnknown."""
         if bool(entry_ids) == bool(album_id):
             raise InvalidField(field="file_ids", reason="specify either file_ids or album_id")
         _check_entry_count(entry_ids)
         if album_id:
-            return await self._db.read(access_reports.report_album, person, album_id)
-        return await self._db.read(access_reports.report, person, entry_ids)
+            return await self._db.read(access_reports.report_album, principal, album_id)
+        return await self._db.read(access_reports.report, principal, entry_ids)
 
     async def preview_access_change(
-        self, person: Principal, action: str, entry_ids: Sequence[str], folder_id: str
+        self, principal: Principal, action: str, entry_ids: Sequence[str], folder_id: str
     ) -> AccessChange:
         """Return who would gain or lose access through an action. Raises: InvalidField, Missing."""
         _check_entry_count(entry_ids)
         if action == "restore":
-            return await self._db.read(access_reports.preview_restore, person, entry_ids)
+            return await self._db.read(access_reports.preview_restore, principal, entry_ids)
         if action not in {"move", "copy"}:
             raise InvalidField(field="action", reason="must be move, copy or restore")
         is_move = action == "move"
-        return await self._db.read(access_reports.preview_placing, person, entry_ids, folder_id, is_move=is_move)
+        return await self._db.read(access_reports.preview_placing, principal, entry_ids, folder_id, is_move=is_move)
 
     async def unshare(
-        self, person: Principal, share_id: str, entry_id: str, email: str, scope: str = "", *, is_preview: bool = False
+        self,
+        principal: Principal,
+        share_id: str,
+        entry_id: str,
+        email: str,
+        scope: str = "",
+        *,
+        is_preview: bool = False,
     ) -> RemovalPlan | None:
         """Remove a share, identified either by its ID or by the shared entry and the recipient's address.
 
@@ -167,56 +174,56 @@ class ShareManager:
         removal_scope = _parse_scope(scope, share_id, entry_id, email)
         if not share_id:
             email = await self.resolve_address(email, "shared_with_email")
-        elif owned := await self._db.read(members.find_owned_share, person, share_id):
+        elif owned := await self._db.read(members.find_owned_share, principal, share_id):
             entry_id, email = owned
         elif scope or is_preview:
             raise ShareUnknown(what=f"Share {share_id}")
         else:
-            owner_id = await self._db.run(sharing.unshare, person, share_id)
+            owner_id = await self._db.run(sharing.unshare, principal, share_id)
             await self._db.run(revoked_uploads.clean_up, owner_id)
             return None
-        plan = await self._db.read(members.plan_removal, person, email, entry_id, removal_scope)
+        plan = await self._db.read(members.plan_removal, principal, email, entry_id, removal_scope)
         if not is_preview:
-            await self._remove(person, plan, entry_id)
+            await self._remove(principal, plan, entry_id)
         return plan
 
-    async def _remove(self, person: Principal, plan: RemovalPlan, entry_id: str) -> None:
+    async def _remove(self, principal: Principal, plan: RemovalPlan, entry_id: str) -> None:
         # The entry's own share goes last, so that an interrupted request can be repeated with its token.
         other_ids = [*plan.purged_ids, *(share.share_id for share in plan.removed if share.entry_id != entry_id)]
         for start in range(0, len(other_ids), REMOVAL_BATCH_SIZE):
-            await self._db.run(sharing.unshare_many, person, other_ids[start : start + REMOVAL_BATCH_SIZE])
+            await self._db.run(sharing.unshare_many, principal, other_ids[start : start + REMOVAL_BATCH_SIZE])
         if any(share.entry_id == entry_id for share in plan.removed):
-            await self._db.run(sharing.unshare_with, person, entry_id, plan.email)
+            await self._db.run(sharing.unshare_with, principal, entry_id, plan.email)
         # The recipient can no longer write here. Abort their open uploads and release their WebDAV locks, which frees
         # the owner's quota.
-        await self._db.run(revoked_uploads.clean_up, person.account_id)
+        await self._db.run(revoked_uploads.clean_up, principal.account_id)
 
-    async def open(self, person: Principal, share_id: str) -> IncomingShare:
+    async def open(self, principal: Principal, share_id: str) -> IncomingShare:
         """Return a share that the person received. Raises: Missing."""
-        return await self._db.read(sharing.find_received, person, share_id)
+        return await self._db.read(sharing.find_received, principal, share_id)
 
-    async def answer(self, person: Principal, owner_email: str, verb: str) -> None:
+    async def answer(self, principal: Principal, owner_email: str, verb: str) -> None:
         """Accept, decline, block or unblock someone's shares. Raises: InvalidField, ShareUnknown."""
         address = await self.resolve_address(owner_email, "owner_email")
-        if address == person.email:
+        if address == principal.email:
             raise InvalidField(field="owner_email", reason=field_errors.OwnEmailAddress())
         if verb not in RESPONSES:
             raise InvalidField(field="answer", reason=f"must be one of: {', '.join(RESPONSES)}")
-        owner_id = await self._db.run(sharing.respond, person, address, verb)
+        owner_id = await self._db.run(sharing.respond, principal, address, verb)
         if owner_id:
             await self._db.run(revoked_uploads.clean_up, owner_id)
 
-    async def list_blocked(self, person: Principal) -> list[str]:
-        return await self._db.read(contacts.list_blocked, person.email)
+    async def list_blocked(self, principal: Principal) -> list[str]:
+        return await self._db.read(contacts.list_blocked, principal.email)
 
-    async def list_ended(self, person: Principal) -> list[ShareTombstone]:
-        return await self._db.read(sharing.list_ended, person)
+    async def list_ended(self, principal: Principal) -> list[ShareTombstone]:
+        return await self._db.read(sharing.list_ended, principal)
 
-    async def remove_ended(self, person: Principal, owner_email: str, name: str) -> None:
-        await self._db.run(sharing.remove_ended, person, owner_email, name)
+    async def remove_ended(self, principal: Principal, owner_email: str, name: str) -> None:
+        await self._db.run(sharing.remove_ended, principal, owner_email, name)
 
     async def list_received(
-        self, person: Principal, page_size: int, page_token: str, consent: str = ""
+        self, principal: Principal, page_size: int, page_token: str, consent: str = ""
     ) -> tuple[list[IncomingShare], str]:
         """Return a page of the shares the person has received, and the next page token ("" on the last page).
 
@@ -228,14 +235,14 @@ class ShareManager:
             raise InvalidField(field="consent", reason="must be accepted, waiting or empty")
         limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_UNPAGED_ENTRIES)
         shares, cursor = await self._db.read(
-            sharing.list_received, person, read_token(page_token, int, str), limit, consent
+            sharing.list_received, principal, read_token(page_token, int, str), limit, consent
         )
         if cursor and not page_size:
             raise ListTooLong
-        return shares, _page_token(cursor)
+        return shares, _encode_page_token(cursor)
 
     async def list_owned(
-        self, person: Principal, entry_id: str, page_size: int, page_token: str, email: str = ""
+        self, principal: Principal, entry_id: str, page_size: int, page_token: str, email: str = ""
     ) -> tuple[list[OutgoingShare], str]:
         """Return a page of the shares the person owns, and the next page token ("" on the last page).
 
@@ -246,16 +253,16 @@ class ShareManager:
         limit = check_page_size(page_size, MAX_SHARES_PAGE_SIZE, MAX_SHARES_PAGE_SIZE)
         address = await self.resolve_address(email, "shared_with_email") if email else ""
         shares, cursor = await self._db.read(
-            sharing.list_owned, person, entry_id, read_token(page_token, int, str), limit, address
+            sharing.list_owned, principal, entry_id, read_token(page_token, int, str), limit, address
         )
-        return shares, _page_token(cursor)
+        return shares, _encode_page_token(cursor)
 
-    async def list_members(self, person: Principal, page_size: int, page_token: str) -> tuple[list[Member], str]:
+    async def list_members(self, principal: Principal, page_size: int, page_token: str) -> tuple[list[Member], str]:
         """Return a page of the people that the person shares with, and the next page token. Raises: InvalidField."""
         limit = check_page_size(page_size, MAX_SHARES_PAGE_SIZE, MAX_SHARES_PAGE_SIZE)
         (after,) = read_token(page_token, str) or ("",)
-        people, last = await self._db.read(members.list_page, person, after, limit)
-        return people, write_token(last) if last else ""
+        listed_members, last = await self._db.read(members.list_page, principal, after, limit)
+        return listed_members, write_token(last) if last else ""
 
     async def delete_expired(self) -> None:
         """Delete expired shares and notify the recipients of ended shares. Run by maintenance.
@@ -293,5 +300,5 @@ def _parse_terms(permission: str, until: str) -> Terms:
     return Terms(permission or "read", units.parse_timestamp_us(until, "until") if until else None)
 
 
-def _page_token(last: Cursor | None) -> str:
+def _encode_page_token(last: Cursor | None) -> str:
     return write_token(*last) if last else ""

@@ -37,13 +37,13 @@ class AccessRecheck:
             self._passed_bytes = 0
 
 
-def with_access_checks(database: Database, person: Principal, parent_id: str, read: Read) -> Read:
+def with_access_checks(database: Database, principal: Principal, parent_id: str, read: Read) -> Read:
     """Wrap `read` to raise the error from `access.check_upload` once the user loses write access."""
-    recheck = AccessRecheck(database, partial(access.check_upload, person, parent_id))
+    recheck = AccessRecheck(database, partial(access.check_upload, principal, parent_id))
 
-    async def checked() -> memoryview:
+    async def read_with_check() -> memoryview:
         data = await read()
         await recheck.admit(len(data))
         return data
 
-    return checked
+    return read_with_check

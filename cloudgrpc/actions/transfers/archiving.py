@@ -66,22 +66,22 @@ class ArchiveSource:
         self._db = database
         self._turns: WeakValueDictionary[tuple[object, ...], asyncio.Lock] = WeakValueDictionary()
 
-    async def utc_offset_s(self) -> int:
+    async def get_utc_offset_s(self) -> int:
         """Return the UTC offset of the site's configured time zone, which archives use for local timestamps."""
-        return await self._db.read(site_time_zone.stored_offset_s)
+        return await self._db.read(site_time_zone.read_offset_s)
 
-    async def select(self, person: Principal, entry_ids: Sequence[str]) -> list[File | Folder]:
+    async def select(self, principal: Principal, entry_ids: Sequence[str]) -> list[File | Folder]:
         """Find the entries to download. The ID "" is the root folder. Raises: Missing, ArchiveTooLarge."""
         entries: list[File | Folder] = []
         for start in range(0, len(entry_ids), SELECT_BATCH_SIZE):
-            async with self._take_turn(person):
-                entries += await self._db.read(_find_entries, person, entry_ids[start : start + SELECT_BATCH_SIZE])
-        async with self._take_turn(person):
+            async with self._take_turn(principal):
+                entries += await self._db.read(_find_entries, principal, entry_ids[start : start + SELECT_BATCH_SIZE])
+        async with self._take_turn(principal):
             await self._db.read(_check_size, entries)
         return entries
 
     async def iter_contents(
-        self, person: Principal, selected: Sequence[File | Folder], downloads: Downloads
+        self, principal: Principal, selected: Sequence[File | Folder], downloads: Downloads
     ) -> AsyncGenerator[tuple[ArchiveMember, Content]]:
         """Yield the entries and everything inside them, with each folder before its contents.
 
@@ -90,25 +90,25 @@ class ArchiveSource:
 
         Raises: Missing, and the same errors as `access.check_person`.
         """
-        async for batch in _batch_members(self._iter_members(person, selected)):
-            small = await self._read_small(person, batch, downloads)
+        async for batch in _batch_members(self._iter_members(principal, selected)):
+            small = await self._read_small(principal, batch, downloads)
             for member in batch:
                 if isinstance(member.entry, Folder):
                     yield member, b""
                 elif member.entry.file_id in small:
                     file, content = small.pop(member.entry.file_id)
                     yield ArchiveMember(member.path, file, member.folder_id), content
-                elif opened := await self._open(person, member, member.entry.file_id, downloads):
+                elif opened := await self._open(principal, member, member.entry.file_id, downloads):
                     yield opened
 
     @asynccontextmanager
-    async def _take_turn(self, person: Principal) -> AsyncIterator[None]:
+    async def _take_turn(self, principal: Principal) -> AsyncIterator[None]:
         """Allow only one archive at a time to do work for an account, and one more for the account's links.
 
         Visitors to those links take turns by IP address. This way, a thousand archives slow down other requests no more
         than a single archive does. A turn is never held while waiting for a client.
         """
-        party = (person.account_id, isinstance(person, VisitorPrincipal))
+        party = (principal.account_id, isinstance(principal, VisitorPrincipal))
         async with (
             self._turns.setdefault((*party, VISITOR.get().host), asyncio.Lock()),
             self._turns.setdefault(party, asyncio.Lock()),
@@ -116,53 +116,55 @@ class ArchiveSource:
             yield
 
     async def _read_small(
-        self, person: Principal, batch: Sequence[ArchiveMember], downloads: Downloads
+        self, principal: Principal, batch: Sequence[ArchiveMember], downloads: Downloads
     ) -> dict[str, tuple[File, bytes]]:
         """Return a batch's small files, keyed by ID. Any file that's left out must be opened individually."""
         file_ids = [member.entry.file_id for member in batch if isinstance(member.entry, File) and member.is_small]
         downloaded: list[tuple[File, bytes]] = []
         if batch[0].is_small:
-            async with self._take_turn(person):
+            async with self._take_turn(principal):
                 with suppress(Missing):
-                    downloaded = await downloads.read_batch(person, file_ids) if file_ids else []
-                await self._db.quick_read(access.check_person, person)
+                    downloaded = await downloads.read_batch(principal, file_ids) if file_ids else []
+                await self._db.quick_read(access.check_person, principal)
         return {file.file_id: (file, content) for file, content in downloaded}
 
     async def _open(
-        self, person: Principal, member: ArchiveMember, file_id: str, downloads: Downloads
+        self, principal: Principal, member: ArchiveMember, file_id: str, downloads: Downloads
     ) -> tuple[ArchiveMember, Content] | None:
         """Open a file in the archive. Return None if it was deleted after being listed, or has been taken down."""
-        async with self._take_turn(person):
+        async with self._take_turn(principal):
             try:
-                opened = await downloads.open(person, file_id)
+                opened = await downloads.open(principal, file_id)
             except PositionStays:
                 opened = None
             except ContentTakenDown:
                 return None
             except Missing:
-                if await self._is_deleted(person, member):
+                if await self._is_deleted(principal, member):
                     return None
                 raise
-            await self._db.quick_read(access.check_person, person)
+            await self._db.quick_read(access.check_person, principal)
         entry = opened.file if opened else member.entry
         return ArchiveMember(member.path, entry, member.folder_id), opened
 
-    async def _is_deleted(self, person: Principal, member: ArchiveMember) -> bool:
+    async def _is_deleted(self, principal: Principal, member: ArchiveMember) -> bool:
         """Return True if a missing member was deleted, or False if the user lost access to it."""
         try:
-            await self._db.read(tree.resolve_folder, person, member.folder_id)
+            await self._db.read(tree.resolve_folder, principal, member.folder_id)
         except Missing:
             return False
         return bool(member.folder_id)
 
-    async def _iter_members(self, person: Principal, selected: Sequence[File | Folder]) -> AsyncIterator[ArchiveMember]:
+    async def _iter_members(
+        self, principal: Principal, selected: Sequence[File | Folder]
+    ) -> AsyncIterator[ArchiveMember]:
         names = FolderNames()
         for entry in selected:
-            async for member in self._walk(person, entry, "", "", names):
+            async for member in self._walk(principal, entry, "", "", names):
                 yield member
 
     async def _walk(
-        self, person: Principal, entry: File | Folder, folder_id: str, path: str, names: FolderNames
+        self, principal: Principal, entry: File | Folder, folder_id: str, path: str, names: FolderNames
     ) -> AsyncIterator[ArchiveMember]:
         """Yield an entry and all its descendants, with their paths in the archive.
 
@@ -176,11 +178,11 @@ class ArchiveSource:
             path = f"{path}{names.add(entry.name)}/"
             names = FolderNames()
             yield ArchiveMember(path, entry, folder_id)
-        async for child in self._iter_children(person, entry):
-            async for member in self._walk(person, child, entry.folder_id, path, names):
+        async for child in self._iter_children(principal, entry):
+            async for member in self._walk(principal, child, entry.folder_id, path, names):
                 yield member
 
-    async def _iter_children(self, person: Principal, folder: Folder) -> AsyncIterator[File | Folder]:
+    async def _iter_children(self, principal: Principal, folder: Folder) -> AsyncIterator[File | Folder]:
         """Yield each entry in a folder exactly once.
 
         An entry that's renamed between two pages can be missed, so after a rename the folder is listed again to find
@@ -190,16 +192,16 @@ class ArchiveSource:
         after = None
         renames = 0
         while True:
-            async with self._take_turn(person):
+            async with self._take_turn(principal):
                 page = await self._db.read(
                     folder_lists.list_page,
-                    person,
+                    principal,
                     folder.folder_id,
                     with_trash=False,
                     after=after,
                     limit=PAGE,
                     with_digests=False,
-                    with_side_files=_can_see_sidecars(person),
+                    with_side_files=_can_see_sidecars(principal),
                 )
             children: list[File | Folder] = [*page.folders, *page.files]
             for child in children:
@@ -233,16 +235,16 @@ async def _batch_members(members: AsyncIterator[ArchiveMember]) -> AsyncIterator
         yield batch
 
 
-def _find_entries(person: Principal, entry_ids: Sequence[str]) -> list[File | Folder]:
-    entries = [files.resolve(person, entry_id, []).entry for entry_id in entry_ids]
-    if _can_see_sidecars(person):
+def _find_entries(principal: Principal, entry_ids: Sequence[str]) -> list[File | Folder]:
+    entries = [files.resolve(principal, entry_id, []).entry for entry_id in entry_ids]
+    if _can_see_sidecars(principal):
         return entries
     sidecar_ids = sidecar_files.find_ids([entry for entry in entries if isinstance(entry, File)])
     return [entry for entry in entries if isinstance(entry, Folder) or entry.file_id not in sidecar_ids]
 
 
-def _can_see_sidecars(person: Principal) -> bool:
-    return not (isinstance(person, VisitorPrincipal) and person.hide_position)
+def _can_see_sidecars(principal: Principal) -> bool:
+    return not (isinstance(principal, VisitorPrincipal) and principal.hide_position)
 
 
 def _check_size(selected: Sequence[File | Folder]) -> None:

@@ -71,7 +71,7 @@ class MemoryBudget:
         self.from_nodes = create_pool(3, MAX_CHUNKS_PER_ACCOUNT)
         self.from_slow_nodes = create_pool(2, 3)
         self.spooled = FairSemaphore(MAX_SPOOLED_CHUNKS, MAX_SPOOLED_PER_SENDER)
-        self.spooled_of_guests = FairSemaphore(MAX_SPOOLED_CHUNKS, MAX_SPOOLED_FOR_VISITORS)
+        self.visitor_spooled = FairSemaphore(MAX_SPOOLED_CHUNKS, MAX_SPOOLED_FOR_VISITORS)
 
     @property
     def pools(self) -> dict[str, FairSemaphore]:

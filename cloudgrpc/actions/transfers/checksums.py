@@ -20,13 +20,13 @@ from weakref import WeakValueDictionary
 from cloudgrpc.actions.transfers.downloads import FileChunks
 from cloudgrpc.actions.transfers.readability import check_readable
 from cloudgrpc.chunks.sealed_store import INLINE_BYTES
-from cloudgrpc.core.transfers.checksums import Checksums, placeholder_checksums
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.checksums import Checksums, make_placeholder_checksums
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import CloudError, Missing
 from cloudgrpc.meta.files import checksums, chunk_lists
 from cloudgrpc.system import clock
-from cloudgrpc.system.shielding import shielded
+from cloudgrpc.system.shielding import run_shielded
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -63,9 +63,9 @@ class _ContentRead:
 class ContentChecksums:
     """Computes and verifies checksums. `throttle` limits the rate of reads that no client is waiting for."""
 
-    def __init__(self, parts: TransferContext, downloads: Downloads, jobs: Jobs, throttle: Throttle) -> None:
-        self._parts = parts
-        self._db = parts.db
+    def __init__(self, context: TransferContext, downloads: Downloads, jobs: Jobs, throttle: Throttle) -> None:
+        self._context = context
+        self._db = context.db
         self._jobs = jobs
         self._downloads = downloads
         self._throttle = throttle
@@ -85,8 +85,8 @@ class ContentChecksums:
             tasks[version_id] = self._start_or_join_read(version_id, is_awaited=True)
             tasks[version_id].add_done_callback(lambda _: semaphore.release())
         for version_id, task in tasks.items():
-            computed = await shielded(task)
-            results[version_id] = computed or placeholder_checksums(version_id)
+            computed = await run_shielded(task)
+            results[version_id] = computed or make_placeholder_checksums(version_id)
         return results
 
     async def verify_claims(self) -> None:
@@ -99,7 +99,7 @@ class ContentChecksums:
         for version_id in claims:
             if clock.monotonic() > started_at + RUN_DURATION_S:
                 return
-            await shielded(self._start_or_join_read(version_id, is_awaited=False))
+            await run_shielded(self._start_or_join_read(version_id, is_awaited=False))
 
     async def close(self) -> None:
         tasks = [read.task for read in self._reads.values()]
@@ -139,7 +139,7 @@ class ContentChecksums:
         if attempt is None:
             # A client may have joined this read in the meantime, and shouldn't have to wait for the job.
             return await self._compute(version_id, read) if read.is_awaited else None
-        check = functools.partial(check_readable, self._parts, stored.name, version_id, length=stored.size_bytes)
+        check = functools.partial(check_readable, self._context, stored.name, version_id, length=stored.size_bytes)
         async with self._jobs.running(attempt, check=check):
             return await self._compute(version_id, read)
 
@@ -149,8 +149,8 @@ class ContentChecksums:
         The rate limit only applies while no client is waiting for the result. A client can join between steps.
         """
         stored = await self._db.read(checksums.get_content, version_id)
-        page = functools.partial(chunk_lists.list_chunks, version_id, seal=stored.seal)
-        count = chunk_count(stored.size_bytes)
+        page = functools.partial(chunk_lists.list_chunks, version_id, cipher=stored.seal)
+        count = count_chunks(stored.size_bytes)
         content = ContentDigest(Checksums())
         while content.position < count:
             end = min(count, content.position + CHUNKS_PER_STEP)

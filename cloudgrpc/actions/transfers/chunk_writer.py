@@ -157,7 +157,7 @@ class ChunkWriter:
                 raise
             # The nodes had less free space than they last reported.
             usable_count = len(placement.stores) - len(failures)
-            raise nodes.placement_error(
+            raise nodes.build_placement_error(
                 len(chunk.data), usable_count, placement.quorum, set(heartbeat_times)
             ) from error
         for name in node_ids:

@@ -46,17 +46,17 @@ class Deduplication:
         self._lease_us = int(settings.upload_lease_s * 1_000_000)
         self._limits = limits_from_settings(settings)
 
-    async def find(self, person: Principal, wanted: Sequence[deduplication.RequestedContent]) -> list[bool]:
+    async def find(self, principal: Principal, wanted: Sequence[deduplication.RequestedContent]) -> list[bool]:
         """Return whether the user's drive already contains each of the `wanted` contents."""
-        return [bool(version_id) for version_id in await self._db.read(deduplication.find, person, wanted)]
+        return [bool(version_id) for version_id in await self._db.read(deduplication.find, principal, wanted)]
 
     async def copy(self, request: UploadRequest, digest: str) -> UploadResult | None:
         """Create a file from content that's already in the drive. Return None if it has to be uploaded.
 
         Raises: the same errors as an upload.
         """
-        wanted = deduplication.RequestedContent(request.size_bytes, request.attributes.modified_ns, digest)
-        (version_id,) = await self._db.read(deduplication.find, request.person, [wanted])
+        requested = deduplication.RequestedContent(request.size_bytes, request.attributes.modified_ns, digest)
+        (version_id,) = await self._db.read(deduplication.find, request.principal, [requested])
         if not version_id:
             return None
         return await self._db.run(deduplication.commit, request, version_id, digest, self._lease_us, self._limits)
@@ -91,15 +91,15 @@ class Deduplication:
 
     async def check_backup(
         self,
-        person: Principal,
+        principal: Principal,
         files: Sequence[originals.DeviceFile],
         required: durability.DurabilityRequirement | None,
     ) -> list[originals.FileBackupResult]:
         """Return the backup state of each of a device's files."""
-        findings, learned = await self._db.read(originals.check, person, files, required)
+        results, learned = await self._db.read(originals.check, principal, files, required)
         if learned:
-            await self._db.run(originals.remember, person.account_id, learned)
-        return findings
+            await self._db.run(originals.remember, principal.account_id, learned)
+        return results
 
-    async def record_backup(self, person: Principal, sent: Sequence[originals.BackedUpFile]) -> None:
-        await self._db.run(originals.record, person, sent)
+    async def record_backup(self, principal: Principal, backed_up_files: Sequence[originals.BackedUpFile]) -> None:
+        await self._db.run(originals.record, principal, backed_up_files)

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication.scrub import ExpectedChunk
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, chunk_count
-from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, READ, reading_order
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, count_chunks
+from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, READ, order_nodes_for_read
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.files import chunk_lists
 
@@ -50,11 +50,11 @@ class TicketPage:
 
 
 class DirectDownloads:
-    def __init__(self, parts: TransferContext, direct_nodes: DirectNodes) -> None:
-        self._db = parts.db
-        self._nodes = parts.nodes
+    def __init__(self, context: TransferContext, direct_nodes: DirectNodes) -> None:
+        self._db = context.db
+        self._nodes = context.nodes
         self._direct_nodes = direct_nodes
-        self._count = parts.meters.transferred_bytes.labels("out").inc
+        self._count = context.metrics.transferred_bytes.labels("out").inc
 
     async def issue_tickets(self, opened: OpenDownload) -> TicketPage:
         """Return tickets for the first chunks of the requested range.
@@ -68,27 +68,31 @@ class DirectDownloads:
         # A ticket can be reused and passed on, and the gateway wouldn't be able to count that traffic.
         if opened.payer:
             return TicketPage()
-        count = min(PAGE_CHUNKS, chunk_count(opened.end) - first)
+        count = min(PAGE_CHUNKS, count_chunks(opened.end) - first)
         pieces = await self._db.quick_read(chunk_lists.list_chunks, file.version_id, first - 1, count, file.seal)
         # Missing chunks mean that the file is being purged.
         if len(pieces) != count:
             return TicketPage()
         direct = await self._direct_nodes.current()
         chunks = []
-        for piece in pieces:
-            holders = [one.node_id for one in piece.holders if piece.seal and one.is_good and one.node_id in direct]
-            holders = sorted(reading_order(piece.chunk_id, holders), key=self._nodes.is_suspect)
+        for chunk in pieces:
+            holders = [
+                replica.node_id
+                for replica in chunk.holders
+                if chunk.seal and replica.is_good and replica.node_id in direct
+            ]
+            holders = sorted(order_nodes_for_read(chunk.chunk_id, holders), key=self._nodes.is_suspect)
             terms = (
                 READ,
-                piece.chunk_id,
-                encrypted_chunk_bytes(file.size_bytes, piece.position),
+                chunk.chunk_id,
+                encrypted_chunk_bytes(file.size_bytes, chunk.position),
                 opened.reader.account_id,
             )
             tickets = [NodeTicket(one, direct[one], direct[one].issue_ticket(*terms)) for one in holders]
-            chunks.append(ChunkTickets(piece.position, piece.chunk_id, tickets))
+            chunks.append(ChunkTickets(chunk.position, chunk.chunk_id, tickets))
             # Count the bytes when the tickets are issued, because the gateway never finds out whether they're used.
             if tickets:
-                start = piece.position * CHUNK_BYTES
+                start = chunk.position * CHUNK_BYTES
                 self._count(min(start + CHUNK_BYTES, opened.end) - max(start, opened.offset))
         return TicketPage(file.seal.data_key, chunks)
 
@@ -99,18 +103,18 @@ class DirectDownloads:
         """
         node = (await self._nodes.view()).get(node_id)
         file = opened.file
-        for piece in await self._db.read(
+        for chunk in await self._db.read(
             chunk_lists.list_chunks, file.version_id, opened.offset // CHUNK_BYTES - 1, 1, file.seal
         ):
-            if node is None or all(holder.node_id != node_id for holder in piece.holders):
+            if node is None or all(replica.node_id != node_id for replica in chunk.holders):
                 return
-            claim = ExpectedChunk(chunk_id=piece.chunk_id, checksum=piece.checksum, length=piece.length)
+            expected_chunk = ExpectedChunk(chunk_id=chunk.chunk_id, checksum=chunk.checksum, length=chunk.length)
             with suppress(CloudError, TimeoutError):
                 (failure,) = (
-                    await asyncio.wait_for(self._nodes.store(node).verify([claim]), VERIFY_TIMEOUT_S)
+                    await asyncio.wait_for(self._nodes.store(node).verify([expected_chunk]), VERIFY_TIMEOUT_S)
                 ).outcomes
                 if failure is not None:
-                    self._nodes.report(node_id, piece.chunk_id, failure)
+                    self._nodes.report(node_id, chunk.chunk_id, failure)
 
 
 def encrypted_chunk_bytes(size_bytes: int, position: int) -> int:

@@ -16,7 +16,7 @@ from cloudgrpc.actions.transfers.direct_downloads import ChunkTickets, NodeTicke
 from cloudgrpc.actions.transfers.upload_receiver import plan_chunk
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication import placement
-from cloudgrpc.core.transfers.chunking import DIRECT_THRESHOLD_BYTES, chunk_count
+from cloudgrpc.core.transfers.chunking import DIRECT_THRESHOLD_BYTES, count_chunks
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, WRITE, ForwardingHop
 from cloudgrpc.errors import CloudError, InvalidField, PoolFull
 from cloudgrpc.meta.replication import unused_chunks
@@ -52,16 +52,16 @@ class DeliveredChunk:
 
 
 class DirectUploads:
-    def __init__(self, parts: TransferContext, direct_nodes: DirectNodes, settings: Drive) -> None:
-        self._db = parts.db
-        self._nodes = parts.nodes
-        self._storing = parts.storing
+    def __init__(self, context: TransferContext, direct_nodes: DirectNodes, settings: Drive) -> None:
+        self._db = context.db
+        self._nodes = context.nodes
+        self._writer = context.writer
         self._direct_nodes = direct_nodes
         self._lease_us = int(settings.upload_days * 86400 * 1_000_000)
-        self._count = parts.meters.transferred_bytes.labels("in").inc
+        self._count = context.metrics.transferred_bytes.labels("in").inc
 
     async def issue_tickets(
-        self, person: Principal, upload_id: str, positions: range, avoided: Collection[str]
+        self, principal: Principal, upload_id: str, positions: range, avoided: Collection[str]
     ) -> TicketPage:
         """Assign new IDs to the chunks at these positions, and return tickets for them.
 
@@ -72,13 +72,13 @@ class DirectUploads:
 
         Raises: Missing, UploadEnded, ReadOnlyShare, InvalidField, NodesTooFew.
         """
-        size_bytes, seal = await self._db.quick_read(upload_sessions.find_writable, person, upload_id)
-        total = chunk_count(size_bytes)
+        size_bytes, cipher = await self._db.quick_read(upload_sessions.find_writable, principal, upload_id)
+        total = count_chunks(size_bytes)
         if not 0 <= positions.start < positions.stop <= min(total, positions.start + PAGE_CHUNKS):
             raise InvalidField(
                 field="first, count", reason=f"must specify between 1 and {PAGE_CHUNKS} of the {total} chunks"
             )
-        if seal is None or size_bytes <= DIRECT_THRESHOLD_BYTES:
+        if cipher is None or size_bytes <= DIRECT_THRESHOLD_BYTES:
             return TicketPage()
         planned = [plan_chunk(position) for position in positions]
         lengths = {
@@ -89,7 +89,7 @@ class DirectUploads:
             placements = await self._nodes.place_many(lengths.values())
         except PoolFull:
             return TicketPage()
-        if not await self._storing.admit_tickets(upload_id, sum(lengths.values())):
+        if not await self._writer.admit_tickets(upload_id, sum(lengths.values())):
             return TicketPage()
         await self._db.run(uploads.record_progress, upload_id, [], planned, self._lease_us)
         direct = await self._direct_nodes.current()
@@ -98,7 +98,7 @@ class DirectUploads:
         for planned_chunk, placing in zip(planned, placements, strict=True):
             names = [store.name for store in placing.stores]
             usable = [name for name in names if name in direct and name not in avoided][: placing.wanted + 1]
-            terms = WRITE, planned_chunk.chunk_id, lengths[planned_chunk.chunk_id], person.account_id
+            terms = WRITE, planned_chunk.chunk_id, lengths[planned_chunk.chunk_id], principal.account_id
             tickets = [
                 NodeTicket(name, direct[name], direct[name].issue_ticket(*terms), name not in names[: placing.wanted])
                 for name in usable
@@ -112,16 +112,16 @@ class DirectUploads:
             )
         chunk_nodes = [(chunk.chunk_id, ticket.node_id) for chunk in chunks for ticket in chunk.tickets]
         await self._db.run(unused_chunks.record_tickets, chunk_nodes)
-        return TicketPage(seal.data_key, chunks)
+        return TicketPage(cipher.data_key, chunks)
 
     async def record(
-        self, person: Principal, upload_id: str, deliveries: Sequence[DeliveredChunk], avoided: Collection[str]
+        self, principal: Principal, upload_id: str, deliveries: Sequence[DeliveredChunk], avoided: Collection[str]
     ) -> list[str]:
         """Record the chunks that reach their quorum, and return the IDs of the rest. This is idempotent.
 
         Raises: Missing, ReadOnlyShare, UploadEnded (including when a chunk no longer belongs to this upload).
         """
-        size_bytes, _ = await self._db.quick_read(upload_sessions.find_writable, person, upload_id)
+        size_bytes, _ = await self._db.quick_read(upload_sessions.find_writable, principal, upload_id)
         by_id = {item.chunk_id: item for item in deliveries}
         positions = await self._db.quick_read(direct_uploads.find_unrecorded, upload_id, list(by_id))
         direct = await self._direct_nodes.current()
@@ -149,7 +149,7 @@ class DirectUploads:
 
     async def _replicate(self, chunk: StoredChunk, wanted: int, suspects: set[str]) -> StoredChunk:
         """Have other nodes fetch the chunk from the first node that stores it. Add any that fail to `suspects`."""
-        candidates = await self._nodes.writable_nodes()
+        candidates = await self._nodes.find_writable_nodes()
         view = await self._nodes.view()
         holders = [view[node_id] for node_id in chunk.node_ids if node_id in view]
         others = [
@@ -160,7 +160,7 @@ class DirectUploads:
         draws = [random.uniform(1e-9, 1) for _ in others]  # noqa: S311 - no secret
         zones = [placement.zone_key(node.node_id, node.failure_zone) for node in holders]
         # Don't try every node, because the problem may be with the source.
-        for candidate in placement.order(others, chunk.length + TAG_BYTES, draws, zones)[:wanted]:
+        for candidate in placement.rank_candidates(others, chunk.length + TAG_BYTES, draws, zones)[:wanted]:
             if not 0 < len(holders) < wanted:
                 break
             source = holders[0]

@@ -44,7 +44,7 @@ class DownloadBuffer:
 
     def __init__(
         self,
-        parts: TransferContext,
+        context: TransferContext,
         length: int,
         fetch: Callable[[], Awaitable[Bytes]],
         share: Share | None,
@@ -54,8 +54,8 @@ class DownloadBuffer:
         self.readers = 0
         # Set when the chunk has arrived or the fetch has failed.
         self.settled = asyncio.Event()
-        self._budget = parts.budget
-        self._spool_folder = parts.spool_folder
+        self._budget = context.budget
+        self._spool_folder = context.spool_folder
         self._length = length
         self._reservation = share
         self._pieces: Bytes = ()

@@ -17,7 +17,7 @@ from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.chunks.cache import CachePriority
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, chunk_count
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, count_chunks
 from cloudgrpc.errors import (
     ChunkCorrupt,
     ChunkMissing,
@@ -89,7 +89,7 @@ class OpenDownload:
         """Whether the client may fetch from nodes: the range is encrypted, large and not charged to an allowance."""
         return self.file.seal is not None and self.length > DIRECT_THRESHOLD_BYTES and self.payer is None
 
-    def cache_priority(self, record: VersionChunk) -> CachePriority | None:
+    def choose_cache_priority(self, record: VersionChunk) -> CachePriority | None:
         """Return a chunk's cache priority if it's likely to be needed again, otherwise None.
 
         Caching every chunk would slow down large downloads.
@@ -103,7 +103,7 @@ class OpenDownload:
         is_video = self.file.media is not None and self.file.media.kind == "video"
         is_read_in_ranges = is_video or self.length < self.file.size_bytes
         first_index = self.offset // CHUNK_BYTES
-        last_index = chunk_count(self.end) - 1
+        last_index = count_chunks(self.end) - 1
         index = record.position - self.first_position
         if is_read_in_ranges and index in {first_index, last_index}:
             return CachePriority.CONTENT
@@ -114,8 +114,8 @@ class OpenDownload:
 class FileChunks:
     """A file's chunks, in order.
 
-    `page(after, limit)` is a query for up to `limit` chunks after a position. For `priority`, see `ChunkFetches.hold`.
-    Without `priority`, every chunk is fetched from a node, which proves that it's stored.
+    `page(after, limit)` is a query for up to `limit` chunks after a position. For `priority`, see
+    `ChunkFetches.acquire`. Without `priority`, every chunk is fetched from a node, which proves that it's stored.
     """
 
     # The file's name.
@@ -141,7 +141,7 @@ class _ChunkReader:
 
         `earlier` is the number of chunks that the download already holds.
         """
-        self.buffer = await self.fetches.hold(self.record, self.priority, is_proof=self.is_proof, earlier=earlier)
+        self.buffer = await self.fetches.acquire(self.record, self.priority, is_proof=self.is_proof, earlier=earlier)
         return self.buffer is not None
 
     def close(self) -> None:
@@ -174,17 +174,17 @@ class _ChunkReader:
 class Downloads:
     """Opens files and sends them to clients. Pass `fetches` to share chunk fetches with other downloads."""
 
-    def __init__(self, parts: TransferContext, fetches: ChunkFetches | None = None) -> None:
-        self.fetches = fetches or ChunkFetches(parts)
-        self.access_check = parts.access_check
-        self._db = parts.db
-        self._silence_s = parts.silence_s
-        self._small_downloads = SmallDownloads(parts)
-        self._read_ahead = ReadAhead(parts.db, self._small_downloads)
-        self._count_sent_bytes: Callable[[int], object] = parts.meters.transferred_bytes.labels("out").inc
+    def __init__(self, context: TransferContext, fetches: ChunkFetches | None = None) -> None:
+        self.fetches = fetches or ChunkFetches(context)
+        self.access_check = context.access_check
+        self._db = context.db
+        self._silence_s = context.silence_s
+        self._small_downloads = SmallDownloads(context)
+        self._read_ahead = ReadAhead(context.db, self._small_downloads)
+        self._count_sent_bytes: Callable[[int], object] = context.metrics.transferred_bytes.labels("out").inc
 
     async def open(
-        self, person: Principal, file_id: str, version: int = 0, offset: int = 0, length: int | None = None
+        self, principal: Principal, file_id: str, version: int = 0, offset: int = 0, length: int | None = None
     ) -> OpenDownload:
         """Look up a byte range of a file, ready for `send`.
 
@@ -196,14 +196,14 @@ class Downloads:
         for field, value in (("version", version), ("offset", offset), ("length", length)):
             if value is not None and value < 0:
                 raise InvalidField(field=field, reason=field_errors.NegativeValue())
-        file = await self._db.quick_read(files.find_file, person, file_id, version)
+        file = await self._db.quick_read(files.find_file, principal, file_id, version)
         remaining = file.size_bytes - offset
         if remaining < 0:
             raise InvalidField(field="offset", reason=f"is past the end of the file ({file.size_bytes} bytes)")
-        payer = await self.access_check.admit(person, file)
-        return OpenDownload(person, file, offset, remaining if length is None else min(length, remaining), payer)
+        payer = await self.access_check.admit(principal, file)
+        return OpenDownload(principal, file, offset, remaining if length is None else min(length, remaining), payer)
 
-    async def date_history(self, opened: OpenDownload) -> DateHistory:
+    async def get_date_history(self, opened: OpenDownload) -> DateHistory:
         return await self._db.read(dates.get_history, opened.reader, opened.file)
 
     async def send(self, opened: OpenDownload, write: Write, delivered_bytes: Callable[[], int] = lambda: 0) -> None:
@@ -220,8 +220,8 @@ class Downloads:
         offset = opened.offset
         first_position = opened.first_position
         piece_bytes = PIECE_BYTES
-        page = functools.partial(chunk_lists.list_chunks, file.version_id, seal=file.seal)
-        chunks = FileChunks(file.name, first_position + chunk_count(opened.end), page, opened.cache_priority)
+        page = functools.partial(chunk_lists.list_chunks, file.version_id, cipher=file.seal)
+        chunks = FileChunks(file.name, first_position + count_chunks(opened.end), page, opened.choose_cache_priority)
         recheck = AccessRecheck(self._db, functools.partial(access.check_download, opened.reader, file))
         async with contextlib.aclosing(
             self._iter_chunk_readers(chunks, first_position + offset // CHUNK_BYTES)
@@ -253,16 +253,16 @@ class Downloads:
             return None
         content = await self._read_ahead.content(file, record)
         if content is None:
-            content = await self.read_chunk(file.name, record, opened.cache_priority(record))
+            content = await self.read_chunk(file.name, record, opened.choose_cache_priority(record))
         # Leave the server's own file test out of the traffic metrics.
         if not is_smoke_test_address(opened.reader.email):
             self._count_sent_bytes(opened.length)
         self.access_check.count(opened.payer, opened.length)
         return content[opened.offset : opened.end]
 
-    async def read_batch(self, person: Principal, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
+    async def read_batch(self, principal: Principal, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
         """Download a batch of small files. See `SmallDownloads.download`."""
-        return await self._small_downloads.download(person, file_ids)
+        return await self._small_downloads.download(principal, file_ids)
 
     async def read_chunk(
         self, name: str, record: VersionChunk, priority: CachePriority | None = None, *, is_proof: bool = False

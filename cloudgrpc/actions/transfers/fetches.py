@@ -37,15 +37,15 @@ if TYPE_CHECKING:
 class ChunkFetches:
     """Starts fetches, and counts how many downloads are reading each one."""
 
-    def __init__(self, parts: TransferContext) -> None:
-        self._parts = parts
-        self._db = parts.db
-        self._nodes = parts.nodes
-        self._cache = parts.cache
+    def __init__(self, context: TransferContext) -> None:
+        self._context = context
+        self._db = context.db
+        self._nodes = context.nodes
+        self._cache = context.cache
         # The fetches that other downloads can join, keyed by chunk ID.
         self._joinable: dict[str, DownloadBuffer] = {}
 
-    async def hold(
+    async def acquire(
         self, record: VersionChunk, priority: CachePriority | None, *, is_proof: bool, earlier: int
     ) -> DownloadBuffer | None:
         """Start fetching a chunk, or join a fetch in progress. The caller must `release` the result.
@@ -98,15 +98,15 @@ class ChunkFetches:
         is_lagging = lane is not None and lane.is_slow and record.length >= MIN_MEASURED_BYTES
         if not held_chunk_count:
             # The client needs this chunk next, so the fetch waits for memory instead of giving up.
-            return DownloadBuffer(self._parts, record.length, fetch, share=None, is_lagging=is_lagging)
+            return DownloadBuffer(self._context, record.length, fetch, share=None, is_lagging=is_lagging)
 
         # Reading far ahead on a congested connection would make other downloads wait behind this one.
-        if held_chunk_count > 1 and lane is not None and lane.expected_s() >= LAG_S:
+        if held_chunk_count > 1 and lane is not None and lane.estimate_duration_s() >= LAG_S:
             return None
-        share = self._parts.budget.try_reserve_prefetch(record.length, is_lagging=is_lagging)
+        share = self._context.budget.try_reserve_prefetch(record.length, is_lagging=is_lagging)
         if share is None:
             return None
-        return DownloadBuffer(self._parts, record.length, fetch, share, is_lagging=is_lagging)
+        return DownloadBuffer(self._context, record.length, fetch, share, is_lagging=is_lagging)
 
     async def _fetch_via_cache(self, record: VersionChunk, priority: CachePriority | None) -> Bytes:
         """Return the chunk from the cache. On a miss, fetch it from the nodes and cache it if that's worthwhile."""
@@ -148,9 +148,9 @@ class ChunkFetches:
         self, record: VersionChunk, first_error: CloudError, on_verified: OnVerified
     ) -> Bytes:
         """Fetch the chunk from nodes that received a copy after this download looked up where it's stored."""
-        tried = {holder.node_id for holder in record.holders}
+        tried = {replica.node_id for replica in record.holders}
         holders_by_chunk = await self._db.read(copies.get_holders, [record.chunk_id])
-        untried = [holder for holder in holders_by_chunk[record.chunk_id] if holder.node_id not in tried]
+        untried = [replica for replica in holders_by_chunk[record.chunk_id] if replica.node_id not in tried]
         if not untried:
             raise first_error
         try:
@@ -159,7 +159,7 @@ class ChunkFetches:
             raise first_error from None
 
     async def _fetch_from(
-        self, holders: Iterable[ChunkReplica], record: VersionChunk, on_verified: OnVerified
+        self, replicas: Iterable[ChunkReplica], record: VersionChunk, on_verified: OnVerified
     ) -> Bytes:
         """Fetch the chunk from the first of these nodes that delivers an intact copy."""
         intact_node_ids: set[str] = set()
@@ -179,19 +179,19 @@ class ChunkFetches:
         def is_slower(asked: NodeClient, other: NodeClient) -> bool:
             return reads_by_node[asked.name].lags_behind(other.line.inward)
 
-        stores = await self._rank_stores(holders, record.length)
+        stores = await self._rank_stores(replicas, record.length)
         return await get_first_intact(stores, record.chunk_id, start_reading, report_failure, is_slower)
 
-    async def _rank_stores(self, holders: Iterable[ChunkReplica], length: int) -> list[NodeClient]:
+    async def _rank_stores(self, replicas: Iterable[ChunkReplica], length: int) -> list[NodeClient]:
         """Return the nodes that store a chunk, in the order they should be tried.
 
         Offline nodes and bad copies come last. They stay in the list because an offline node may still respond, and a
         bad copy may have become readable again.
         """
         view = await self._nodes.view()
-        known = [holder for holder in holders if holder.node_id in view]
-        known.sort(key=lambda holder: (not holder.is_good, rank(self._nodes, view[holder.node_id], length)))
-        return [self._nodes.store(view[holder.node_id]) for holder in known]
+        known = [replica for replica in replicas if replica.node_id in view]
+        known.sort(key=lambda replica: (not replica.is_good, rank(self._nodes, view[replica.node_id], length)))
+        return [self._nodes.store(view[replica.node_id]) for replica in known]
 
 
 async def _fetch_and_decrypt(

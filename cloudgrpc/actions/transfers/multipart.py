@@ -44,14 +44,16 @@ if TYPE_CHECKING:
 
 
 class MultipartUploads:
-    def __init__(self, parts: TransferContext, sessions: UploadSessions, downloads: Downloads, settings: Drive) -> None:
-        self._parts = parts
-        self._db = parts.db
+    def __init__(
+        self, context: TransferContext, sessions: UploadSessions, downloads: Downloads, settings: Drive
+    ) -> None:
+        self._context = context
+        self._db = context.db
         self._sessions = sessions
         self._downloads = downloads
         self._limits = limits_from_settings(settings)
         # The running digests of uploads, kept in memory so that finishing doesn't have to read all the chunks back.
-        self._contents = UploadDigests()
+        self._digests = UploadDigests()
 
     async def begin(self, name: str, request: UploadRequest) -> None:
         """Open an upload, unless it's already open.
@@ -62,19 +64,19 @@ class MultipartUploads:
         """
         await self._db.run(multipart.begin, name, request, self._sessions.lease_us, self._limits)
 
-    async def find(self, person: Principal, name: str) -> MultipartUpload:
+    async def find(self, principal: Principal, name: str) -> MultipartUpload:
         """Return an upload, even if it has finished. Raises: UploadUnknown."""
-        return await self._db.read(multipart.find, person, name)
+        return await self._db.read(multipart.find, principal, name)
 
-    async def find_open(self, person: Principal, name: str) -> MultipartUpload:
+    async def find_open(self, principal: Principal, name: str) -> MultipartUpload:
         """Return an unfinished upload. Raises: UploadUnknown."""
-        upload = await self.find(person, name)
+        upload = await self.find(principal, name)
         if upload.answer:
             raise UploadUnknown(upload_id=name)
         return upload
 
     async def put(
-        self, person: Principal, upload: MultipartUpload, number: int, name: str, size_bytes: int, *, read: Read
+        self, principal: Principal, upload: MultipartUpload, number: int, name: str, size_bytes: int, *, read: Read
     ) -> None:
         """Store a part. On error, none of it is kept, and any earlier part with the same number remains.
 
@@ -82,20 +84,23 @@ class MultipartUploads:
         """
         run = self._db.run
         keep = self._limits.keep_versions
-        part, lead = await run(multipart.begin_part, person, upload, number, name, size_bytes, keep=keep)
+        part, leading_chunk = await run(multipart.begin_part, principal, upload, number, name, size_bytes, keep=keep)
         try:
             async with self._abort_on_data_loss(upload):
-                # `lead` is a stored chunk whose bytes are prepended to the part, forming the start of its first chunk.
-                if lead:
-                    read = _chain_reads(self._make_reader(upload, [(lead, ChunkSlice(0, 0, lead.length))]), read)
+                # `leading_chunk` is a stored chunk whose bytes are prepended to the part, forming the start of its
+                # first chunk.
+                if leading_chunk:
+                    read = _chain_reads(
+                        self._make_reader(upload, [(leading_chunk, ChunkSlice(0, 0, leading_chunk.length))]), read
+                    )
                 await self._store(
-                    person, upload, part, part.positions, read, content=self._get_digest_before(upload, part)
+                    principal, upload, part, part.positions, read, content=self._get_digest_before(upload, part)
                 )
         except BaseException:
             with contextlib.suppress(CloudError):
-                await run(multipart.finish_part, person, upload.upload_id, part, is_whole=False, keep=keep)
+                await run(multipart.finish_part, principal, upload.upload_id, part, is_whole=False, keep=keep)
             raise
-        await run(multipart.finish_part, person, upload.upload_id, part, is_whole=True, keep=keep)
+        await run(multipart.finish_part, principal, upload.upload_id, part, is_whole=True, keep=keep)
 
     async def assemble(
         self, upload: MultipartUpload, parts: Sequence[PartAttempt], request: UploadRequest
@@ -104,22 +109,26 @@ class MultipartUploads:
 
         Raises: UploadBusy, UploadEnded, CopiesUnreachable, ChecksumWrong (the whole upload is discarded).
         """
-        layout = await self._db.run(multipart.plan_layout, upload, parts, await self._sessions.quorum())
+        layout = await self._db.run(multipart.plan_layout, upload, parts, await self._sessions.get_quorum())
         stated = request.stated_checksums or ()
-        content = self._contents.get_latest(upload.upload_id)
-        known_ids = (piece.chunk_id if piece else "" for piece in layout.ready[: content.position])
+        content = self._digests.get_latest(upload.upload_id)
+        known_ids = (chunk.chunk_id if chunk else "" for chunk in layout.ready[: content.position])
         if not (content.covers_chunks(known_ids) and content.expect(stated)):
             content = ContentDigest(Checksums(stated))
-            self._contents.discard(upload.upload_id)
+            self._digests.discard(upload.upload_id)
         async with self._abort_on_data_loss(upload):
             for is_ready, group in itertools.groupby(layout.ready[content.position :], key=bool):
                 positions = range(content.position, content.position + len(list(group)))
                 if is_ready:
                     await self._read_back(upload, layout, positions.stop, content)
                 else:
-                    cuts = ((layout.pieces[cut.slot], cut) for position in positions for cut in layout.cuts[position])
+                    cuts = (
+                        (layout.pieces[chunk_slice.slot], chunk_slice)
+                        for position in positions
+                        for chunk_slice in layout.cuts[position]
+                    )
                     read = self._make_reader(upload, cuts)
-                    await self._store(request.person, upload, layout.joined, positions, read, content=content)
+                    await self._store(request.principal, upload, layout.joined, positions, read, content=content)
         try:
             content.verify_checksums(request.name)
         except ChecksumWrong:
@@ -134,41 +143,41 @@ class MultipartUploads:
 
         Raises: the same errors as `multipart.finish`.
         """
-        answer = await self._db.run(
+        result = await self._db.run(
             multipart.finish,
             upload,
             parts,
             request,
             content,
-            quorum=await self._sessions.quorum(),
+            quorum=await self._sessions.get_quorum(),
             lease_us=self._sessions.lease_us,
             limits=self._limits,
         )
         # Only drop the running digests on success, because a retry needs them.
-        self._contents.discard(upload.upload_id)
-        return answer
+        self._digests.discard(upload.upload_id)
+        return result
 
     async def reset_over_quota(self, upload: MultipartUpload, refused_part_bytes: int) -> None:
         """Drop the parts of an upload that exceeds the quota, and block a restart until there's enough space."""
         await self._db.run(multipart.reset_over_quota, upload.upload_id, refused_part_bytes, self._sessions.lease_us)
-        self._contents.discard(upload.upload_id)
+        self._digests.discard(upload.upload_id)
 
     async def cancel(self, upload: MultipartUpload) -> None:
         await self._db.run(uploads.abort, upload.upload_id)
-        self._contents.discard(upload.upload_id)
+        self._digests.discard(upload.upload_id)
 
     def _get_digest_before(self, upload: MultipartUpload, part: PartAttempt) -> ContentDigest | None:
         """Return the running digest up to the part's first chunk, if it's known."""
         if not part.size_bytes:
             return None
-        content = self._contents.resume_at(upload.upload_id, part.positions.start)
+        content = self._digests.resume_at(upload.upload_id, part.positions.start)
         if (part.start_bytes - part.lead_bytes) % CHUNK_BYTES:
             return None
         return content if part.positions.start else ContentDigest(Checksums())
 
     async def _store(
         self,
-        person: Principal,
+        principal: Principal,
         upload: MultipartUpload,
         part: PartAttempt,
         positions: range,
@@ -184,7 +193,7 @@ class MultipartUploads:
         shift = part.first_slot - part.positions.start
         chunk_range = ChunkRange(
             upload.upload_id,
-            person.account_id,
+            principal.account_id,
             part.end_bytes,
             positions,
             self._sessions.lease_us,
@@ -197,11 +206,11 @@ class MultipartUploads:
             # The kind determines which chunks previews will read. There's no MIME type, so it's based on the name.
             media_kind=detect_kind(upload.name, ""),
         )
-        read = with_access_checks(self._db, person, upload.parent_id, self._with_drop_check(upload, part, read))
+        read = with_access_checks(self._db, principal, upload.parent_id, self._with_drop_check(upload, part, read))
         planned = chunk_range.plan()
-        note = functools.partial(self._contents.save, upload.upload_id)
+        note = functools.partial(self._digests.save, upload.upload_id)
         await UploadReceiver(
-            self._parts, chunk_range, planned, read, seal=upload.seal, content=content, note=note
+            self._context, chunk_range, planned, read, cipher=upload.seal, content=content, note=note
         ).run_and_record()
 
     def _with_drop_check(self, upload: MultipartUpload, part: PartAttempt, read: Read) -> Read:
@@ -213,27 +222,27 @@ class MultipartUploads:
         """
         is_checked = False
 
-        async def checked() -> memoryview:
+        async def read_with_check() -> memoryview:
             nonlocal is_checked
             if not is_checked:
                 await self._db.read(multipart.check_part, upload.upload_id, part)
                 is_checked = True
             return await read()
 
-        return checked
+        return read_with_check
 
     async def _read_back(
         self, upload: MultipartUpload, layout: MultipartLayout, stop: int, content: ContentDigest
     ) -> None:
         def page(after: int, limit: int) -> list[VersionChunk]:
-            return [piece for piece in layout.ready[after + 1 : after + 1 + limit] if piece]
+            return [chunk for chunk in layout.ready[after + 1 : after + 1 + limit] if chunk]
 
         async with contextlib.aclosing(
             self._downloads.read(FileChunks(upload.name, stop, page), content.position)
         ) as read:
             async for piece, chunk in read:
                 await asyncio.to_thread(content.add, piece.chunk_id, chunk)
-                self._contents.save(upload.upload_id, content)
+                self._digests.save(upload.upload_id, content)
 
     def _make_reader(self, upload: MultipartUpload, cuts: Iterable[tuple[VersionChunk, ChunkSlice]]) -> Read:
         """Return a `read` function for these slices of stored chunks.
@@ -243,9 +252,9 @@ class MultipartUploads:
         remaining = iter(cuts)
 
         async def read() -> memoryview:
-            for piece, cut in remaining:
-                data = await self._downloads.read_chunk(upload.name, piece, is_proof=True)
-                return memoryview(data[cut.start : cut.stop])
+            for chunk, chunk_slice in remaining:
+                data = await self._downloads.read_chunk(upload.name, chunk, is_proof=True)
+                return memoryview(data[chunk_slice.start : chunk_slice.stop])
             return EMPTY
 
         return read

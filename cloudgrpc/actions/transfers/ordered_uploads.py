@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers.access_recheck import with_access_checks
 from cloudgrpc.actions.transfers.upload_receiver import EMPTY
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.errors import PartSizeWrong, PeerSilent, TooManySlow, UploadMoved
 from cloudgrpc.meta.transfers import upload_tails
 
@@ -28,20 +28,20 @@ BATCH_BYTES = 256 << 10
 
 
 class OrderedUploads:
-    def __init__(self, parts: TransferContext, sessions: UploadSessions) -> None:
+    def __init__(self, context: TransferContext, sessions: UploadSessions) -> None:
         self.sessions = sessions
-        self._db = parts.db
-        self._silence_s = parts.silence_s
+        self._db = context.db
+        self._silence_s = context.silence_s
 
     async def set_metadata(self, upload_id: str, metadata: str) -> None:
         await self._db.run(upload_tails.set_metadata, upload_id, metadata)
 
-    async def find(self, person: Principal, upload_id: str) -> OrderedUploadProgress:
+    async def find(self, principal: Principal, upload_id: str) -> OrderedUploadProgress:
         """Return an upload's progress. Raises: the same errors as `UploadSessions.find`."""
-        return await self._db.read(upload_tails.get_progress, person, upload_id, await self.sessions.quorum())
+        return await self._db.read(upload_tails.get_progress, principal, upload_id, await self.sessions.get_quorum())
 
     async def put(
-        self, person: Principal, session: Session, offset: int, length: int | None, read: Read
+        self, principal: Principal, session: Session, offset: int, length: int | None, read: Read
     ) -> OrderedUploadProgress:
         """Store a part that starts at `offset`, and return the upload's new progress.
 
@@ -60,20 +60,20 @@ class OrderedUploads:
         chunks_end = end if end == session.size_bytes else end - end % CHUNK_BYTES
         if chunks_end > offset:
             try:
-                await self._put_chunks(person, session, part, chunks_end)
+                await self._put_chunks(principal, session, part, chunks_end)
             except PartSizeWrong:
                 if length is not None:
                     raise
                 part.rewind()
         try:
-            await self._put_tail(person, session, part)
+            await self._put_tail(principal, session, part)
         except (UploadMoved, TooManySlow):
             # Ignore the error if the upload has advanced. The client will continue from the new offset.
-            if (await self.find(person, session.upload_id)).offset <= offset:
+            if (await self.find(principal, session.upload_id)).offset <= offset:
                 raise
-        return await self.find(person, session.upload_id)
+        return await self.find(principal, session.upload_id)
 
-    async def _put_chunks(self, person: Principal, session: Session, part: _RequestPart, end: int) -> None:
+    async def _put_chunks(self, principal: Principal, session: Session, part: _RequestPart, end: int) -> None:
         """Store complete chunks up to offset `end`. The first chunk starts with the tail left by earlier parts."""
         first, tail_bytes = divmod(part.offset, CHUNK_BYTES)
 
@@ -85,22 +85,22 @@ class OrderedUploads:
                 return memoryview(await self._db.read(upload_tails.read, session, first * CHUNK_BYTES, part.offset))
             return await part.read(end - part.offset) if part.offset < end else EMPTY
 
-        await self.sessions.put(person, session.upload_id, first, chunk_count(end) - first, read)
+        await self.sessions.put(principal, session.upload_id, first, count_chunks(end) - first, read)
 
-    async def _put_tail(self, person: Principal, session: Session, part: _RequestPart) -> None:
+    async def _put_tail(self, principal: Principal, session: Session, part: _RequestPart) -> None:
         """Append the rest of a part to the upload's tail, where the database keeps an incomplete chunk's bytes."""
-        read = with_access_checks(self._db, person, session.parent_id, part.read_batch)
+        read = with_access_checks(self._db, principal, session.parent_id, part.read_batch)
         while data := bytes(await read()):
-            quorum = await self.sessions.quorum()
+            quorum = await self.sessions.get_quorum()
             offset = part.offset - len(data)
             await self._db.run(
                 upload_tails.append,
-                person,
+                principal,
                 session.upload_id,
                 offset,
                 data,
                 quorum=quorum,
-                lease_us=self.sessions.get_lease_us(person),
+                lease_us=self.sessions.get_lease_us(principal),
             )
 
 

@@ -47,9 +47,9 @@ class _ReadAheadFolder:
 
 
 class ReadAhead:
-    def __init__(self, database: Database, batches: SmallDownloads) -> None:
+    def __init__(self, database: Database, downloader: SmallDownloads) -> None:
         self._db = database
-        self._small_downloads = batches
+        self._small_downloads = downloader
         self._folders: dict[str, _ReadAheadFolder] = {}
 
     async def content(self, file: File, record: VersionChunk) -> bytes | None:
@@ -82,9 +82,9 @@ class ReadAhead:
         """Spend the folder's credit on fetching `file` and the small files after it, keeping the newest chunks."""
         count = folder.credit
         folder.credit = 0
-        records = await self._db.quick_read(small_downloads.first_chunks_from, file, count)
-        wanted = [
+        records = await self._db.quick_read(small_downloads.find_first_chunks_from, file, count)
+        requested = [
             record for record in records if record.length <= MAX_FILE_BYTES and record.chunk_id not in folder.chunks
         ]
-        fetched = await self._small_downloads.fetch(wanted)
+        fetched = await self._small_downloads.fetch(requested)
         folder.chunks = dict([*folder.chunks.items(), *fetched.items()][-MAX_CHUNKS_PER_FOLDER:])

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.errors import CopiesUnreachable, DataLost
 from cloudgrpc.meta.files import chunk_lists
 
@@ -21,31 +21,31 @@ CHUNKS_PER_QUERY = 256
 MAX_QUICK_QUERY_CHUNKS = 32
 
 
-async def check_readable(parts: TransferContext, name: str, version_id: str, *, offset: int = 0, length: int) -> None:
+async def check_readable(context: TransferContext, name: str, version_id: str, *, offset: int = 0, length: int) -> None:
     """Check that online nodes have good copies of this byte range of the file `name`.
 
     Raises: CopiesUnreachable, DataLost.
     """
-    await check_positions(parts, name, version_id, range(offset // CHUNK_BYTES, chunk_count(offset + length)))
+    await check_positions(context, name, version_id, range(offset // CHUNK_BYTES, count_chunks(offset + length)))
 
 
 async def check_positions(
-    parts: TransferContext, name: str, version_id: str, positions: range, only: frozenset[str] | None = None
+    context: TransferContext, name: str, version_id: str, positions: range, only: frozenset[str] | None = None
 ) -> None:
     """Do the same for the chunks at these positions. If `only` is given, the other nodes count as offline."""
-    nodes = await parts.nodes.view()
+    nodes = await context.nodes.view()
     online_ids = {node_id for node_id, node in nodes.items() if node.is_online and (only is None or node_id in only)}
     for first in positions[::CHUNKS_PER_QUERY]:
         count = min(CHUNKS_PER_QUERY, positions.stop - first)
-        read = parts.db.quick_read if count <= MAX_QUICK_QUERY_CHUNKS else parts.db.read
-        for piece in await read(chunk_lists.list_chunks, version_id, first - 1, count):
-            _check_holders(name, piece, online_ids)
+        read = context.db.quick_read if count <= MAX_QUICK_QUERY_CHUNKS else context.db.read
+        for chunk in await read(chunk_lists.list_chunks, version_id, first - 1, count):
+            _check_holders(name, chunk, online_ids)
 
 
-def _check_holders(name: str, piece: VersionChunk, online_ids: set[str]) -> None:
-    if any(holder.is_good and holder.node_id in online_ids for holder in piece.holders):
+def _check_holders(name: str, chunk: VersionChunk, online_ids: set[str]) -> None:
+    if any(replica.is_good and replica.node_id in online_ids for replica in chunk.holders):
         return
     # Even a copy that's marked as bad may turn out to be readable when its node comes back online.
-    if any(holder.node_id not in online_ids for holder in piece.holders):
+    if any(replica.node_id not in online_ids for replica in chunk.holders):
         raise CopiesUnreachable(name=name)
     raise DataLost(name=name)

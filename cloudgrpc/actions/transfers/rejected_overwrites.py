@@ -29,10 +29,10 @@ async def record(database: Database, outcomes: Iterable[tuple[UploadRequest, obj
 
 def _should_record(request: UploadRequest) -> bool:
     # A sync app's rejected uploads are already recorded as its missing files.
-    is_sync_app = request.person.key is not None and request.person.key.is_for_device
-    return bool(tree.get_device_id(request.person)) and not is_sync_app
+    is_sync_app = request.principal.key is not None and request.principal.key.is_for_device
+    return bool(tree.get_device_id(request.principal)) and not is_sync_app
 
 
 def _record_all(requests: Iterable[UploadRequest]) -> None:
     for request in requests:
-        mass_changes.record_rejected_upload(request.person, request.parent_id, request.name)
+        mass_changes.record_rejected_upload(request.principal, request.parent_id, request.name)

@@ -21,7 +21,7 @@ LAG_S = 1.0
 def rank(nodes: NodeRegistry, node: NodeState, length: int) -> tuple[bool, bool, bool, float, float]:
     """Return a sort key that puts the best node for reading `length` bytes first."""
     lane = nodes.store(node).line.inward
-    expected_s = max(EQUALLY_FAST_S, lane.expected_s(length) + nodes.round_trip_s(node.node_id))
+    expected_s = max(EQUALLY_FAST_S, lane.estimate_duration_s(length) + nodes.round_trip_s(node.node_id))
     return not node.is_online, nodes.is_suspect(node.node_id), lane.has_lagged, expected_s, random.random()  # noqa: S311 - no secret
 
 
@@ -32,14 +32,14 @@ class ReplicaRead:
         self._lane = lane
         self._length = length
         self._began_at = clock.monotonic()
-        self._longest_estimate_s = lane.expected_s()
+        self._longest_estimate_s = lane.estimate_duration_s()
 
     def lags_behind(self, other: TransferLane) -> bool:
         """Return whether it's worth asking another node as well. It isn't if both are equally slow."""
-        expected_s = self._lane.expected_s()
+        expected_s = self._lane.estimate_duration_s()
         self._longest_estimate_s = max(self._longest_estimate_s, expected_s)
         is_overdue = clock.monotonic() - self._began_at > 2 * self._longest_estimate_s + LAG_S
         if is_overdue:
             self._lane.record_lag()
             return True
-        return expected_s > 2 * max(other.expected_s(self._length), LAG_S)
+        return expected_s > 2 * max(other.estimate_duration_s(self._length), LAG_S)

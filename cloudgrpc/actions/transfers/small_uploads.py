@@ -19,11 +19,11 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.files.files import limits_from_settings
 from cloudgrpc.actions.transfers import rejected_overwrites
 from cloudgrpc.chunks.cache import CachePriority
-from cloudgrpc.chunks.sealed_store import INLINE_BYTES, build_chunk, saved_bytes
+from cloudgrpc.chunks.sealed_store import INLINE_BYTES, build_chunk, compute_saved_bytes
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.transfers.checksums import for_upload
-from cloudgrpc.core.transfers.chunking import chunk_count
+from cloudgrpc.core.transfers.chunking import count_chunks
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import CloudError, TooManyCalls, UploadEnded
 from cloudgrpc.meta.transfers import upload_commit, upload_start
@@ -75,8 +75,8 @@ class _Upload:
 
     @classmethod
     def from_file(cls, file: SmallFile, prefix: str) -> _Upload:
-        planned = [PlannedChunk(position, _new_id(prefix)) for position in range(chunk_count(len(file.content)))]
-        return cls(file, PlannedUpload(_new_id(prefix), file.request, planned))
+        planned = [PlannedChunk(position, _generate_id(prefix)) for position in range(count_chunks(len(file.content)))]
+        return cls(file, PlannedUpload(_generate_id(prefix), file.request, planned))
 
     @property
     def needs_abort(self) -> bool:
@@ -116,12 +116,12 @@ class SmallUploads:
     `refused` is called with the error for each file that isn't stored, because the request as a whole still succeeds.
     """
 
-    def __init__(self, parts: TransferContext, settings: Drive, refused: Callable[[CloudError], None]) -> None:
-        self._parts = parts
+    def __init__(self, context: TransferContext, settings: Drive, refused: Callable[[CloudError], None]) -> None:
+        self._context = context
         self._lease_us = int(settings.upload_lease_s * 1_000_000)
         self._keep = settings.keep_versions
         self._limits = limits_from_settings(settings)
-        self._count_in = parts.meters.transferred_bytes.labels("in").inc
+        self._count_in = context.metrics.transferred_bytes.labels("in").inc
         self._refused = refused
         # The number of running batches per account.
         self._running: Counter[str] = Counter()
@@ -141,7 +141,9 @@ class SmallUploads:
         uploads = [_Upload.from_file(file, prefix) for file in files if isinstance(file, SmallFile)]
         with self._count_batch(account_id):
             await self._store_all(account_id, uploads)
-        await rejected_overwrites.record(self._parts.db, ((upload.file.request, upload.outcome) for upload in uploads))
+        await rejected_overwrites.record(
+            self._context.db, ((upload.file.request, upload.outcome) for upload in uploads)
+        )
         stored = (upload.outcome for upload in uploads if upload.outcome is not None)
         outcomes = [file if isinstance(file, CloudError) else next(stored) for file in files]
         for outcome in outcomes:
@@ -169,7 +171,7 @@ class SmallUploads:
             return [upload for upload in uploads if upload.outcome is None]
 
         size_bytes = sum(len(upload.file.content) for upload in uploads)
-        if uploads and not is_smoke_test_address(uploads[0].file.request.person.email):
+        if uploads and not is_smoke_test_address(uploads[0].file.request.principal.email):
             self._count_in(size_bytes)
         try:
             async with self._begin_locks.setdefault(account_id, asyncio.Lock()):
@@ -177,8 +179,8 @@ class SmallUploads:
             await self._admit(pending())
             # Don't reserve memory until now: `_begin` can wait a long time for a locked drive, and must not block other
             # transfers while it does.
-            budget = self._parts.budget
-            is_lagging = self._parts.nodes.is_congested()
+            budget = self._context.budget
+            is_lagging = self._context.nodes.is_congested()
             share = await budget.reserve_upload(size_bytes, account_id, is_lagging=is_lagging)
             with share, budget.demote_if_slow(share):
                 await self._send_all(pending())
@@ -194,27 +196,27 @@ class SmallUploads:
         for upload in lost:
             if not upload.is_admitted:
                 unsent_chunk_ids += [chunk.chunk_id for chunk in upload.plan.planned]
-        await self._parts.db.run(abort_all, [upload.plan.upload_id for upload in lost], unsent_chunk_ids)
+        await self._context.db.run(abort_all, [upload.plan.upload_id for upload in lost], unsent_chunk_ids)
 
     async def _begin(self, uploads: Sequence[_Upload]) -> None:
         plans = [upload.plan for upload in uploads]
-        results = await self._parts.db.run(upload_start.begin_all, plans, self._lease_us, self._limits)
+        results = await self._context.db.run(upload_start.begin_all, plans, self._lease_us, self._limits)
         for upload, result in zip(uploads, results, strict=True):
             upload.record_start(result)
 
     async def _admit(self, uploads: Sequence[_Upload]) -> None:
         by_chunk = {chunk.chunk_id: upload for upload in uploads for chunk in upload.plan.planned}
         lengths = {chunk_id: len(upload.file.content) for chunk_id, upload in by_chunk.items()}
-        admitted = await self._parts.storing.admit(lengths)
+        admitted = await self._context.writer.admit(lengths)
         for chunk_id, upload in by_chunk.items():
             upload.is_admitted = chunk_id in admitted
             if not upload.is_admitted:
                 upload.outcome = UploadEnded()
 
     async def _send_all(self, uploads: Sequence[_Upload]) -> None:
-        await _encrypt_all(uploads, compress=self._parts.may_compress())
+        await _encrypt_all(uploads, compress=self._context.may_compress())
         length = sum(len(chunk.data) for upload in uploads for chunk in upload.chunks)
-        placement = await self._parts.storing.place_together(length)
+        placement = await self._context.writer.place_together(length)
         async with asyncio.TaskGroup() as sending:
             for upload in uploads:
                 sending.create_task(self._send(upload, placement))
@@ -225,40 +227,40 @@ class SmallUploads:
         upload.chunks = []
         try:
             for chunk in chunks:
-                copies = await self._parts.storing.store(chunk, placement)
+                copies = await self._context.writer.store(chunk, placement)
                 if upload.key and detect_kind(upload.file.request.name, upload.file.request.mime_type):
                     # Cache the chunk, because the file's previews will be generated soon.
-                    self._parts.cache.put(chunk, CachePriority.CONTENT)
+                    self._context.cache.put(chunk, CachePriority.CONTENT)
                 upload.quorum = copies.quorum
                 length = len(upload.file.content)
-                saved = saved_bytes(upload.key, chunk, length)
+                saved = compute_saved_bytes(upload.key, chunk, length)
                 upload.stored.append(StoredChunk(chunk.chunk_id, length, chunk.checksum, copies.node_ids, saved))
         except CloudError as error:
             upload.outcome = error
 
     async def _commit(self, uploads: Sequence[_Upload]) -> None:
-        sent = [
+        stored_uploads = [
             StoredUpload(upload.plan.upload_id, upload.stored, upload.digest, upload.quorum, checksums=upload.checksums)
             for upload in uploads
         ]
         for upload, outcome in zip(
-            uploads, await self._parts.db.run(upload_commit.commit_all, sent, self._keep), strict=True
+            uploads, await self._context.db.run(upload_commit.commit_all, stored_uploads, self._keep), strict=True
         ):
             upload.outcome = outcome
 
 
-def _new_id(prefix: str) -> str:
+def _generate_id(prefix: str) -> str:
     return prefix + secrets.token_hex(16 - PREFIX_BYTES)
 
 
 async def _encrypt_all(uploads: Sequence[_Upload], *, compress: bool) -> None:
     """Encrypt a batch's files. Unless they're all small, use a thread to avoid blocking the event loop."""
 
-    def work() -> None:
+    def encrypt_each() -> None:
         for upload in uploads:
             upload.encrypt(compress=compress)
 
     if all(len(upload.file.content) < INLINE_BYTES for upload in uploads):
-        work()
+        encrypt_each()
     else:
-        await asyncio.to_thread(work)
+        await asyncio.to_thread(encrypt_each)

@@ -86,7 +86,7 @@ class UploadBuffer:
         async with asyncio.timeout(None if self.is_lagging() else self.spool_wait_s):
             # Only link visitors have a device. They share one limit per account, and each device also has its own.
             if self.device is not None:
-                resources.enter_context(await self.budget.spooled_of_guests.take(1, self.account))
+                resources.enter_context(await self.budget.visitor_spooled.take(1, self.account))
             resources.enter_context(
                 await self.budget.spooled.take(1, self.account if self.device is None else self.device)
             )

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, cast
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.files.tree import get_key_id
-from cloudgrpc.system.shielding import shielded
+from cloudgrpc.system.shielding import run_shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.small_uploads import SmallFile, SmallUploads
@@ -55,7 +55,7 @@ class _SenderQueue:
     storing: Storing | None = None
     # The number of files expected in the latest group.
     expected: int = 0
-    is_whole: asyncio.Event = field(default_factory=asyncio.Event)
+    is_complete: asyncio.Event = field(default_factory=asyncio.Event)
     # The files of each unfinished group.
     targets: dict[Storing, set[Target]] = field(default_factory=dict)
     # The groups that have finished waiting and are being stored.
@@ -74,17 +74,17 @@ class UploadGroups:
 
     async def upload(self, file: SmallFile) -> UploadResult:
         """Store a file of at most MAX_FILE_BYTES. Raises: the same errors as `Uploads.upload`."""
-        person = file.request.person
+        principal = file.request.principal
         sender = self._senders.setdefault(_get_sender_key(file.request), _SenderQueue())
         if sender.storing is None or len(sender.files) == MAX_FILES:
             sender.files = []
-            sender.storing = asyncio.create_task(self._store(person.account_id, sender, sender.files))
+            sender.storing = asyncio.create_task(self._store(principal.account_id, sender, sender.files))
         index = len(sender.files)
         sender.files.append(file)
         sender.targets.setdefault(sender.storing, set()).add(_get_target(file.request))
         if len(sender.files) >= sender.expected:
-            sender.is_whole.set()
-        outcome = (await shielded(sender.storing))[index]
+            sender.is_complete.set()
+        outcome = (await run_shielded(sender.storing))[index]
         if isinstance(outcome, CloudError):
             raise outcome
         return outcome
@@ -132,14 +132,14 @@ class UploadGroups:
         while sender.running and self._running[account_id] >= MAX_OVERLAPPING_GROUPS:
             await asyncio.wait(sender.running, return_when=asyncio.FIRST_COMPLETED)
         if not sender.running and len(files) < sender.expected:
-            sender.is_whole.clear()
+            sender.is_complete.clear()
             with suppress(TimeoutError):
                 async with asyncio.timeout(MAX_WAIT_S):
-                    await sender.is_whole.wait()
+                    await sender.is_complete.wait()
 
 
 def _get_sender_key(request: UploadRequest) -> tuple[str, str]:
-    return request.person.account_id, get_key_id(request.person)
+    return request.principal.account_id, get_key_id(request.principal)
 
 
 def _get_target(request: UploadRequest) -> Target:

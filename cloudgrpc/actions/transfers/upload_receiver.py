@@ -17,17 +17,17 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.transfers.upload_buffer import UploadBuffer
 from cloudgrpc.chunks.cache import CachePriority, ChunkCache
-from cloudgrpc.chunks.sealed_store import INLINE_BYTES, build_chunk, saved_bytes
+from cloudgrpc.chunks.sealed_store import INLINE_BYTES, build_chunk, compute_saved_bytes
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.photos.media import CHUNKS_READ
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, chunk_count
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, count_chunks
 from cloudgrpc.core.webdav.phones import get_idle_timeout_s
 from cloudgrpc.errors import CloudError, PeerSilent, UploadEnded
 from cloudgrpc.meta.replication import unused_chunks
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk
 from cloudgrpc.system.fair_semaphore import visitor_queue_name
-from cloudgrpc.system.shielding import shielded
+from cloudgrpc.system.shielding import run_shielded
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
@@ -64,11 +64,11 @@ class TransferContext:
 
     db: Database
     nodes: NodeRegistry
-    storing: ChunkWriter
+    writer: ChunkWriter
     budget: MemoryBudget
     cache: ChunkCache
     silence_s: float
-    meters: ProcessMetrics
+    metrics: ProcessMetrics
     # The folder where incoming chunks wait when memory is short.
     spool_folder: Path
     # The maximum time a chunk waits for a slot in the spool folder.
@@ -120,7 +120,7 @@ class ChunkRange:
         """Return whether generating previews will read this chunk."""
         head_count, tail_count = CHUNKS_READ.get(self.media_kind, (0, 0))
         is_end_known = not self.may_grow
-        return position < head_count or (is_end_known and position >= chunk_count(self.size_bytes) - tail_count)
+        return position < head_count or (is_end_known and position >= count_chunks(self.size_bytes) - tail_count)
 
     def range_length(self, positions: range) -> int:
         """Return how many bytes the client must send for the chunks at these positions."""
@@ -205,29 +205,29 @@ class UploadReceiver:
 
     def __init__(
         self,
-        parts: TransferContext,
+        context: TransferContext,
         chunk_range: ChunkRange,
         planned: list[PlannedChunk],
         read: Read,
         *,
-        seal: ContentCipher | None,
+        cipher: ContentCipher | None,
         content: ContentDigest | None,
         note: Callable[[ContentDigest], None] = lambda _: None,
     ) -> None:
-        self._parts = parts
-        self._db = parts.db
-        self._storing = parts.storing
+        self._context = context
+        self._db = context.db
+        self._writer = context.writer
         self._range = chunk_range
-        self._cache = parts.cache
+        self._cache = context.cache
         self._reader = ByteReader(
             read,
             chunk_range.length,
-            parts.silence_s,
+            context.silence_s,
             chunk_range.wrong_size,
-            parts.meters.transferred_bytes.labels("in").inc,
+            context.metrics.transferred_bytes.labels("in").inc,
         )
-        self._seal = seal
-        self._should_compress = chunk_range.is_compressible and parts.may_compress()
+        self._cipher = cipher
+        self._should_compress = chunk_range.is_compressible and context.may_compress()
         self._content = content
         self._on_digest = note
         self._initial_plan = planned
@@ -247,7 +247,7 @@ class UploadReceiver:
         self._has_all_chunks = False
         self._write_acks_now = asyncio.Event()
         # The smallest quorum used for any chunk.
-        self.quorum = parts.nodes.settings.write_quorum
+        self.quorum = context.nodes.settings.write_quorum
 
     async def run(self) -> None:
         """Receive all chunks in the range and store them on nodes.
@@ -324,24 +324,24 @@ class UploadReceiver:
 
     def _create_buffer(self, length: int) -> UploadBuffer:
         """Prepare to receive one chunk. Visitors to an account's links share a budget separate from the owner's."""
-        parts = self._parts
+        context = self._context
         account_id = self._range.account_id
         is_guest = self._range.is_guest
         return UploadBuffer(
-            parts.budget,
+            context.budget,
             length,
             account=visitor_queue_name(account_id) if is_guest else account_id,
             device=VISITOR.get().device if is_guest else None,
-            is_lagging=parts.nodes.is_congested,
-            folder=parts.spool_folder,
-            spool_wait_s=parts.spool_wait_s,
+            is_lagging=context.nodes.is_congested,
+            folder=context.spool_folder,
+            spool_wait_s=context.spool_wait_s,
         )
 
     async def _read_and_admit(self, planned: PlannedChunk, length: int) -> AsyncIterator[memoryview]:
         """Yield a chunk's bytes, then wait until the chunk is allowed to be stored."""
         async for part in self._reader.parts(length):
             yield part
-        if not await self._storing.admit({planned.chunk_id: length}):
+        if not await self._writer.admit({planned.chunk_id: length}):
             raise UploadEnded
         self._range.unsent.remove(planned.chunk_id)
 
@@ -357,7 +357,7 @@ class UploadReceiver:
             chunk = await asyncio.to_thread(self._digest_and_encrypt, planned, parts)
         if self._content is not None:
             self._on_digest(self._content)
-        if self._seal and self._range.is_needed_for_preview(planned.position - self._range.shift):
+        if self._cipher and self._range.is_needed_for_preview(planned.position - self._range.shift):
             self._cache.put(chunk, CachePriority.CONTENT)
         return chunk
 
@@ -365,12 +365,12 @@ class UploadReceiver:
         if self._content is not None:
             self._content.add(planned.chunk_id, parts)
         position = planned.position - self._range.shift
-        return build_chunk(self._seal, planned.chunk_id, position, parts, compress=self._should_compress)
+        return build_chunk(self._cipher, planned.chunk_id, position, parts, compress=self._should_compress)
 
     async def _send(self, chunk: ChunkData, length: int, reservation: Share) -> None:
         """Store a chunk on nodes and release its memory. When due, write acknowledgements and plan more IDs."""
         storing = self._store(chunk, length)
-        with reservation, self._parts.budget.demote_if_slow(reservation):
+        with reservation, self._context.budget.demote_if_slow(reservation):
             await (_run_to_completion(storing) if self._range.is_kept else storing)
             # The bytes must be freed before another chunk gets their share of the budget.
             del chunk, storing
@@ -416,11 +416,11 @@ class UploadReceiver:
         """
         self._chunks_in_flight += 1
         try:
-            copies = await self._storing.store(chunk)
+            copies = await self._writer.store(chunk)
         finally:
             self._chunks_in_flight -= 1
         self.quorum = min(self.quorum, copies.quorum)
-        saved = saved_bytes(self._seal, chunk, length)
+        saved = compute_saved_bytes(self._cipher, chunk, length)
         self.pending_acks.append(StoredChunk(chunk.chunk_id, length, chunk.checksum, copies.node_ids, saved))
 
 
@@ -432,7 +432,7 @@ async def _run_to_completion(work: Coroutine[Any, Any, None]) -> None:
     """Run `work` to completion, delaying any cancellation until it has finished."""
     task = asyncio.ensure_future(work)
     try:
-        await shielded(task)
+        await run_shielded(task)
     except asyncio.CancelledError:
         await asyncio.gather(task, return_exceptions=True)
         raise

@@ -66,15 +66,15 @@ GUEST_LEASE_US = 3600 * 1_000_000
 
 
 class UploadSessions:
-    def __init__(self, parts: TransferContext, downloads: Downloads, settings: Drive) -> None:
-        self._parts = parts
-        self._db = parts.db
+    def __init__(self, context: TransferContext, downloads: Downloads, settings: Drive) -> None:
+        self._context = context
+        self._db = context.db
         self._downloads = downloads
         self.lease_us = int(settings.upload_days * 86400 * 1_000_000)
         self._keep = settings.keep_versions
         self._limits = limits_from_settings(settings)
         # In-memory running digests of uploads, so that finishing doesn't have to read every chunk again.
-        self._contents = UploadDigests()
+        self._digests = UploadDigests()
 
     async def begin(self, request: UploadRequest, fingerprint: str, *, is_resumed: bool = False) -> Session:
         """Open a resumable upload.
@@ -85,14 +85,14 @@ class UploadSessions:
         """
         deprioritise_if_large(request.size_bytes)
         upload_id = secrets.token_hex(16)
-        quorum = await self.quorum()
+        quorum = await self.get_quorum()
         try:
             return await self._db.run(
                 sessions.begin,
                 upload_id,
                 request,
                 fingerprint,
-                self.get_lease_us(request.person),
+                self.get_lease_us(request.principal),
                 self._limits,
                 quorum=quorum,
                 is_resumed=is_resumed,
@@ -101,31 +101,31 @@ class UploadSessions:
             await rejected_overwrites.record(self._db, [(request, error)])
             raise
 
-    async def put(self, person: Principal, upload_id: str, first: int, count: int, read: Read) -> int:
+    async def put(self, principal: Principal, upload_id: str, first: int, count: int, read: Read) -> int:
         """Store `count` chunks starting at position `first`, and return `count`.
 
         Fully received chunks are kept even if an error occurs.
 
         Raises: Missing, UploadEnded, InvalidField, PartSizeWrong, and anything `UploadReceiver.run` raises.
         """
-        session = await self._find_open(person, upload_id)
-        chunk_range = self._chunk_range(person, session, first, count)
+        session = await self._find_open(principal, upload_id)
+        chunk_range = self._build_chunk_range(principal, session, first, count)
         deprioritise_if_large(chunk_range.size_bytes)
-        read = with_access_checks(self._db, person, session.parent_id, read)
+        read = with_access_checks(self._db, principal, session.parent_id, read)
         planned = chunk_range.plan()
-        content = self._contents.resume_at(upload_id, first)
-        record_progress = functools.partial(self._contents.save, upload_id)
+        content = self._digests.resume_at(upload_id, first)
+        record_progress = functools.partial(self._digests.save, upload_id)
         await UploadReceiver(
-            self._parts, chunk_range, planned, read, seal=session.seal, content=content, note=record_progress
+            self._context, chunk_range, planned, read, cipher=session.seal, content=content, note=record_progress
         ).run_and_record()
         return count
 
-    async def find(self, person: Principal, upload_id: str) -> Session:
+    async def find(self, principal: Principal, upload_id: str) -> Session:
         """Return the state of an upload. Raises: Missing, UploadEnded."""
-        return await self._db.read(sessions.find, person, upload_id, await self.quorum())
+        return await self._db.read(sessions.find, principal, upload_id, await self.get_quorum())
 
     async def list(
-        self, person: Principal, page_size: int, page_token: str, *, whole_drive: bool = False
+        self, principal: Principal, page_size: int, page_token: str, *, whole_drive: bool = False
     ) -> tuple[list[Session], str]:
         """Return a page of unfinished uploads and the next page token ("" on the last page).
 
@@ -137,7 +137,7 @@ class UploadSessions:
         size = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         (after,) = read_token(page_token, str) or ("",)
         uploads_page = await self._db.read(
-            sessions.list_unfinished, person, after, size + 1, await self.quorum(), whole_drive=whole_drive
+            sessions.list_unfinished, principal, after, size + 1, await self.get_quorum(), whole_drive=whole_drive
         )
         fitting = count_fitting(SESSION_BYTES + SPAN_BYTES * len(session.stored) for session in uploads_page[:size])
         return uploads_page[:fitting], write_token(uploads_page[fitting - 1].upload_id) if len(
@@ -146,7 +146,7 @@ class UploadSessions:
 
     async def finish(
         self,
-        person: Principal,
+        principal: Principal,
         upload_id: str,
         checksum: str,
         expected_version: int | None = None,
@@ -169,27 +169,29 @@ class UploadSessions:
             reported = ReportedContent(checksum, chunk_ids_digest)
             with suppress(UploadBusy):
                 return await self._finish(
-                    person, upload_id, checksum, expected_version, reported, attributes=attributes
+                    principal, upload_id, checksum, expected_version, reported, attributes=attributes
                 )
-        cached = self._contents.get_latest(upload_id)
+        cached = self._digests.get_latest(upload_id)
         is_fresh = cached.position == 0
         try:
-            return await self._finish(person, upload_id, checksum, expected_version, cached, attributes=attributes)
+            return await self._finish(principal, upload_id, checksum, expected_version, cached, attributes=attributes)
         except UploadBusy:
-            self._contents.discard(upload_id)
+            self._digests.discard(upload_id)
             if is_fresh:
                 raise
         # The chunks have changed since the in-memory digest was computed, so read them all back.
-        return await self._finish(person, upload_id, checksum, expected_version, ContentDigest(), attributes=attributes)
+        return await self._finish(
+            principal, upload_id, checksum, expected_version, ContentDigest(), attributes=attributes
+        )
 
-    async def cancel(self, person: Principal, upload_id: str) -> None:
+    async def cancel(self, principal: Principal, upload_id: str) -> None:
         """Abort an unfinished upload. Raises: Missing, UploadEnded."""
-        await self._db.run(sessions.cancel, person, upload_id)
-        self._contents.discard(upload_id)
+        await self._db.run(sessions.cancel, principal, upload_id)
+        self._digests.discard(upload_id)
 
     async def _finish(
         self,
-        person: Principal,
+        principal: Principal,
         upload_id: str,
         checksum: str,
         expected_version: int | None,
@@ -202,8 +204,8 @@ class UploadSessions:
         A `ReportedContent` is a digest computed by the client, so nothing is read back for it. The upload is aborted if
         its content doesn't match `checksum`.
         """
-        quorum = await self.quorum()
-        session = await self._db.read(sessions.check_finishable, person, upload_id, quorum, expected_version)
+        quorum = await self.get_quorum()
+        session = await self._db.read(sessions.check_finishable, principal, upload_id, quorum, expected_version)
         if isinstance(content, ReportedContent) and (
             session.seal is None or session.size_bytes <= DIRECT_THRESHOLD_BYTES
         ):
@@ -215,7 +217,7 @@ class UploadSessions:
         try:
             result = await self._db.run(
                 sessions.finish,
-                person,
+                principal,
                 upload_id,
                 content,
                 checksum,
@@ -226,14 +228,14 @@ class UploadSessions:
             )
         except (UploadDiffers, InvalidField):
             await self._db.run(uploads.abort, upload_id)
-            self._contents.discard(upload_id)
+            self._digests.discard(upload_id)
             raise
-        self._contents.discard(upload_id)
+        self._digests.discard(upload_id)
         return result
 
     async def _read_back(self, session: Session, content: ContentDigest) -> None:
         """Fetch the chunks not yet hashed into `content` from the nodes, and add them to the digest."""
-        page = functools.partial(sessions.list_chunks, session.upload_id, seal=session.seal)
+        page = functools.partial(sessions.list_chunks, session.upload_id, cipher=session.seal)
         chunks = FileChunks(session.name, session.chunk_count, page)
         loop = asyncio.get_running_loop()
         renew_at = loop.time()
@@ -241,7 +243,7 @@ class UploadSessions:
             async with contextlib.aclosing(self._downloads.read(chunks, content.position)) as chunks_read:
                 async for piece, chunk in chunks_read:
                     await asyncio.to_thread(content.add, piece.chunk_id, chunk)
-                    self._contents.save(session.upload_id, content)
+                    self._digests.save(session.upload_id, content)
                     if loop.time() >= renew_at:
                         await self._db.run(uploads.record_progress, session.upload_id, [], [], self.lease_us)
                         renew_at = loop.time() + LEASE_RENEW_INTERVAL_S
@@ -249,13 +251,13 @@ class UploadSessions:
             await self._db.run(sessions.discard_lost_chunk, session.upload_id, content.position, self.lease_us)
             raise UploadUnfinished(name=session.name, missing=1, total=session.chunk_count) from error
 
-    async def _find_open(self, person: Principal, upload_id: str) -> Session:
-        session = await self.find(person, upload_id)
+    async def _find_open(self, principal: Principal, upload_id: str) -> Session:
+        session = await self.find(principal, upload_id)
         if session.answer is not None:
             raise UploadEnded
         return session
 
-    def _chunk_range(self, person: Principal, session: Session, first: int, count: int) -> ChunkRange:
+    def _build_chunk_range(self, principal: Principal, session: Session, first: int, count: int) -> ChunkRange:
         total = session.chunk_count
         if not 0 <= first < total:
             raise InvalidField(field="first", reason=f"is out of range; the file has {total} chunks")
@@ -263,21 +265,21 @@ class UploadSessions:
             raise InvalidField(field="count", reason=field_errors.NotInRange(minimum=1, maximum=total - first))
         return ChunkRange(
             session.upload_id,
-            person.account_id,
+            principal.account_id,
             session.size_bytes,
             range(first, first + count),
-            self.get_lease_us(person),
+            self.get_lease_us(principal),
             is_kept=True,
-            is_guest=isinstance(person, VisitorPrincipal),
+            is_guest=isinstance(principal, VisitorPrincipal),
             wrong_size=PartSizeWrong,
             # The media kind determines which chunks previews will read. There's no MIME type here, so use only the file
             # name.
             media_kind=detect_kind(session.name, ""),
         )
 
-    def get_lease_us(self, person: Principal) -> int:
-        return min(self.lease_us, GUEST_LEASE_US) if isinstance(person, VisitorPrincipal) else self.lease_us
+    def get_lease_us(self, principal: Principal) -> int:
+        return min(self.lease_us, GUEST_LEASE_US) if isinstance(principal, VisitorPrincipal) else self.lease_us
 
-    async def quorum(self) -> int:
-        _, quorum = await self._parts.nodes.copy_counts()
+    async def get_quorum(self) -> int:
+        _, quorum = await self._context.nodes.copy_counts()
         return quorum

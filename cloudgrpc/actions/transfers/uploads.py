@@ -21,7 +21,7 @@ from cloudgrpc.actions.transfers.budget import deprioritise_if_large
 from cloudgrpc.actions.transfers.upload_receiver import ChunkRange, UploadReceiver
 from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.transfers.checksums import for_upload
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import UploadEnded, UploadSizeWrong
 from cloudgrpc.meta.transfers import revoked_uploads, upload_commit, upload_start, uploads
@@ -36,8 +36,8 @@ if TYPE_CHECKING:
 
 
 class Uploads:
-    def __init__(self, parts: TransferContext, settings: Drive) -> None:
-        self._parts = parts
+    def __init__(self, context: TransferContext, settings: Drive) -> None:
+        self._context = context
         self._lease_us = int(settings.upload_lease_s * 1_000_000)
         self._keep_versions = settings.keep_versions
         self.limits = limits_from_settings(settings)
@@ -60,13 +60,13 @@ class Uploads:
         UploadSizeWrong, ChecksumWrong, and anything `UploadReceiver.run` raises.
         """
         deprioritise_if_large(request.size_bytes)
-        run = self._parts.db.run
+        run = self._context.db.run
         upload_id = secrets.token_hex(16)
         chunk_range = ChunkRange(
             upload_id,
-            request.person.account_id,
+            request.principal.account_id,
             request.size_bytes,
-            range(chunk_count(request.size_bytes)),
+            range(count_chunks(request.size_bytes)),
             self._lease_us,
             is_kept=False,
             wrong_size=UploadSizeWrong,
@@ -74,7 +74,7 @@ class Uploads:
             # The media kind determines which chunks previews will read.
             media_kind=detect_kind(request.name, request.mime_type),
         )
-        read = with_access_checks(self._parts.db, request.person, request.parent_id, read)
+        read = with_access_checks(self._context.db, request.principal, request.parent_id, read)
         planned = chunk_range.plan()
         content = ContentDigest(for_upload(request.size_bytes, request.stated_checksums))
         try:
@@ -83,7 +83,7 @@ class Uploads:
             # An earlier attempt with this request ID already succeeded.
             if isinstance(begun, UploadResult):
                 return begun
-            receiver = UploadReceiver(self._parts, chunk_range, planned, read, seal=begun.seal, content=content)
+            receiver = UploadReceiver(self._context, chunk_range, planned, read, cipher=begun.seal, content=content)
             await receiver.run()
             content.verify_checksums(request.name)
             stored_upload = upload_commit.StoredUpload(
@@ -92,19 +92,19 @@ class Uploads:
             return await run(commit, stored_upload, self._keep_versions)
         except BaseException as error:
             await run(uploads.abort_all, [upload_id], sorted(chunk_range.unsent))
-            await rejected_overwrites.record(self._parts.db, [(request, error)])
+            await rejected_overwrites.record(self._context.db, [(request, error)])
             if isinstance(error, UploadEnded):
                 # If it was aborted because a link, key or share was revoked, report that instead.
-                await self._parts.db.read(revoked_uploads.raise_if_access_lost, request)
+                await self._context.db.read(revoked_uploads.raise_if_access_lost, request)
             raise
 
     async def check_space(self, size_bytes: int) -> None:
         """Check that the nodes can take a file's first chunk. Raises: NodesTooFew, PoolFull."""
-        await self._parts.storing.check_space(min(size_bytes, CHUNK_BYTES))
+        await self._context.writer.check_space(min(size_bytes, CHUNK_BYTES))
 
     def _get_begin_lock(self, request: UploadRequest) -> asyncio.Lock:
         """Return the lock that stops an upload from beginning after its own retry and replacing it."""
         if not request.request_id:
             # Retries can't be recognised without a request ID, so no one shares this lock.
             return asyncio.Lock()
-        return self._begin_locks.setdefault((request.person.account_id, request.request_id), asyncio.Lock())
+        return self._begin_locks.setdefault((request.principal.account_id, request.request_id), asyncio.Lock())

@@ -30,30 +30,30 @@ class DownloadAccessCheck:
         self._db = database
         self._meter = meter
 
-    async def admit(self, person: Principal, file: File) -> TrafficPayer | None:
+    async def admit(self, principal: Principal, file: File) -> TrafficPayer | None:
         """Check that the person can download a file, and return the payer for `count`. Raises: `ACCESS_ERRORS`."""
-        if access_check.is_owner(person, file):
+        if access_check.is_owner(principal, file):
             return None
-        payer = await self._db.quick_read(access_check.authorise, person, file)
+        payer = await self._db.quick_read(access_check.authorise, principal, file)
         self._check_allowances([payer])
         return payer
 
-    async def admit_all(self, person: Principal, files: Sequence[File]) -> dict[str, TrafficPayer | None]:
+    async def admit_all(self, principal: Principal, files: Sequence[File]) -> dict[str, TrafficPayer | None]:
         """Return the payers by file ID, omitting files that were taken down. Raises: the other `ACCESS_ERRORS`."""
-        if all(access_check.is_owner(person, file) for file in files):
+        if all(access_check.is_owner(principal, file) for file in files):
             return {file.file_id: None for file in files}
-        traffic_payers = await self._db.read(access_check.authorise_all, person, files)
+        traffic_payers = await self._db.read(access_check.authorise_all, principal, files)
         self._check_allowances(traffic_payers.values())
         return traffic_payers
 
-    async def check_archive(self, person: Principal, entry_ids: Sequence[str]) -> None:
+    async def check_archive(self, principal: Principal, entry_ids: Sequence[str]) -> None:
         """Check access to an archive up front, while it's still possible to send an error response.
 
         Each file in the archive is checked individually later.
 
         Raises: `ACCESS_ERRORS`.
         """
-        self._check_allowances(await self._db.read(access_check.get_archive_payers, person, entry_ids))
+        self._check_allowances(await self._db.read(access_check.get_archive_payers, principal, entry_ids))
 
     def count(self, payer: TrafficPayer | None, length: int, *, has_more: bool = False) -> None:
         """Count a piece of a response before sending it. Raises: LinkPaused, but only if `has_more` is true."""

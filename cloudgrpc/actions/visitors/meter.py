@@ -59,14 +59,14 @@ class PublicDownloadMeter:
             self._day = today
             self._bytes_by_host.clear()
         if self._is_paused(payer):
-            raise _paused_until_midnight(payer)
+            raise _build_paused_error(payer)
         # If the account was overrun, a new day or a larger quota has since cleared that.
         self._overrun_accounts.discard(payer.account_id)
 
     def add(self, payer: TrafficPayer, length: int, *, has_more: bool) -> None:
         """Count a piece of a response, which can continue up to twice the allowance. Raises: LinkPaused."""
         if has_more and payer.account_id in self._overrun_accounts:
-            raise _paused_until_midnight(payer)
+            raise _build_paused_error(payer)
         self._unstored_bytes[payer.account_id][payer.link_id] += length
 
         by_host = self._bytes_by_host[payer.account_id]
@@ -82,7 +82,7 @@ class PublicDownloadMeter:
         for account_id, bytes_by_link in unstored.items():
             # A database error while counting must not interrupt downloads.
             with suppress(CloudError):
-                is_overrun = await self._db.run(traffic.count, account_id, bytes_by_link, self._allowance_bytes)
+                is_overrun = await self._db.run(traffic.count, account_id, bytes_by_link, self._compute_allowance_bytes)
                 if is_overrun:
                     self._overrun_accounts.add(account_id)
 
@@ -92,7 +92,7 @@ class PublicDownloadMeter:
         Heavy hitters are paused as soon as the allowance is reached. For other visitors, the heavy hitters' traffic is
         excluded from the total, up to one full allowance.
         """
-        allowance_bytes = self._allowance_bytes(payer.quota_bytes)
+        allowance_bytes = self._compute_allowance_bytes(payer.quota_bytes)
         if not allowance_bytes or payer.today_bytes < allowance_bytes:
             return False
         heavy_hosts = {
@@ -105,13 +105,13 @@ class PublicDownloadMeter:
         forgiven_bytes = min(allowance_bytes, sum(heavy_hosts.values()))
         return payer.today_bytes - forgiven_bytes >= allowance_bytes
 
-    def _allowance_bytes(self, quota_bytes: int) -> int:
+    def _compute_allowance_bytes(self, quota_bytes: int) -> int:
         """Return the daily allowance for an account with this quota, or 0 if the server has no limit."""
         if not self._settings.daily_mb:
             return 0
         return self._settings.daily_mb * MIB + self._settings.daily_quotas * quota_bytes
 
 
-def _paused_until_midnight(payer: TrafficPayer) -> LinkPaused:
+def _build_paused_error(payer: TrafficPayer) -> LinkPaused:
     wait_us = DAY_US - payer.read_at % DAY_US
     return LinkPaused(seconds=ceil_seconds(wait_us))

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
 
 class PartUploads:
-    def __init__(self, parts: MultipartUploads, paths: PathUploads) -> None:
-        self.parts = parts
+    def __init__(self, multipart_uploads: MultipartUploads, paths: PathUploads) -> None:
+        self.multipart_uploads = multipart_uploads
         self._paths = paths
 
     async def begin(self, name: str, request: DavRequest, size_bytes: int | None) -> None:
@@ -34,13 +34,13 @@ class PartUploads:
         """
         parent_id = (await self._paths.resolve_target(request)).parent_id if request.names else ""
         file_name = request.names[-1] if request.names else f"upload {name}"
-        new_upload = UploadRequest(request.person, parent_id, file_name, size_bytes or 0, "", "")
+        new_upload = UploadRequest(request.caller, parent_id, file_name, size_bytes or 0, "", "")
         try:
-            await self.parts.begin(name, new_upload)
+            await self.multipart_uploads.begin(name, new_upload)
         except QuotaExceeded:
-            for share_id in () if request.names else await self._paths.list_writable_shares(request.person):
+            for share_id in () if request.names else await self._paths.list_writable_shares(request.caller):
                 with suppress(QuotaExceeded):
-                    return await self.parts.begin(name, replace(new_upload, parent_id=share_id))
+                    return await self.multipart_uploads.begin(name, replace(new_upload, parent_id=share_id))
             raise
 
     async def finish(self, name: str, request: DavRequest, file: IncomingFile) -> tuple[UploadResult, bool]:
@@ -48,7 +48,7 @@ class PartUploads:
 
         Raises: UploadUnknown, PartsMissing, and anything `PathUploads.resolve_target` or `MultipartUploads` raises.
         """
-        upload = await self.parts.find(request.person, name)
+        upload = await self.multipart_uploads.find(request.caller, name)
         # The upload has already finished, so the first response was lost. Ignore the request's conditions, which
         # describe the file before the upload.
         if upload.answer:
@@ -60,8 +60,10 @@ class PartUploads:
         if not is_complete(upload.parts, size_bytes):
             raise PartsMissing(name=request.names[-1])
         final_request = make_upload_request(request, await self._paths.resolve_target(request), file)
-        content = await self.parts.assemble(upload, upload.parts, final_request)
+        content = await self.multipart_uploads.assemble(upload, upload.parts, final_request)
         # Look up the target again, because assembly can take a long time.
         target = await self._paths.resolve_target(request)
-        result = await self.parts.finish(upload, upload.parts, make_upload_request(request, target, file), content)
+        result = await self.multipart_uploads.finish(
+            upload, upload.parts, make_upload_request(request, target, file), content
+        )
         return result, target.is_new

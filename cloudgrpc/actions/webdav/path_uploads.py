@@ -55,7 +55,7 @@ class IncomingFile:
 
 def make_upload_request(request: DavRequest, target: DavUploadTarget, file: IncomingFile) -> UploadRequest:
     return UploadRequest(
-        person=request.person,
+        principal=request.caller,
         parent_id=target.parent_id,
         name=request.names[-1],
         size_bytes=file.size_bytes or 0,
@@ -96,7 +96,7 @@ class PathUploads:
         started = clock.monotonic()
         target = await self.resolve_target(request)
         store = self._spool if file.size_bytes is None else self._store
-        upload_key = get_key_id(request.person), request.names
+        upload_key = get_key_id(request.caller), request.names
         # Treat the upload as failed until it succeeds. The client notices a dead connection before we do, so its next
         # request can arrive while this upload still seems to be running.
         self._failed_at[upload_key] = math.inf
@@ -111,7 +111,7 @@ class PathUploads:
 
     def has_just_failed(self, request: DavRequest) -> bool:
         """Return whether the key's last upload to the path via this gateway is unfinished or has just failed."""
-        return _is_recent(self._failed_at.get((get_key_id(request.person), request.names), -math.inf))
+        return _is_recent(self._failed_at.get((get_key_id(request.caller), request.names), -math.inf))
 
     async def resolve_target(self, request: DavRequest) -> DavUploadTarget:
         """Return the upload target. Raises: see `read_operations.find_upload_target`."""
@@ -123,9 +123,9 @@ class PathUploads:
             )
         return target
 
-    async def list_writable_shares(self, person: Caller) -> list[str]:
+    async def list_writable_shares(self, caller: Caller) -> list[str]:
         """Return the ID of one entry that the user can edit in each other user's drive."""
-        shares = await self._db.read(change_tokens.list_received_shares, person)
+        shares = await self._db.read(change_tokens.list_received_shares, caller)
         return list({share.owner_email: share.entry_id for share in shares if share.permission == "write"}.values())
 
     async def _store(
@@ -154,10 +154,10 @@ class PathUploads:
     ) -> UploadResult:
         """Spool a file of unknown size to the gateway's disk, up to the drive's free quota, then store it."""
         limit_bytes = await self._db.read(
-            read_operations.get_upload_limit, request.person, target, self._settings.keep_versions
+            read_operations.get_upload_limit, request.caller, target, self._settings.keep_versions
         )
         received_bytes = 0
-        read = with_access_checks(self._db, request.person, target.parent_id, file.read)
+        read = with_access_checks(self._db, request.caller, target.parent_id, file.read)
         try:
             with open_spool(self._folder) as spool:
                 while piece := await self._read_piece(read):
@@ -168,7 +168,7 @@ class PathUploads:
                         needed = f"at least {format_size(received_bytes)}"
                         raise await self._db.read(
                             quota.build_exceeded_error,
-                            request.person,
+                            request.caller,
                             target.drive_id,
                             request.names[-1],
                             needed,

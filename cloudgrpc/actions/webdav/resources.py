@@ -44,35 +44,37 @@ class DavResources:
         return await read(read_operations.find, request, with_usage=with_usage, with_checksums=with_checksums)
 
     async def list_members(
-        self, request: DavRequest, place: ResolvedDavPath, folder: DavResource, *, with_digests: bool
+        self, request: DavRequest, resolved: ResolvedDavPath, folder: DavResource, *, with_digests: bool
     ) -> AsyncIterator[list[DavResource]]:
         """Yield a folder's contents in pages, all from the same snapshot."""
         listing = await self._db.read(
-            read_operations.list_members, request, place, folder.usage, with_digests=with_digests
+            read_operations.list_members, request, resolved, folder.usage, with_digests=with_digests
         )
         for page in listing.pages():
             yield page
 
-    async def add_extras(self, person: Caller, resources: Sequence[DavResource], wanted: ExtraResourceFields) -> None:
-        if wanted.checksums or wanted.favourites or wanted.links:
-            await self._db.read(app_queries.add_extras, person, resources, wanted)
+    async def add_extras(
+        self, caller: Caller, resources: Sequence[DavResource], extra_fields: ExtraResourceFields
+    ) -> None:
+        if extra_fields.checksums or extra_fields.favourites or extra_fields.links:
+            await self._db.read(app_queries.add_extras, caller, resources, extra_fields)
 
-    async def describe_written(self, person: Caller, entry_id: str) -> WrittenEntry:
-        return await self._db.quick_read(app_queries.describe_written, person, entry_id)
+    async def describe_written(self, caller: Caller, entry_id: str) -> WrittenEntry:
+        return await self._db.quick_read(app_queries.describe_written, caller, entry_id)
 
-    async def find_id_by_number(self, person: Caller, number: int) -> str:
-        return await self._db.quick_read(app_queries.find_id_by_number, person, number)
+    async def find_id_by_number(self, caller: Caller, number: int) -> str:
+        return await self._db.quick_read(app_queries.find_id_by_number, caller, number)
 
     async def find_id_by_path(self, request: DavRequest) -> str:
-        return (await self._db.read(path_lookup.locate, request.person, request.names)).require_existing().entry_id
+        return (await self._db.read(path_lookup.locate, request.caller, request.names)).require_existing().entry_id
 
-    async def find_by_ids(self, person: Caller, entry_ids: Sequence[str]) -> list[DavResource]:
-        return await self._db.read(app_queries.find_by_ids, person, entry_ids)
+    async def find_by_ids(self, caller: Caller, entry_ids: Sequence[str]) -> list[DavResource]:
+        return await self._db.read(app_queries.find_by_ids, caller, entry_ids)
 
-    async def shares(self, person: Caller) -> list[DavResource]:
+    async def shares(self, caller: Caller) -> list[DavResource]:
         """Return the items shared with the user."""
         return await self.find_by_ids(
-            person, [share.entry_id for share in await self._db.read(change_tokens.list_received_shares, person)]
+            caller, [share.entry_id for share in await self._db.read(change_tokens.list_received_shares, caller)]
         )
 
     async def open(self, request: DavRequest) -> OpenDownload | None:
@@ -83,17 +85,17 @@ class DavResources:
         content = await read(read_operations.read_content, request)
         if content is None:
             return None
-        file, pieces = content
-        payer = await self._access_check.admit(request.person, file)
-        return OpenDownload(request.person, file, 0, file.size_bytes, payer, pieces[0] if pieces else None)
+        file, chunks = content
+        payer = await self._access_check.admit(request.caller, file)
+        return OpenDownload(request.caller, file, 0, file.size_bytes, payer, chunks[0] if chunks else None)
 
     async def make_folder(self, request: DavRequest, attributes: FileAttributes) -> WrittenEntry:
         # rclone tries to create the folder before every upload. Check for an existing folder with a read first, so that
         # the response doesn't wait for other commits.
         read = self._db.quick_read if request.is_cheap else self._db.read
-        place = await read(path_lookup.locate, request.person, request.names)
-        if place.exists and not place.has_different_encoding:
-            raise NameTaken(name=place.path)
+        resolved = await read(path_lookup.locate, request.caller, request.names)
+        if resolved.exists and not resolved.has_different_encoding:
+            raise NameTaken(name=resolved.path)
         return await self._db.run(write_operations.make_folder, request, attributes, self._limits)
 
     async def reserve(self, request: DavRequest, mime_type: str) -> tuple[str, bool]:
@@ -107,19 +109,22 @@ class DavResources:
         """
         await self._db.run(write_operations.delete, request, self._limits, is_retry=is_retry)
 
-    async def copy(self, request: DavRequest, to: DavDestination) -> bool:
-        return await self._copy_or_move(write_operations.copy, request, to)
+    async def copy(self, request: DavRequest, destination: DavDestination) -> bool:
+        return await self._copy_or_move(write_operations.copy, request, destination)
 
-    async def move(self, request: DavRequest, to: DavDestination) -> bool:
-        return await self._copy_or_move(write_operations.move, request, to)
+    async def move(self, request: DavRequest, destination: DavDestination) -> bool:
+        return await self._copy_or_move(write_operations.move, request, destination)
 
     async def _copy_or_move(
-        self, change: Callable[[DavRequest, DavDestination, DriveLimits], bool], request: DavRequest, to: DavDestination
+        self,
+        change: Callable[[DavRequest, DavDestination, DriveLimits], bool],
+        request: DavRequest,
+        destination: DavDestination,
     ) -> bool:
-        charge = await self._db.read(write_operations.calculate_charge, request, to)
+        charge = await self._db.read(write_operations.calculate_charge, request, destination)
         with self._access_check.charge_for_copy(charge):
             return await self._large_operations.run_copying(
-                lambda draft: change(request, replace(to, draft=draft), self._limits)
+                lambda draft: change(request, replace(destination, draft=draft), self._limits)
             )
 
     async def patch(
@@ -127,8 +132,8 @@ class DavResources:
     ) -> None:
         await self._db.run(write_operations.patch, request, dead, modified_ns, is_favourite)
 
-    async def lock(self, request: DavRequest, terms: LockOptions, mime_type: str) -> tuple[ShownLock, bool]:
-        return await self._db.run(write_operations.lock, request, terms, mime_type, self._limits)
+    async def lock(self, request: DavRequest, options: LockOptions, mime_type: str) -> tuple[ShownLock, bool]:
+        return await self._db.run(write_operations.lock, request, options, mime_type, self._limits)
 
     async def refresh(self, request: DavRequest, seconds: int) -> ShownLock:
         return await self._db.run(write_operations.refresh, request, seconds)

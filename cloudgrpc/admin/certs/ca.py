@@ -52,7 +52,7 @@ def show(config: Config, _args: argparse.Namespace, _role_args: argparse.Namespa
         )
 
 
-def listed(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
+def list_authorities(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
     known = _load_authority(config).trusted_cas
     if args.json:
         render.print_json(

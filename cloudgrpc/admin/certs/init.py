@@ -14,11 +14,19 @@ from cloudgrpc.languages import placeholders
 from cloudgrpc.network import rpc
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.trust import secrets_backup
-from cloudgrpc.trust.certificate_authority import CertificateAuthority, general_name
+from cloudgrpc.trust.certificate_authority import CertificateAuthority, to_general_name
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import certify, default_names, open_authority
+from cloudgrpc.trust.gateway_credentials import certify, list_default_names, open_authority
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY
-from cloudgrpc.trust.secrets import ADMIN, CLUSTER, DIGEST, MASTER, is_generated, master_keys, shared_secret
+from cloudgrpc.trust.secrets import (
+    ADMIN,
+    CLUSTER,
+    DIGEST,
+    MASTER,
+    ensure_master_keys,
+    ensure_shared_secret,
+    is_generated,
+)
 
 if TYPE_CHECKING:
     import argparse
@@ -45,7 +53,7 @@ def init(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
         )
     for name in args.names:
         # Reject an invalid hostname before anything is created.
-        general_name(name)
+        to_general_name(name)
     if args.backup and not _make_secrets(config):
         reason = "the gateway creates the secrets when it first starts; omit --backup and run this afterwards"
         raise LocalFile(
@@ -66,7 +74,7 @@ def init(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
 
 
 def _collect_hostnames(config: Config, credentials: Credentials | None, requested: list[str]) -> list[str]:
-    names = [*requested, *(credentials.names if credentials else default_names(config))]
+    names = [*requested, *(credentials.names if credentials else list_default_names(config))]
     return list(dict.fromkeys(name.strip("[]").lower().rstrip(".") for name in names))
 
 
@@ -139,8 +147,8 @@ def _make_secrets(config: Config) -> bool:
     if config.database.host or (config.data_folder / DATABASE).exists():
         return (config.data_folder / "secrets" / "master.key").exists() or not is_generated(config, MASTER)
     for key in (CLUSTER, DIGEST, ADMIN):
-        shared_secret(config, key)
-    master_keys(config)
+        ensure_shared_secret(config, key)
+    ensure_master_keys(config)
     return True
 
 

@@ -31,10 +31,10 @@ def build_parser(_subcommand: str) -> CommandParser:
     actions.added.required = True
 
     def action(name: str, handler: common.Handler, description: str, example: str) -> CommandParser:
-        added = actions.add(name, lambda _: None, description, example)
-        added.set_defaults(handler=handler)
-        added.add_argument("who", metavar="WHO", help="account email address or ID")
-        return added
+        add = actions.add(name, lambda _: None, description, example)
+        add.set_defaults(handler=handler)
+        add.add_argument("who", metavar="WHO", help="account email address or ID")
+        return add
 
     key_text.add_options(
         action("add", _add, "Create an access key for an account that no one has signed in to.", ADD_EXAMPLE)
@@ -51,7 +51,7 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
-    key_text.print_all(client.user_keys(args.who), "This account has no access keys.", is_json=args.json)
+    key_text.print_all(client.list_user_keys(args.who), "This account has no access keys.", is_json=args.json)
 
 
 def _revoke(client: AdminClient, args: argparse.Namespace) -> None:

@@ -78,10 +78,10 @@ def parse_arguments(words: Sequence[str]) -> argparse.Namespace:
 
 
 def build_parser(subcommand: str) -> CommandParser:
-    return _quota_parser() if subcommand == QUOTA else _user_parser()
+    return _build_quota_parser() if subcommand == QUOTA else _build_user_parser()
 
 
-def _quota_parser() -> CommandParser:
+def _build_quota_parser() -> CommandParser:
     prog = f"cloudgrpc admin {QUOTA}"
     parser = CommandParser(
         prog,
@@ -107,7 +107,7 @@ def _quota_parser() -> CommandParser:
     return parser
 
 
-def _user_parser() -> CommandParser:
+def _build_user_parser() -> CommandParser:
     prog = f"cloudgrpc admin {USER}"
     parser = CommandParser(
         prog,
@@ -174,7 +174,7 @@ def _set_quota(client: AdminClient, args: argparse.Namespace) -> None:
     before = client.account(args.who)
     follows_disks = args.size == [DISKS]
     quota = client.status().promisable_bytes if follows_disks else args.quota_change.after(before.storage_allocated)
-    preview = [] if args.yes else quota_preview(before, quota, client.status())
+    preview = [] if args.yes else format_quota_preview(before, quota, client.status())
     if not common.confirm_unless_yes(args, preview, "Change the quota?"):
         return
     reply = client.set_quota(before.user_id, quota, before.storage_allocated, follows_disks=follows_disks)
@@ -187,10 +187,10 @@ def _set_quota(client: AdminClient, args: argparse.Namespace) -> None:
     print(_format_quota_total(reply.promised_bytes, reply))
     if reply.user.storage_used > new_quota:
         print(READ_ONLY_WARNING)
-    print(f"View the account with: {_view_command(reply.user)}")
+    print(f"View the account with: {_format_view_command(reply.user)}")
 
 
-def quota_preview(user: pb.UserInfo, quota: int, status: pb.SystemStatusResponse) -> list[str]:
+def format_quota_preview(user: pb.UserInfo, quota: int, status: pb.SystemStatusResponse) -> list[str]:
     increase = quota - user.storage_allocated
     return [
         f"{_format_user(user)}: {format_size(user.storage_allocated)} -> {format_size(quota)}, {_format_usage(user)}",
@@ -246,7 +246,7 @@ def _enable(client: AdminClient, args: argparse.Namespace) -> None:
         return
     user = client.set_disabled(before.user_id, False, "").user
     common.print_status(f"{user.email} can sign in again.")
-    print(f"View the account with: {_view_command(user)}")
+    print(f"View the account with: {_format_view_command(user)}")
 
 
 def _create(client: AdminClient, args: argparse.Namespace) -> None:
@@ -304,5 +304,5 @@ def _format_usage(user: pb.UserInfo) -> str:
     return f"{format_size(user.storage_used)} used{reserved}"
 
 
-def _view_command(user: pb.UserInfo) -> str:
+def _format_view_command(user: pb.UserInfo) -> str:
     return render.printable(format_command("admin --user", user.email))

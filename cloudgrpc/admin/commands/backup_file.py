@@ -12,11 +12,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.backups import backup_format
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import BackupUnreadable, LocalFile, NameTaken
 from cloudgrpc.system.files import write_private
 from cloudgrpc.system.flushing import flush_folder
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -89,7 +89,9 @@ def read(path: Path) -> BackupSummary:
         for part in parts:
             if isinstance(part, backup_format.TableRows):
                 rows[part.heading.table] += len(part.rows)
-    return BackupSummary(rfc3339(header.made_at), header.cluster_id, header.program, header.engine, size, dict(rows))
+    return BackupSummary(
+        format_rfc3339(header.made_at), header.cluster_id, header.program, header.engine, size, dict(rows)
+    )
 
 
 def read_blocks(path: Path, meter: Meter) -> Iterator[bytes]:
@@ -102,11 +104,11 @@ def read_blocks(path: Path, meter: Meter) -> Iterator[bytes]:
 
 def _verify_stream(blocks: Iterable[bytes]) -> Iterator[bytes]:
     """Yield a backup's blocks unchanged, then verify the trailing checksum. Raises: BackupUnreadable."""
-    seal = backup_format.BackupDigestCheck()
+    digest_check = backup_format.BackupDigestCheck()
     for block in blocks:
-        seal.update(block)
+        digest_check.update(block)
         yield block
-    seal.check()
+    digest_check.check()
 
 
 def _read_prefix(path: Path, size: int) -> Iterator[bytes]:
@@ -125,4 +127,4 @@ def _wrap_os_errors(path: Path) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise LocalFile(path=path, reason=system_reason(error)) from error
+        raise LocalFile(path=path, reason=describe_os_error(error)) from error

@@ -103,14 +103,14 @@ def parse_amount(text: str, currency: str) -> int:
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
-    claims = client.claims()
+    claims = client.list_claims()
     if args.unclaimed or not args.json:
-        claims += client.unclaimed_orders()
+        claims += client.list_unclaimed_orders()
     if args.json:
         render.print_json_list(map(_claim_to_json, claims))
     elif claims:
         titles = ("ID", "Claimed", "Transaction", "Amount", "To", "Customer", "Note")
-        render.print_table(titles, [_row(claim) for claim in claims], right=["Amount"])
+        render.print_table(titles, [_format_row(claim) for claim in claims], right=["Amount"])
         print_earlier_uses(item for claim in claims for item in (claim.transaction, *claim.proposals))
         print(f"\n{STATEMENT_WARNING}")
         if any(claim.proposals for claim in claims):
@@ -153,7 +153,7 @@ def _confirm(client: AdminClient, args: argparse.Namespace, *, attach: bool = Fa
 def _warn_of_earlier_use(client: AdminClient, transaction_id: str, payment_id: str) -> None:
     """Warn on stderr, so that the admin also sees it with --yes or --json."""
     for item in client.transactions(transaction_id).transactions:
-        is_named = transaction_ids.key(item.transaction_id) == transaction_ids.key(transaction_id)
+        is_named = transaction_ids.make_key(item.transaction_id) == transaction_ids.make_key(transaction_id)
         if is_named and item.maybe_counted_payment_id not in {"", payment_id}:
             print(_describe_earlier_use(item), file=sys.stderr)
 
@@ -190,7 +190,7 @@ def _find_claimed_payment(client: AdminClient, transaction_id: str) -> pb.Paymen
 
     Raises: PaymentUnknown, RivalClaims.
     """
-    key = transaction_ids.key(transaction_id)
+    key = transaction_ids.make_key(transaction_id)
     transfers = (
         [payment for payment in client.payments(PaymentFilter(reference=key)) if payment.mode == TRANSFER]
         if key
@@ -205,7 +205,7 @@ def _find_claimed_payment(client: AdminClient, transaction_id: str) -> pb.Paymen
     return candidates[0]
 
 
-def _row(claim: pb.PaymentClaim) -> list[str]:
+def _format_row(claim: pb.PaymentClaim) -> list[str]:
     """Return a claim's table row. Cells are sanitised for the terminal, as some contain customer input."""
     payment = claim.payment
     notes = [f"paid from {payment.payer}"] if payment.payer else []

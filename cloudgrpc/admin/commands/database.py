@@ -49,7 +49,12 @@ KEYS_REVOKED = "Access keys, passkeys and sign-in provider links weren't restore
 
 
 def build_parser(subcommand: str) -> CommandParser:
-    parsers = {CHECK: _check_parser, BACKUP: _backup_parser, RESTORE: _restore_parser, RECONCILE: _reconcile_parser}
+    parsers = {
+        CHECK: _check_parser,
+        BACKUP: _build_backup_parser,
+        RESTORE: _restore_parser,
+        RECONCILE: _reconcile_parser,
+    }
     return parsers[subcommand]()
 
 
@@ -68,7 +73,7 @@ def _check_parser() -> CommandParser:
     return parser
 
 
-def _backup_parser() -> CommandParser:
+def _build_backup_parser() -> CommandParser:
     prog = f"cloudgrpc admin {BACKUP}"
     description = (
         "Save a snapshot of the metadata to a file, without downtime. The chunks on the nodes aren't included."
@@ -78,7 +83,7 @@ def _backup_parser() -> CommandParser:
         f"{description}\n\n{placeholders.fill(SECRETS_REMINDER, {})}",
         f"{prog} drive-2026-12-31.backup\n{prog} --force newest.backup",
     )
-    parser.set_defaults(handler=_backup)
+    parser.set_defaults(handler=_back_up)
     parser.add_argument(
         "file", metavar="FILE", type=Path, help="file to create on this computer; only you will be able to read it"
     )
@@ -211,11 +216,11 @@ def _summary_to_json(summary: pb.CheckSummary) -> dict[str, int]:
 # Backup
 
 
-def _backup(client: AdminClient, args: argparse.Namespace) -> None:
+def _back_up(client: AdminClient, args: argparse.Namespace) -> None:
     backup_file.check_target(args.file, args.force)
     line = terminal.ProgressLine()
 
-    def counted(pieces: Iterator[bytes]) -> Iterator[bytes]:
+    def track_progress(pieces: Iterator[bytes]) -> Iterator[bytes]:
         size = 0
         for piece in pieces:
             size += len(piece)
@@ -223,12 +228,12 @@ def _backup(client: AdminClient, args: argparse.Namespace) -> None:
             yield piece
 
     try:
-        content = backup_file.write(args.file, counted(client.backup()))
+        summary = backup_file.write(args.file, track_progress(client.backup()))
     finally:
         line.end()
     common.print_status(
-        f"Saved and verified {args.file} ({format_size(content.size)}). It contains the metadata as of "
-        f"{render.local_time(content.made_at)}."
+        f"Saved and verified {args.file} ({format_size(summary.size)}). It contains the metadata as of "
+        f"{render.local_time(summary.made_at)}."
     )
     for reminder in placeholders.fill(SECRETS_REMINDER, {}).splitlines():
         common.print_status(reminder)
@@ -239,20 +244,20 @@ def _backup(client: AdminClient, args: argparse.Namespace) -> None:
 
 def _restore(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
-    content = backup_file.read(args.file)
-    made_by = f"CloudGrpc {content.program} on {content.engine}"
+    summary = backup_file.read(args.file)
+    made_by = f"CloudGrpc {summary.program} on {summary.engine}"
     lines = [
         (
-            f"{args.file}: {format_size(content.size)}, created "
-            f"{render.local_time(content.made_at)} by {made_by}, complete"
+            f"{args.file}: {format_size(summary.size)}, created "
+            f"{render.local_time(summary.made_at)} by {made_by}, complete"
         ),
-        f"Cluster: {content.cluster_id}",
-        *_format_row_counts(content.rows),
+        f"Cluster: {summary.cluster_id}",
+        *_format_row_counts(summary.rows),
         "The gateway must be empty. After the restore, it will be read-only and everyone will be signed out.",
     ]
     if not common.confirm_unless_yes(args, lines, "Restore the backup?"):
         return
-    with show_progress(args.file.name, content.size) as meter:
+    with show_progress(args.file.name, summary.size) as meter:
         reply = client.restore(backup_file.read_blocks(args.file, meter))
     show_restored(client, reply)
 
@@ -264,7 +269,7 @@ def show_restored(client: AdminClient, reply: pb.RestoreMetadataResponse) -> Non
     print("All users must sign in again. Create new keys for your admins.")
     if reply.keys_revoked:
         print(KEYS_REVOKED)
-    print("\n".join(restored_access.warning_lines(client)))
+    print("\n".join(restored_access.build_warning_lines(client)))
     print("The gateway needs the original nodes, and the original secrets in secrets/ in its data folder.")
     common.print_status(f"Then, to check progress and allow writes again, run: {format_command('admin reconcile')}")
 
@@ -291,11 +296,11 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
         terminal.check_can_ask(args)
     reply = _get_progress(client, args)
     sides = _compare_sides(client) if reply.newer_state_at and not args.json else []
-    warning = [] if args.json and args.yes else restored_access.warning_lines(client)
+    warning = [] if args.json and args.yes else restored_access.build_warning_lines(client)
     if args.open and not reply.is_open:
         lines = [*_reconcile_lines(reply), *sides, *warning, reply.message]
         if reply.newer_state_at:
-            lines.append(_data_loss_warning(reply))
+            lines.append(_format_data_loss_warning(reply))
         if not common.confirm_unless_yes(args, lines, "Allow writes again?"):
             return
         reply = client.reconcile_cluster(should_open=True, force=args.force)
@@ -332,7 +337,7 @@ def _get_progress(client: AdminClient, args: argparse.Namespace) -> pb.Reconcile
 
 def _compare_sides(client: AdminClient) -> list[str]:
     """Say how many files the database and the state on the nodes each have that the other lacks."""
-    timelines = client.node_backups(compare_files=True).timelines
+    timelines = client.list_node_backups(compare_files=True).timelines
     other = next((timeline for timeline in timelines if timeline.is_alternative), None)
     if other is None:
         return []
@@ -360,7 +365,7 @@ def _print_next_step(reply: pb.ReconcileClusterResponse) -> None:
             f"To continue with this database instead: {format_command('admin reconcile --open')}   (add --force "
             "to skip waiting)"
         )
-        common.print_status(_data_loss_warning(reply))
+        common.print_status(_format_data_loss_warning(reply))
     else:
         common.print_status(
             f"To allow writes once the checks finish, run: {format_command('admin reconcile --open')}   (add "
@@ -392,7 +397,7 @@ def _use_nodes(client: AdminClient, args: argparse.Namespace) -> None:
     )
 
 
-def _data_loss_warning(reply: pb.ReconcileClusterResponse) -> str:
+def _format_data_loss_warning(reply: pb.ReconcileClusterResponse) -> str:
     hours = render.count(round(reply.grace_s / 3600), "hour")
     return (
         f"Payments and revocations from both sides will be kept. Once you allow writes, you'll have {hours} to "
@@ -410,7 +415,7 @@ def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
         ("Other state", reply.newer_state_at and f"on the nodes, as of {render.local_time(reply.newer_state_at)}"),
         ("Nodes pending", ", ".join(reply.nodes_waiting) or "none; all nodes have been checked"),
         ("Lost", lost if reply.chunks_lost else no_loss),
-        ("Payments", _payment_summary(reply)),
+        ("Payments", _format_payment_summary(reply)),
     ]
     lines = [f"{label:<{LABEL_WIDTH}}{value}" for label, value in fields if value]
 
@@ -424,7 +429,7 @@ def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
     return lines
 
 
-def _payment_summary(reply: pb.ReconcileClusterResponse) -> str:
+def _format_payment_summary(reply: pb.ReconcileClusterResponse) -> str:
     counts = {
         "still to be checked with Campay": reply.payments_waiting,
         f"waiting for your review: {format_command('admin --payments --attention')}": reply.payments_attention,

@@ -41,7 +41,7 @@ def build_parser(_subcommand: str) -> CommandParser:
 def _run(client: AdminClient, args: argparse.Namespace) -> int:
     if not args.dry_run:
         terminal.check_can_ask(args)
-    listing = client.node_backups(compare_files=True)
+    listing = client.list_node_backups(compare_files=True)
     timelines = [timeline for timeline in listing.timelines if args.name in {None, timeline.name}]
     if args.name and not timelines:
         raise UsageWrong(

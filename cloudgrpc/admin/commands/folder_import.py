@@ -13,14 +13,14 @@ from cloudgrpc.admin.folder_import.imported_metadata import MetadataImporter
 from cloudgrpc.client.outages import OutageWaiter
 from cloudgrpc.client.patient_session import RetryingSession
 from cloudgrpc.core.accounts import server_proof
-from cloudgrpc.core.files.import_rules import drive_name
+from cloudgrpc.core.files.import_rules import make_valid_name
 from cloudgrpc.errors import CloudError, Exit, QuotaExceeded, ServerSecretsNeeded, UserUnknown
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import language, render, terminal
 from cloudgrpc.terminal.flags import add_ask_nothing
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.trust.secrets import DIGEST, secret_path, shared_secret
+from cloudgrpc.trust.secrets import DIGEST, ensure_shared_secret, secret_path
 
 if TYPE_CHECKING:
     import argparse
@@ -73,7 +73,7 @@ def _import(client: AdminClient, args: argparse.Namespace) -> int:
         # Raise a new error so that it's translated. The gateway's message is always in English.
         raise UserUnknown(user=args.to) from error
 
-    with _account_session(client, args, email, folder) as session:
+    with _open_account_session(client, args, email, folder) as session:
         _print_lines(args, [tr("Reading {folder}…", folder=folder)])
         # Every file in an export came from a drive, so don't skip any as leftover system files.
         tree = source.scan(folder, source.ImportExcludes(own_folders, keeps_leftovers=exported is not None))
@@ -95,7 +95,7 @@ def _import(client: AdminClient, args: argparse.Namespace) -> int:
 
 
 @contextmanager
-def _account_session(client: AdminClient, args: argparse.Namespace, email: str, folder: Path) -> Iterator[Session]:
+def _open_account_session(client: AdminClient, args: argparse.Namespace, email: str, folder: Path) -> Iterator[Session]:
     """Provide a session for the account, and sign out on exit.
 
     Raises: ServerSecretsNeeded if this isn't the gateway's machine.
@@ -104,8 +104,8 @@ def _account_session(client: AdminClient, args: argparse.Namespace, email: str, 
         key_file = secret_path(args.settings, DIGEST)
         if key_file and not key_file.exists():
             raise ServerSecretsNeeded
-        proof = server_proof.for_import(shared_secret(args.settings, DIGEST), email)
-    token = client.begin_import(email, drive_name(os.fsencode(folder.name)), proof)
+        proof = server_proof.for_import(ensure_shared_secret(args.settings, DIGEST), email)
+    token = client.begin_import(email, make_valid_name(os.fsencode(folder.name)), proof)
     gateway = client.gateway
     try:
         yield RetryingSession(gateway, token, OutageWaiter(gateway, retry_s=None, report=_warn))

@@ -86,7 +86,7 @@ def build_parser(_subcommand: str) -> CommandParser:
 
 
 def _set(client: AdminClient, args: argparse.Namespace) -> None:
-    before = client.forwarder()
+    before = client.get_forwarder()
     request = pb.SetForwarderRequest(
         senders=args.sender or before.senders,
         confirms=args.confirm == "yes" if args.confirm else before.confirms,
@@ -127,7 +127,7 @@ def _confirm_balance(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _forget(client: AdminClient, args: argparse.Namespace) -> None:
-    if args.layout not in {layout.layout_id for layout in client.forwarder().layouts}:
+    if args.layout not in {layout.layout_id for layout in client.get_forwarder().layouts}:
         raise SmsLayoutUnknown
     client.remove_sms_layout(args.layout)
     _show(client, args)
@@ -139,7 +139,7 @@ def _disconnect(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _show(client: AdminClient, args: argparse.Namespace, url: str = "") -> None:
-    forwarder = client.forwarder()
+    forwarder = client.get_forwarder()
     if args.json:
         render.print_json(_to_json(forwarder) | {"url": url or None})
         return

@@ -48,7 +48,7 @@ def build_parser(_subcommand: str) -> CommandParser:
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
-    invites = list(client.invitations())
+    invites = list(client.list_invitations())
     if args.json:
         render.print_json_list(
             {"email": invite.email, "created_at": invite.created_at, "created_by": invite.created_by}

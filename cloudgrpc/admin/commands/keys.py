@@ -82,18 +82,18 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
-    keys = client.admin_keys()
+    keys = client.list_admin_keys()
     if args.json:
         render.print_json([_to_json(key) for key in keys])
         return
     if keys:
-        render.print_table(COLUMNS, [_row(key) for key in keys])
+        render.print_table(COLUMNS, [_format_row(key) for key in keys])
     else:
         print(f"The only key is {GATEWAY_KEY_NAME}.")
         common.print_status(f"To create another, run: {format_command('admin key add NAME --role operate')}")
 
 
-def _row(key: pb.AdminKeyInfo) -> list[str]:
+def _format_row(key: pb.AdminKeyInfo) -> list[str]:
     return [
         render.printable(key.name),
         key.role,
@@ -118,7 +118,7 @@ def _to_json(key: pb.AdminKeyInfo) -> dict[str, object]:
 
 def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
-    info = next((key for key in client.admin_keys() if key.name == args.name), None)
+    info = next((key for key in client.list_admin_keys() if key.name == args.name), None)
     if info is None:
         raise AdminKeyUnknown(name=args.name)
     if info.revoked_at:

@@ -57,7 +57,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     """
     if args.lost and not args.restore:
         raise UsageWrong(reason="--lost requires --restore")
-    listing = client.node_backups(make_first=args.now)
+    listing = client.list_node_backups(make_first=args.now)
     if args.restore:
         _restore(client, listing, args)
     elif args.json:
@@ -69,11 +69,11 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     else:
         if listing.backups:
             render.print_table(
-                ["Name", "Created", "Size", "Complete", "Nodes"], [_row(item) for item in listing.backups]
+                ["Name", "Created", "Size", "Complete", "Nodes"], [_format_row(item) for item in listing.backups]
             )
         else:
             print("No backups found on the nodes that are online.")
-        for line in _newer_backup_warnings(listing):
+        for line in _format_newer_backup_warnings(listing):
             common.print_status(line)
         _print_timeline_advice(listing)
     for backup in listing.backups:
@@ -130,7 +130,7 @@ def _check_is_newest(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[s
     if not listing.backups:
         raise NoBackupFound
     first = listing.backups[0]
-    if warnings := _newer_backup_warnings(listing, lost_ids):
+    if warnings := _format_newer_backup_warnings(listing, lost_ids):
         hint = (
             f"To restore to {render.local_time(first.made_at)}, run: "
             f"{format_command('admin backups --restore', first.name)}"
@@ -138,7 +138,7 @@ def _check_is_newest(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[s
         raise NodesTooFew.with_message(" ".join([*warnings, hint]))
 
 
-def _newer_backup_warnings(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[str] = ()) -> list[str]:
+def _format_newer_backup_warnings(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[str] = ()) -> list[str]:
     """Return the reasons why there might be a newer backup than those listed."""
     awaited_ids = [node_id for node_id in listing.nodes_missing if node_id not in lost_ids]
     missing = f"These nodes aren't responding and may have a newer backup: {', '.join(awaited_ids)}."
@@ -147,7 +147,7 @@ def _newer_backup_warnings(listing: pb.ListNodeBackupsResponse, lost_ids: Collec
     return [*([missing] if awaited_ids else []), *([unreadable] if listing.unreadable else [])]
 
 
-def _row(backup: pb.NodeBackupInfo) -> list[str]:
+def _format_row(backup: pb.NodeBackupInfo) -> list[str]:
     created = render.local_time(backup.made_at)
     complete = "yes" if backup.is_whole else "unknown"
     if backup.is_undecided:

@@ -47,7 +47,7 @@ def _upgrade(client: AdminClient, args: argparse.Namespace) -> int:
     An upgrade is only requested for nodes that allow upgrades from the server or whose last upgrade failed. Return the
     exit code, which is 1 if an upgrade has failed.
     """
-    listing = client.node_listing()
+    listing = client.get_node_listing()
     target = listing.offered_version
     if not target:
         raise UsageWrong(
@@ -64,7 +64,7 @@ def _upgrade(client: AdminClient, args: argparse.Namespace) -> int:
     for node_id in to_change:
         client.change_node(node_id, upgrade=not args.cancel)
     if args.wait:
-        common.watch(lambda: _progress(client, node_ids), "the upgrade")
+        common.watch(lambda: _describe_progress(client, node_ids), "the upgrade")
 
     outdated = [node for node in client.nodes() if node.node_id in node_ids and node.version != target]
     common.print_status(f"Nodes running {target}: {len(node_ids) - len(outdated)} of {len(node_ids)}.")
@@ -86,7 +86,7 @@ def _print_outdated(nodes: list[pb.NodeInfo], upgrade_command: str) -> None:
     common.print_status(f"  {upgrade_command}")
 
 
-def _progress(client: AdminClient, node_ids: set[str]) -> str:
+def _describe_progress(client: AdminClient, node_ids: set[str]) -> str:
     """Return a progress line for the running upgrades, or "" if there's nothing left to wait for."""
     responsive = [
         node for node in client.nodes() if node.node_id in node_ids and node.heartbeat_age_s < MAX_HEARTBEAT_AGE_S

@@ -30,10 +30,10 @@ LIST_NODES_HINT = "To list the nodes, run: {cloudgrpc:admin --nodes}"
 
 
 def build_parser(subcommand: str) -> CommandParser:
-    return {NODE: _node_parser, REPAIR: _repair_parser, SCRUB: _scrub_parser}[subcommand]()
+    return {NODE: _build_node_parser, REPAIR: _repair_parser, SCRUB: _scrub_parser}[subcommand]()
 
 
-def _node_parser() -> CommandParser:
+def _build_node_parser() -> CommandParser:
     prog = f"cloudgrpc admin {NODE}"
     parser = CommandParser(
         prog,
@@ -65,7 +65,7 @@ def _node_parser() -> CommandParser:
         "--lost", action="store_true", help="treat the node and its chunks as lost; shows the affected files first"
     )
     limit = _add_action(actions, "limit", "Limit how much storage a node can provide.", f"{prog} limit node3 500GB")
-    limit.set_defaults(handler=_limit)
+    limit.set_defaults(handler=_set_limits)
     limit.add_argument(
         "size", metavar="SIZE", type=parse_absolute_size, help="size limit, such as 500GB; 0GB for no limit"
     )
@@ -188,7 +188,7 @@ def _undrain(client: AdminClient, args: argparse.Namespace) -> None:
     common.print_status(placeholders.fill(LIST_NODES_HINT, {}))
 
 
-def _limit(client: AdminClient, args: argparse.Namespace) -> None:
+def _set_limits(client: AdminClient, args: argparse.Namespace) -> None:
     if common.confirm_unless_yes(args, [format_node(client.node(args.node_id))], "Change this node's limit?"):
         common.print_status(format_node(client.change_node(args.node_id, limit_bytes=args.size)))
 
@@ -214,7 +214,7 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     if preview.copies and not args.lost:
         raise NodeNotEmpty(node_id=node.node_id, copies=f"{preview.copies:,}")
     if not common.confirm_unless_yes(
-        args, [format_node(node), *loss_lines(preview)], "Permanently remove this node from the cluster?"
+        args, [format_node(node), *describe_loss(preview)], "Permanently remove this node from the cluster?"
     ):
         return
     question = f"The files above will be permanently lost. Type {node.node_id} to continue: "
@@ -227,14 +227,14 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     if not result.copies:
         print("You can now stop the node. Keep its folder for three days, in case a restore needs chunks from it.")
         return
-    for line in loss_lines(result):
+    for line in describe_loss(result):
         common.print_status(line)
     common.print_status(
         f"Its copies will be restored on other nodes. To check progress, run: {format_command('admin --status')}"
     )
 
 
-def loss_lines(reply: pb.RemoveNodeResponse) -> list[str]:
+def describe_loss(reply: pb.RemoveNodeResponse) -> list[str]:
     """Describe the files that would be lost by removing the node."""
     if not reply.copies:
         return ["The node has no chunks."]

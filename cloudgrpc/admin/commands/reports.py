@@ -57,7 +57,7 @@ def _add_no_options(_parser: object) -> None:
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
-    reply = client.reports(args.user)
+    reply = client.list_reports(args.user)
     if args.json:
         data = MessageToDict(reply, preserving_proto_field_name=True, always_print_fields_with_no_presence=True)
         render.print_json({"reports": data["reports"], "busiest": data["busiest"]})

@@ -57,14 +57,14 @@ def build_parser(_subcommand: str) -> CommandParser:
     return parser
 
 
-def warning_lines(client: AdminClient) -> list[str]:
+def build_warning_lines(client: AdminClient) -> list[str]:
     """Return the lines that warn the admin about access that a restore has brought back.
 
     A backup doesn't include revocations made after it. Those are in the change log, and the gateway reapplies them
     (`revocations`). `working` counts the restored links, shares and accounts that aren't suspended.
     """
     try:
-        state = client.restored_access(with_accounts=True, page_size=1)
+        state = client.review_restored_access(with_accounts=True, page_size=1)
     except NotOffered:
         # Older gateways don't have this RPC.
         return [REVOCATION_WARNING]
@@ -114,7 +114,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
-    entries = client.all_restored_access(args.user, with_accounts=args.accounts)
+    entries = client.list_restored_access(args.user, with_accounts=args.accounts)
     if args.json:
         render.print_json_list(map(_to_json, entries))
         return
@@ -122,7 +122,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         fields = [f"{entry.kind:<7}", entry.owner_email, entry.path, entry.permission, entry.shared_with_email]
         common.print_status("  ".join(filter(None, fields)) + ("  (suspended)" if entry.is_suspended else ""))
     # Fetch a single entry, because only the backup's time and the counts are needed here.
-    state = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
+    state = client.review_restored_access(args.user, with_accounts=args.accounts, page_size=1)
     print(f"Restored from the backup created {render.local_time(state.backup_made_at)}. {REVOCATION_WARNING}")
     print(f"Not suspended: {_format_counts(state.working)}. Suspended: {_format_counts(state.suspended)}.")
 
@@ -133,7 +133,7 @@ def _suspend_or_resume(client: AdminClient, args: argparse.Namespace) -> None:
     Only the counts in the responses are needed, so the page size is 1.
     """
     terminal.check_can_ask(args)
-    before = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
+    before = client.review_restored_access(args.user, with_accounts=args.accounts, page_size=1)
     if args.action == "suspend":
         lines = [placeholders.fill(RESUME_HINT, {})]
         question = f"Suspend {_format_counts(before.working)}?"
@@ -144,7 +144,9 @@ def _suspend_or_resume(client: AdminClient, args: argparse.Namespace) -> None:
         verb = "Resumed"
     if not common.confirm_unless_yes(args, lines, question):
         return
-    changed = client.restored_access(args.user, with_accounts=args.accounts, action=args.action, page_size=1).changed
+    changed = client.review_restored_access(
+        args.user, with_accounts=args.accounts, action=args.action, page_size=1
+    ).changed
     if args.json:
         render.print_json(_to_json(changed))
         return
@@ -163,8 +165,8 @@ def _apply_newer_backup(client: AdminClient, args: argparse.Namespace) -> None:
             reason="--later applies to all accounts, links and shares, so it can't be used with --user or --accounts"
         )
     terminal.check_can_ask(args)
-    content = backup_file.read(args.later)
-    made_at = render.local_time(content.made_at)
+    summary = backup_file.read(args.later)
+    made_at = render.local_time(summary.made_at)
     lines = [
         (
             f"Links and shares will get any restrictions they had on {made_at}, and keep their current ones. Any that "
@@ -177,7 +179,7 @@ def _apply_newer_backup(client: AdminClient, args: argparse.Namespace) -> None:
     ]
     if not common.confirm_unless_yes(args, lines, "Apply the newer backup?"):
         return
-    with show_progress(args.later.name, content.size) as meter:
+    with show_progress(args.later.name, summary.size) as meter:
         revoked = client.restore(backup_file.read_blocks(args.later, meter), is_later=True).ended
     if args.json:
         render.print_json(_to_json(revoked))

@@ -48,9 +48,9 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     if args.csv:
         _print_receipts(client)
     elif args.json:
-        render.print_json(_report_to_json(client.shop_report()))
+        render.print_json(_report_to_json(client.get_shop_report()))
     else:
-        _show(client.shop_report())
+        _show(client.get_shop_report())
 
 
 def _print_receipts(client: AdminClient) -> None:

@@ -45,7 +45,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     "stop" makes the server read-only and saves a final backup on the nodes, which the new server uses for "take_over".
     With --force, "cancel" succeeds even if another server has already taken over.
     """
-    action = _requested_action(args)
+    action = _get_requested_action(args)
     if not common.confirm_unless_yes(args, [], QUESTIONS[action]):
         return
     reply = client.move(action, args.backup or "", force=args.force)
@@ -55,7 +55,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
         common.print_status(reply.message)
 
 
-def _requested_action(args: argparse.Namespace) -> str:
+def _get_requested_action(args: argparse.Namespace) -> str:
     if args.cancel:
         return "cancel"
     if args.backup is None:

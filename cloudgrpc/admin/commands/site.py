@@ -24,7 +24,7 @@ from cloudgrpc.terminal import render, typed_text
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
 from cloudgrpc.terminal.subcommands import SubcommandSet
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     import argparse
@@ -41,8 +41,8 @@ SETTINGS = (
 # Each language has its own options, such as --text-sw and --terms-sw. The protocol sends these texts in map fields, so
 # each option is listed here with its field and key.
 TRANSLATIONS = {
-    **{f"text_{code}": ("text_translations", code) for code in custom_texts.non_english_languages()},
-    **{f"terms_{code}": ("terms_translations", code) for code in custom_texts.extra_languages()},
+    **{f"text_{code}": ("text_translations", code) for code in custom_texts.list_non_english_languages()},
+    **{f"terms_{code}": ("terms_translations", code) for code in custom_texts.list_extra_languages()},
 }
 RESETTABLE = (*SETTINGS, "text_translations", "terms_translations")
 LONG_TEXTS = ("text", *CUSTOM_TERMS_FIELDS, *TRANSLATIONS)
@@ -81,7 +81,7 @@ def build_parser(_subcommand: str) -> CommandParser:
     change.add_argument("--blocked-domains", metavar="LIST", help="email domains that need an invitation to sign up")
     change.add_argument("--name", metavar="NAME", help="site name shown in the web app")
     change.add_argument("--text", metavar="TEXT", help="plain text shown on the sign-in page")
-    for code in custom_texts.non_english_languages():
+    for code in custom_texts.list_non_english_languages():
         change.add_argument(_flag(f"text_{code}"), metavar="TEXT", help=f"translation of --text ({code})")
     change.add_argument("--terms-url", metavar="URL", help="URL of your terms")
     change.add_argument("--logo", metavar="FILE", help=f"PNG, JPEG, WebP or SVG file, up to {MAX_LOGO_BYTES >> 10} KB")
@@ -99,7 +99,7 @@ def build_parser(_subcommand: str) -> CommandParser:
         help="countries your servers are in; publishes the terms template, which a lawyer must review",
     )
     change.add_argument("--terms-en", metavar="TEXT", help="your own terms in English, instead of the template")
-    for code in custom_texts.non_english_languages():
+    for code in custom_texts.list_non_english_languages():
         change.add_argument(_flag(f"terms_{code}"), metavar="TEXT", help=f"translation of your own terms ({code})")
     for flag in map(_flag, LONG_TEXTS):
         change.add_argument(f"{flag}-file", metavar="FILE", help=f"read {flag} from a text file, or - for stdin")
@@ -122,7 +122,7 @@ def build_parser(_subcommand: str) -> CommandParser:
         default="",
         help="message in English; if you give only one language, everyone gets that version",
     )
-    for code in custom_texts.non_english_languages():
+    for code in custom_texts.list_non_english_languages():
         announce.add_argument(_flag(code), metavar="TEXT", default="", help=f"translation of the message ({code})")
     announce.add_argument(
         "--essential",
@@ -147,7 +147,7 @@ def _show(client: AdminClient, args: argparse.Namespace) -> None:
 
 def _print_terms(client: AdminClient, _args: argparse.Namespace) -> None:
     terms = client.site().terms
-    texts = custom_texts.by_language(terms.english, terms.french, terms.translations)
+    texts = custom_texts.index_by_language(terms.english, terms.french, terms.translations)
     for line in "\n\n".join([f"Version: {terms.version or 'none'}", *texts.values()]).splitlines():
         print(render.printable(line))
 
@@ -156,7 +156,7 @@ def _announce(client: AdminClient, args: argparse.Namespace) -> None:
     english = typed_text.from_argument(args.en, "--en")
     french = typed_text.from_argument(args.fr, "--fr")
     translations = {
-        code: typed_text.from_argument(getattr(args, code), _flag(code)) for code in custom_texts.extra_languages()
+        code: typed_text.from_argument(getattr(args, code), _flag(code)) for code in custom_texts.list_extra_languages()
     }
     if common.confirm_unless_yes(
         args, [english, french, *filter(None, translations.values())], "Send this announcement to all users?"
@@ -171,7 +171,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
     if not values:
         raise UsageWrong(reason="specify at least one option, such as --join invitation")
     site = client.site(with_countries="country" in values)
-    values = values | _country_defaults(site, values)
+    values = values | _get_country_defaults(site, values)
     before = _to_dict(site)
     lines = [f"{name}: {_format_value(before[name])} -> {_format_value(value)}" for name, value in values.items()]
     if values.get("currency", site.settings.currency).upper() != site.settings.currency:
@@ -209,7 +209,7 @@ def _read_texts(args: argparse.Namespace, values: dict[str, Any]) -> dict[str, s
     return texts
 
 
-def _country_defaults(site: pb.SiteResponse, values: dict[str, Any]) -> dict[str, str]:
+def _get_country_defaults(site: pb.SiteResponse, values: dict[str, Any]) -> dict[str, str]:
     """Return the currency and time zone for a newly chosen country, except those set by an option."""
     code = values.get("country", "").upper()
     country = next((entry for entry in site.countries if entry.country == code), None)
@@ -228,7 +228,7 @@ def _read_logo(path: Path) -> bytes:
         with path.open("rb") as file:
             image = file.read(MAX_LOGO_BYTES + 1)
     except OSError as error:
-        raise LocalFile(path=path, reason=system_reason(error)) from error
+        raise LocalFile(path=path, reason=describe_os_error(error)) from error
     # Validate the image here, because an empty file would otherwise remove the logo.
     detect_logo_type(image)
     return image

@@ -87,7 +87,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
     reply = _import(client, _read_statement(args.file))
-    matched = [claim.payment for claim in client.claims() if claim.verdict == "matched"]
+    matched = [claim.payment for claim in client.list_claims() if claim.verdict == "matched"]
     if args.confirm:
         for payment in matched:
             client.confirm_payment(payment.payment_id, payment.operator_reference, payment.amount, difference="")
@@ -145,10 +145,12 @@ def _print_unverified(listing: pb.ListTransactionsResponse) -> None:
 
 
 def _print_table(transactions: Sequence[pb.IncomingTransaction]) -> None:
-    render.print_table(("Time", "Transaction", "Amount", "Payer", "Note"), list(map(_row, transactions)), ["Amount"])
+    render.print_table(
+        ("Time", "Transaction", "Amount", "Payer", "Note"), list(map(_format_row, transactions)), ["Amount"]
+    )
 
 
-def _row(transaction: pb.IncomingTransaction) -> list[str]:
+def _format_row(transaction: pb.IncomingTransaction) -> list[str]:
     notes = [transaction.source, "reversed" if transaction.is_reversed else transaction.alarm]
     if transaction.payment_id:
         notes.append(f"payment {transaction.payment_id[:8]} from {transaction.email}")

@@ -12,7 +12,7 @@ from cloudgrpc.deployment import format_command
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.money import format_validity
-from cloudgrpc.terminal.parser import CommandParser, positive_int32
+from cloudgrpc.terminal.parser import CommandParser, parse_positive_int32
 from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ def build_parser(_subcommand: str) -> CommandParser:
     add.set_defaults(handler=_add)
     add.add_argument("tier", metavar="TIER", help="plan ID")
     add.add_argument(
-        "--count", metavar="N", type=positive_int32, default=1, help="number of vouchers to create (default: 1)"
+        "--count", metavar="N", type=parse_positive_int32, default=1, help="number of vouchers to create (default: 1)"
     )
     add.add_argument(
         "--note", metavar="TEXT", default="", help="one-line note for admins, such as who sells the vouchers"
@@ -58,7 +58,9 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
     if args.json:
         render.print_json_list(map(_to_json, vouchers))
     elif vouchers:
-        render.print_table(("ID", "Created", "Value", "Payment", "Note"), [_row(voucher) for voucher in vouchers])
+        render.print_table(
+            ("ID", "Created", "Value", "Payment", "Note"), [_format_row(voucher) for voucher in vouchers]
+        )
     else:
         common.print_status(f"No vouchers yet. Create some with: {format_command('admin voucher add TIER')}")
 
@@ -85,7 +87,7 @@ def _format_value(voucher: pb.VoucherInfo) -> str:
     return f"{voucher.tier_name}, {format_size(voucher.storage_bytes)} {format_validity(voucher.days)}, {price}"
 
 
-def _row(voucher: pb.VoucherInfo) -> list[str]:
+def _format_row(voucher: pb.VoucherInfo) -> list[str]:
     texts = (_format_value(voucher), voucher.payment_id[:SHORT_ID_DIGITS] or "unused", voucher.note)
     return [voucher.voucher_id, render.local_time(voucher.created_at), *map(render.printable, texts)]
 

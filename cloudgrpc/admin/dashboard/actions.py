@@ -46,7 +46,7 @@ def _confirm(lines: Sequence[str], change: Callable[[], Step]) -> ChoiceStep:
     return ChoiceStep(lines, {"No": lambda: UNCHANGED, "Yes": change})
 
 
-def cluster_menu(client: AdminClient) -> Step:
+def build_cluster_menu(client: AdminClient) -> Step:
     def repair(*, now: bool) -> Step:
         return _confirm(["Start repair?"], lambda: f"Repair started. {client.repair(now).message}")
 
@@ -58,7 +58,7 @@ def cluster_menu(client: AdminClient) -> Step:
     return ChoiceStep(["Cluster actions"], options)
 
 
-def node_menu(node_id: str, client: AdminClient) -> Step:
+def build_node_menu(node_id: str, client: AdminClient) -> Step:
     node = client.node(node_id)
     options: dict[str, Callable[[], Step]] = {
         "Cancel drain" if node.draining_since else "Drain": partial(_drain, client, node),
@@ -93,14 +93,14 @@ def _remove(client: AdminClient, node: pb.NodeInfo) -> Step:
     preview = remove(dry_run=True)
     if preview.copies and node.status != OFFLINE:
         raise NodeNotEmpty(node_id=node.node_id, copies=f"{preview.copies:,}")
-    lines = [nodes.format_node(node), *nodes.loss_lines(preview)]
+    lines = [nodes.format_node(node), *nodes.describe_loss(preview)]
     if not preview.chunks_lost:
         return _confirm([*lines, "Permanently remove this node from the cluster?"], lambda: remove().message)
     question = f"The files above will be permanently lost. Type {node.node_id} to continue:"
     return InputStep([*lines, question], lambda typed: remove().message if typed == node.node_id else UNCHANGED)
 
 
-def user_menu(who: str, client: AdminClient) -> Step:
+def build_user_menu(who: str, client: AdminClient) -> Step:
     user = client.account(who)
     options: dict[str, Callable[[], Step]] = {"Change quota": partial(_ask_quota, client, user)}
     if user.disabled_at:
@@ -120,7 +120,7 @@ def _ask_quota(client: AdminClient, user: pb.UserInfo, *errors: str) -> Step:
             quota = accounts.parse_quota_change(typed).after(user.storage_allocated)
         except argparse.ArgumentTypeError as error:
             return _ask_quota(client, user, str(error))
-        lines = [*accounts.quota_preview(user, quota, client.status()), "Change the quota?"]
+        lines = [*accounts.format_quota_preview(user, quota, client.status()), "Change the quota?"]
         return _confirm(lines, lambda: client.set_quota(user.user_id, quota, user.storage_allocated).message)
 
     return InputStep([user.email, *errors, "New quota, such as 2GB, +500MB or -1GB:"], preview)
@@ -131,32 +131,34 @@ def _disable(client: AdminClient, user: pb.UserInfo, reason: str) -> Step:
     return _confirm(lines, lambda: client.set_disabled(user.user_id, True, reason).message)
 
 
-def payments_menu(records: Sequence[pb.PaymentRecord], client: AdminClient) -> Step:
-    options = {_payment_line(payment): partial(_payment_menu, client, payment.payment_id) for payment in records}
+def build_payments_menu(records: Sequence[pb.PaymentRecord], client: AdminClient) -> Step:
+    options = {
+        _format_payment_line(payment): partial(_build_payment_menu, client, payment.payment_id) for payment in records
+    }
     return ChoiceStep(["Select a payment:"], options) if options else "No payments found."
 
 
-def _payment_menu(client: AdminClient, payment_id: str) -> Step:
+def _build_payment_menu(client: AdminClient, payment_id: str) -> Step:
     payment = client.payment(payment_id)
-    lines = [_payment_line(payment), *filter(None, [payment.attention])]
+    lines = [_format_payment_line(payment), *filter(None, [payment.attention])]
 
-    def asking(name: str, prompt: str, change: Callable[[str], Step]) -> Callable[[], Step]:
+    def make_input_step(name: str, prompt: str, change: Callable[[str], Step]) -> Callable[[], Step]:
         question = [*lines, payments.QUESTIONS[name]]
         return lambda: InputStep([prompt], lambda typed: _confirm(question, partial(change, typed)))
 
     reason = "Reason (shown to the customer):"
     if payment.status == PaymentState.COMPLETED:
-        refund = asking("refund", reason, lambda typed: client.refund_payment(payment_id, typed).message)
+        refund = make_input_step("refund", reason, lambda typed: client.refund_payment(payment_id, typed).message)
         return ChoiceStep([*lines, payments.REFUND_REMINDER], {"Mark as refunded": refund})
     options = {
         "Get status from Campay": lambda: client.reconcile_payment(payment_id).message,
-        "Set reference": asking(
+        "Set reference": make_input_step(
             "reference", "Campay reference:", lambda typed: client.set_payment_reference(payment_id, typed).message
         ),
-        "Close": asking("close", reason, lambda typed: client.close_payment(payment_id, typed).message),
+        "Close": make_input_step("close", reason, lambda typed: client.close_payment(payment_id, typed).message),
     }
     return ChoiceStep(lines, options)
 
 
-def _payment_line(payment: pb.PaymentRecord) -> str:
+def _format_payment_line(payment: pb.PaymentRecord) -> str:
     return f"{payment.email}  {receipt.format_summary(payment)}"

@@ -122,7 +122,7 @@ class Dashboard(App[CloudError | None]):
         self._poller = Poller(client, lambda news: self.post_message(self.Heard(news)))
         self._snapshot: ClusterSnapshot | None = None
         # The request that is polled for the current page.
-        self._question: PollRequest | None = None
+        self._request: PollRequest | None = None
         self._link = Link.CONNECTING
         self._is_paused = False
         self._seen_at = ""
@@ -221,8 +221,8 @@ class Dashboard(App[CloudError | None]):
         self._update_page_request()
 
     def _update_page_request(self) -> None:
-        self._question = self.page.poll_request()
-        self._poller.set_request(self._question)
+        self._request = self.page.poll_request()
+        self._poller.set_request(self._request)
 
     def _show_user(self, who: str | None) -> None:
         if who:
@@ -243,9 +243,9 @@ class Dashboard(App[CloudError | None]):
         match heard.news:
             case ClusterSnapshot() as snapshot:
                 self._show_snapshot(snapshot)
-            case PollResponse(question, answer) if question is self._question:
+            case PollResponse(request, answer) if request is self._request:
                 self.page.handle_response(answer)
-            case PollFailure(question, error) if question is self._question:
+            case PollFailure(request, error) if request is self._request:
                 self.page.handle_error(error)
             case ConnectionLost(error):
                 self._show_connection_lost(error)

@@ -14,7 +14,7 @@ from textual.widgets import Input
 from cloudgrpc.admin.client import EventSelection
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Title
 from cloudgrpc.admin.dashboard.poller import MAX_EVENTS_KEPT, PollRequest
-from cloudgrpc.admin.dashboard.text import FAINT, event_line, join_lines
+from cloudgrpc.admin.dashboard.text import FAINT, format_event_line, join_lines
 from cloudgrpc.admin.views.event_text import merge_runs
 from cloudgrpc.core.event_kinds import KINDS
 from cloudgrpc.terminal import render
@@ -73,8 +73,8 @@ class EventsPage(Page):
     def poll_request(self) -> PollRequest | None:
         if not self._type:
             return None
-        kinds = EventSelection((self._type,))
-        return PollRequest(lambda: self._client.last_events(kinds, MAX_EVENTS_KEPT), HISTORY_INTERVAL_S)
+        selection = EventSelection((self._type,))
+        return PollRequest(lambda: self._client.list_recent_events(selection, MAX_EVENTS_KEPT), HISTORY_INTERVAL_S)
 
     def activate(self) -> None:
         self._scroll.focus()
@@ -122,12 +122,12 @@ class EventsPage(Page):
         if not self.display:
             return
         is_at_end = self._scroll.scroll_offset.y >= self._scroll.max_scroll_y
-        shown = [event_line(event, self.width, TIME_FORMAT, run) for event, run in self._filtered_events()]
+        shown = [format_event_line(event, self.width, TIME_FORMAT, run) for event, run in self._filter_events()]
         self._drawn.draw(join_lines(shown or [Text("no events of this type yet", FAINT)]))
         if is_at_end:
             self._scroll.scroll_end(animate=False)
 
-    def _filtered_events(self) -> list[Run]:
+    def _filter_events(self) -> list[Run]:
         if not self._type:
             return self._runs
         last = self._found[-1].event_id if self._found else -1

@@ -15,10 +15,10 @@ from cloudgrpc.admin.dashboard.text import (
     LABEL,
     UP,
     WARN,
-    bar,
-    event_line,
+    draw_bar,
+    draw_section,
+    format_event_line,
     join_lines,
-    section,
     truncate,
 )
 from cloudgrpc.admin.views import charts, node_text, status_text
@@ -63,15 +63,15 @@ def format_page(
     )
     # The node and event headings take up two lines.
     remaining = size.height - len(top) - 2
-    node_lines = _node_lines(nodes, size.width, max(2, remaining - MIN_EVENTS))
+    node_lines = _format_node_lines(nodes, size.width, max(2, remaining - MIN_EVENTS))
     count = max(1, remaining - len(node_lines) + 1)
-    event_lines = [event_line(event, size.width, "%H:%M:%S", run) for event, run in events[-count:]]
+    event_lines = [format_event_line(event, size.width, "%H:%M:%S", run) for event, run in events[-count:]]
     if not event_lines:
         event_lines = [Text("no events yet", FAINT)]
-    return join_lines([*top, *node_lines, section("Events", size.width), *event_lines][: size.height])
+    return join_lines([*top, *node_lines, draw_section("Events", size.width), *event_lines][: size.height])
 
 
-def _stats_lines(status: pb.SystemStatusResponse, width: int) -> list[Text]:
+def _format_stats_lines(status: pb.SystemStatusResponse, width: int) -> list[Text]:
     """Return the lines that show capacity and copies.
 
     "Allocated" compares the total of all quotas with its limit. "Encrypted" only appears while some chunks are still
@@ -87,18 +87,24 @@ def _stats_lines(status: pb.SystemStatusResponse, width: int) -> list[Text]:
     else:
         chunks_colour = GOOD
     return [
-        _usage_line("Pool used", status_text.pool_used_bytes(status), status.global_capacity_bytes, cells),
-        _usage_line(*status_text.get_allocation(status), status.promisable_bytes, cells),
-        _labelled_line("Chunks", Text(status_text.describe_chunks(chunks), chunks_colour)),
-        _labelled_line("Repair", Text(status_text.describe_repair(chunks), WARN if chunks.copies_missing else "")),
-        *([_labelled_line("Encrypted", Text(status_text.describe_encryption(status)))] if chunks.unsealed else []),
+        _format_usage_line("Pool used", status_text.pool_used_bytes(status), status.global_capacity_bytes, cells),
+        _format_usage_line(*status_text.get_allocation(status), status.promisable_bytes, cells),
+        _format_labelled_line("Chunks", Text(status_text.describe_chunks(chunks), chunks_colour)),
+        _format_labelled_line(
+            "Repair", Text(status_text.describe_repair(chunks), WARN if chunks.copies_missing else "")
+        ),
+        *(
+            [_format_labelled_line("Encrypted", Text(status_text.describe_encryption(status)))]
+            if chunks.unsealed
+            else []
+        ),
     ]
 
 
-def _payments_line(status: pb.SystemStatusResponse) -> Text:
+def _format_payments_line(status: pb.SystemStatusResponse) -> Text:
     if status.has_no_sales:
         return Text()
-    return _labelled_line(
+    return _format_labelled_line(
         "Payments", Text(status_text.describe_payments(status), WARN if status.payments_attention else "")
     )
 
@@ -119,28 +125,33 @@ def _render_narrow_summary(status: pb.SystemStatusResponse, width: int) -> list[
         (down, DOWN),
         (f" {charts.format_speed(status.down_bytes_s)}", DOWN),
     )
-    people = _labelled_line(
+    people = _format_labelled_line(
         "People", Text(f"{status_text.describe_users(status)}, {status_text.describe_content(status)}")
     )
     return [
         truncate(part, width)
-        for part in (*_stats_lines(status, width), _labelled_line("Up", speeds), people, _payments_line(status))
+        for part in (
+            *_format_stats_lines(status, width),
+            _format_labelled_line("Up", speeds),
+            people,
+            _format_payments_line(status),
+        )
     ]
 
 
 def _render_wide_summary(status: pb.SystemStatusResponse, width: int) -> list[Text]:
     left_width = width // 2
     stats = [
-        *_stats_lines(status, left_width),
-        _labelled_line("Copies", Text(status_text.describe_copies(status.chunks))),
-        _labelled_line("People", Text(status_text.describe_users(status))),
-        _labelled_line("Content", Text(status_text.describe_content(status))),
-        _payments_line(status),
+        *_format_stats_lines(status, left_width),
+        _format_labelled_line("Copies", Text(status_text.describe_copies(status.chunks))),
+        _format_labelled_line("People", Text(status_text.describe_users(status))),
+        _format_labelled_line("Content", Text(status_text.describe_content(status))),
+        _format_payments_line(status),
     ]
     span = status_text.describe_speed_period(status)
     graphs = [
-        *_graph("Up", status_text.upload_speeds(status), span, UP, width - left_width - 2),
-        *_graph("Down", status_text.download_speeds(status), span, DOWN, width - left_width - 2),
+        *_draw_graph("Up", status_text.upload_speeds(status), span, UP, width - left_width - 2),
+        *_draw_graph("Down", status_text.download_speeds(status), span, DOWN, width - left_width - 2),
     ]
     # Add a blank line at the bottom.
     height = max(len(stats), len(graphs)) + 1
@@ -148,7 +159,7 @@ def _render_wide_summary(status: pb.SystemStatusResponse, width: int) -> list[Te
     return [Text.assemble(_pad_width(truncate(stat, left_width), left_width + 2), graph) for stat, graph in rows]
 
 
-def _graph(label: str, values: Sequence[float], span: str, style: str, width: int) -> list[Text]:
+def _draw_graph(label: str, values: Sequence[float], span: str, style: str, width: int) -> list[Text]:
     current = values[-1]
     maximum = max(values)
     heading = Text.assemble(
@@ -162,25 +173,25 @@ def _graph(label: str, values: Sequence[float], span: str, style: str, width: in
     ]
 
 
-def _node_lines(nodes: Sequence[pb.NodeInfo], width: int, maximum: int) -> list[Text]:
+def _format_node_lines(nodes: Sequence[pb.NodeInfo], width: int, maximum: int) -> list[Text]:
     """Return a heading and the nodes in up to `maximum` lines, unhealthy nodes first if not all fit."""
     if not nodes:
         return [
-            section("Nodes", width),
+            draw_section("Nodes", width),
             Text("no nodes yet; start one with: cloudgrpc node node1 9001 2", WARN),
         ]
     bar_cells = WIDE_BAR_WIDTH if width >= WIDE_COLUMNS else node_text.BAR_WIDTH
     head, *rows = charts.format_table(
-        node_text.get_titles(nodes), node_text.rows(nodes, bar_cells), node_text.RIGHT_ALIGNED
+        node_text.get_titles(nodes), node_text.format_rows(nodes, bar_cells), node_text.RIGHT_ALIGNED
     )
     all_fit = len(nodes) <= maximum - 1
     order = range(len(nodes)) if all_fit else sorted(range(len(nodes)), key=lambda at: node_text.is_healthy(nodes[at]))
-    shown = [_node_line(nodes[i], rows[i], width) for i in order][: maximum - 1 if all_fit else maximum - 2]
+    shown = [_format_node_line(nodes[i], rows[i], width) for i in order][: maximum - 1 if all_fit else maximum - 2]
     more = [] if all_fit else [Text(f"{len(nodes) - len(shown)} more (press n to see all)", FAINT)]
     return [truncate(Text(head, f"bold {LABEL}"), width), *shown, *more]
 
 
-def _node_line(node: pb.NodeInfo, row: str, width: int) -> Text:
+def _format_node_line(node: pb.NodeInfo, row: str, width: int) -> Text:
     """Colour a node's row by state, and append its drain progress or why it isn't accepting new chunks."""
     is_offline = node.status == node_text.OFFLINE
     if is_offline:
@@ -197,12 +208,12 @@ def _node_line(node: pb.NodeInfo, row: str, width: int) -> Text:
     return truncate(line, width)
 
 
-def _usage_line(label: str, part: int, whole: int, cells: int) -> Text:
+def _format_usage_line(label: str, part: int, whole: int, cells: int) -> Text:
     summary = f" {charts.format_usage(part, whole)}, {format_percent(part, whole)}"
-    return _labelled_line(label, bar(part, whole, cells), Text(summary))
+    return _format_labelled_line(label, draw_bar(part, whole, cells), Text(summary))
 
 
-def _labelled_line(label: str, *parts: Text) -> Text:
+def _format_labelled_line(label: str, *parts: Text) -> Text:
     return Text.assemble((label.ljust(LABEL_WIDTH), LABEL), *parts)
 
 

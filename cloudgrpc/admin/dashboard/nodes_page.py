@@ -12,7 +12,7 @@ from textual.message import Message
 
 from cloudgrpc.admin.dashboard import actions
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Table, Title
-from cloudgrpc.admin.dashboard.text import WARN, event_line, join_lines, labelled_lines, section
+from cloudgrpc.admin.dashboard.text import WARN, draw_section, format_event_line, format_labelled_lines, join_lines
 from cloudgrpc.admin.views import node_text
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ class NodesPage(Page):
     def handle_snapshot(self, snapshot: ClusterSnapshot) -> None:
         now = datetime.now(UTC)
         bar = BAR_WIDTH if self.is_wide else 0
-        rows = node_text.rows(snapshot.nodes, bar)
+        rows = node_text.format_rows(snapshot.nodes, bar)
         cells = {
             node.node_id: [*row, node_text.summarise_problem(node, now)]
             for node, row in zip(snapshot.nodes, rows, strict=True)
@@ -63,7 +63,7 @@ class NodesPage(Page):
         )
 
     def get_action_menu(self) -> actions.ActionMenu | None:
-        return partial(actions.node_menu, self._table.selected_key) if self._table.selected_key else None
+        return partial(actions.build_node_menu, self._table.selected_key) if self._table.selected_key else None
 
     def on_data_table_row_selected(self, event: DataTable.RowSelected) -> None:
         self.post_message(self.Chosen(str(event.row_key.value)))
@@ -97,7 +97,7 @@ class NodePage(Page):
         self._draw()
 
     def get_action_menu(self) -> actions.ActionMenu | None:
-        return partial(actions.node_menu, self.node_id)
+        return partial(actions.build_node_menu, self.node_id)
 
     def handle_events(self, events: Sequence[pb.SystemEvent]) -> None:
         self._events = [*self._events, *(event for event in events if event.node_id)][-1000:]
@@ -113,8 +113,8 @@ class NodePage(Page):
         now = datetime.now(UTC)
         warnings = [Text(f"! {note}", WARN) for note in node_text.list_problems(info, now)]
         node_events = [event for event in self._events if event.node_id == self.node_id][-MAX_EVENTS:]
-        events = [event_line(event, self.width, "%m-%d %H:%M:%S") for event in reversed(node_events)]
-        shown = [*warnings, *labelled_lines(node_text.iter_details(info, now), self.width)]
+        events = [format_event_line(event, self.width, "%m-%d %H:%M:%S") for event in reversed(node_events)]
+        shown = [*warnings, *format_labelled_lines(node_text.iter_details(info, now), self.width)]
         if events:
-            shown += [section("Events, newest first", self.width), *events]
+            shown += [draw_section("Events, newest first", self.width), *events]
         self._drawn.draw(join_lines(shown))

@@ -57,7 +57,7 @@ class Page(Vertical):
 
     def get_action_menu(self) -> actions.ActionMenu | None:
         """Return the actions available for the page's content, or None if the page is empty."""
-        return actions.cluster_menu
+        return actions.build_cluster_menu
 
     def activate(self) -> None:
         """Called when the page is opened."""
@@ -108,7 +108,7 @@ class Table(DataTable[Text]):
         columns = list(zip(titles, widths, strict=True))
         styled_rows = {}
         for key, row in rows.items():
-            styled_rows[key] = [_cell(title, text, right) for title, text in zip(titles, row, strict=True)]
+            styled_rows[key] = [_build_cell(title, text, right) for title, text in zip(titles, row, strict=True)]
 
         shown_keys = [str(row.key.value) for row in self.ordered_rows]
         if columns != self._shape or shown_keys != list(styled_rows):
@@ -143,7 +143,7 @@ class Table(DataTable[Text]):
             # Set the widths explicitly, because Textual's automatic sizing ignored rows that were added at the same
             # time as their columns.
             for title, width in columns:
-                self.add_column(_cell(title, title, right), key=title, width=width)
+                self.add_column(_build_cell(title, title, right), key=title, width=width)
             for key, row in rows.items():
                 self.add_row(*row, key=key)
         self._shape = columns
@@ -153,7 +153,7 @@ class Table(DataTable[Text]):
         )
 
 
-def _cell(title: str, words: str, right: Collection[str]) -> Text:
+def _build_cell(title: str, words: str, right: Collection[str]) -> Text:
     return Text(words, justify="right" if title in right else "left")
 
 

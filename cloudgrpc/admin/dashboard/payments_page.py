@@ -14,7 +14,7 @@ from cloudgrpc.admin.client import PaymentFilter
 from cloudgrpc.admin.dashboard import actions
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Title
 from cloudgrpc.admin.dashboard.poller import PollRequest
-from cloudgrpc.admin.dashboard.text import FAINT, WARN, join_lines, labelled_lines, section, table
+from cloudgrpc.admin.dashboard.text import FAINT, WARN, draw_section, draw_table, format_labelled_lines, join_lines
 from cloudgrpc.admin.views.payment_view import SALES_OFF_MESSAGE
 from cloudgrpc.client.payments import short
 from cloudgrpc.core.payments.money import format_money
@@ -60,7 +60,7 @@ class PaymentsPage(Page):
         return PollRequest(self._fetch_sales, POLL_INTERVAL_S)
 
     def get_action_menu(self) -> actions.ActionMenu | None:
-        return partial(actions.payments_menu, self._shown)
+        return partial(actions.build_payments_menu, self._shown)
 
     def activate(self) -> None:
         self._scroll.focus()
@@ -73,36 +73,36 @@ class PaymentsPage(Page):
     def _fetch_sales(self) -> SalesSummary:
         today = datetime.now(UTC).strftime("%Y-%m-%dT00:00:00Z")
         return SalesSummary(
-            self._client.payment_totals(PaymentFilter(since=today)),
+            self._client.get_payment_totals(PaymentFilter(since=today)),
             list(self._client.payments(PaymentFilter(only_attention=True), MAX_NEEDING_ATTENTION)),
             list(self._client.payments(PaymentFilter(), MAX_RECENT)),
         )
 
 
-def format_sales(answer: SalesSummary, width: int) -> list[Text]:
-    shown = labelled_lines(_today_totals(answer.today), width)
-    shown.append(section("Needs attention", width))
-    if answer.waiting:
+def format_sales(summary: SalesSummary, width: int) -> list[Text]:
+    shown = format_labelled_lines(_format_today_totals(summary.today), width)
+    shown.append(draw_section("Needs attention", width))
+    if summary.waiting:
         rows = [
-            [short(item), render.printable(item.email), render.printable(item.attention)] for item in answer.waiting
+            [short(item), render.printable(item.email), render.printable(item.attention)] for item in summary.waiting
         ]
-        waiting = table(["ID", "Account", "Reason"], rows, width)
+        waiting = draw_table(["ID", "Account", "Reason"], rows, width)
         for line in waiting[1:]:
             line.stylize(WARN)
         shown += waiting
     else:
         shown += [Text("nothing", FAINT)]
-    shown.append(section("Recent payments", width))
+    shown.append(draw_section("Recent payments", width))
     titles = ["ID", "Date", "Plan", "Amount", "Status", "Account"]
     shown += (
-        table(titles, [_row(item) for item in answer.newest], width, ["Amount"])
-        if answer.newest
+        draw_table(titles, [_format_row(item) for item in summary.newest], width, ["Amount"])
+        if summary.newest
         else [Text("none", FAINT)]
     )
     return shown
 
 
-def _today_totals(totals: pb.PaymentTotalsResponse) -> Iterator[tuple[str, str]]:
+def _format_today_totals(totals: pb.PaymentTotalsResponse) -> Iterator[tuple[str, str]]:
     if mode := TEST_MODE_LABELS.get(totals.mode, "" if totals.mode or totals.has_places else SALES_OFF_MESSAGE):
         yield "Mode", mode
     counts = [f"{totals.payments[state]:,} {state}" for state in PaymentState if totals.payments.get(state)]
@@ -119,7 +119,7 @@ def _today_totals(totals: pb.PaymentTotalsResponse) -> Iterator[tuple[str, str]]
         )
 
 
-def _row(payment: pb.PaymentRecord) -> list[str]:
+def _format_row(payment: pb.PaymentRecord) -> list[str]:
     return [
         short(payment),
         render.local_time(payment.created_at),

@@ -44,7 +44,7 @@ class PollRequest:
 
 @dataclass(frozen=True)
 class PollResponse:
-    question: PollRequest
+    request: PollRequest
     answer: object
 
 
@@ -52,7 +52,7 @@ class PollResponse:
 class PollFailure:
     """The error from a page's failed request."""
 
-    question: PollRequest
+    request: PollRequest
     error: CloudError
 
 
@@ -84,7 +84,7 @@ class Poller:
         self._is_paused = False
         # Whether to poll once immediately, even if polling is paused.
         self._polls_now = False
-        self._question: PollRequest | None = None
+        self._request: PollRequest | None = None
         # The monotonic time at which the page's request was last sent. 0.0 means that it's due now.
         self._asked_at = 0.0
         # New events that the dashboard has not fetched yet.
@@ -109,7 +109,7 @@ class Poller:
 
     def set_request(self, request: PollRequest | None) -> None:
         """Replace the page-specific request that is polled. Pass None if the page has no request."""
-        self._question = request
+        self._request = request
         self.poll_now()
 
     def poll_now(self) -> None:
@@ -161,7 +161,7 @@ class Poller:
         After a transient error (`TRANSIENT_ERRORS`), the request is retried on the next poll.
         """
         report(ClusterSnapshot(self._client.status(), self._client.nodes()))
-        request = self._question
+        request = self._request
         if request is None or (self._asked_at and time.monotonic() - self._asked_at < request.every_s):
             return
         self._asked_at = time.monotonic()
@@ -199,7 +199,7 @@ class Poller:
     def _fetch_recent_events(self) -> list[pb.SystemEvent]:
         while not self._stopped.is_set():
             try:
-                return self._client.last_events(EventSelection(), INITIAL_EVENT_COUNT)
+                return self._client.list_recent_events(EventSelection(), INITIAL_EVENT_COUNT)
             except TRANSIENT_ERRORS:
                 self._stopped.wait(RETRY_S)
         return []

@@ -56,12 +56,12 @@ def join_lines(parts: Iterable[Text]) -> Text:
     return Text("\n").join(parts)
 
 
-def section(title: str, width: int) -> Text:
+def draw_section(title: str, width: int) -> Text:
     rule = "─" * max(0, width - len(title) - 4)
     return Text.assemble(("─ ", FAINT), (title, TITLE), (f" {rule}", FAINT))
 
 
-def labelled_lines(pairs: Iterable[tuple[str, str]], width: int) -> list[Text]:
+def format_labelled_lines(pairs: Iterable[tuple[str, str]], width: int) -> list[Text]:
     """Return a line for each (label, text) pair. Long text wraps onto indented lines."""
     rows = list(pairs)
     label_width = max([LABEL_WIDTH, *(len(label) + 1 for label, _ in rows)])
@@ -73,7 +73,7 @@ def labelled_lines(pairs: Iterable[tuple[str, str]], width: int) -> list[Text]:
     return wrapped
 
 
-def bar(part: float, whole: float, width: int) -> Text:
+def draw_bar(part: float, whole: float, width: int) -> Text:
     fraction = part / whole if whole > 0 else 0.0
     if fraction > 0.95:
         style = BAD
@@ -86,12 +86,14 @@ def bar(part: float, whole: float, width: int) -> Text:
     return Text.assemble((drawn[:filled], style), (drawn[filled:], "#4a5568"))
 
 
-def table(titles: Sequence[str], rows: Sequence[Sequence[str]], width: int, right: Collection[str] = ()) -> list[Text]:
+def draw_table(
+    titles: Sequence[str], rows: Sequence[Sequence[str]], width: int, right: Collection[str] = ()
+) -> list[Text]:
     head, *body = charts.format_table(titles, rows, right)
     return [truncate(Text(head, LABEL), width), *(truncate(Text(line), width) for line in body)]
 
 
-def event_line(event: pb.SystemEvent, width: int, time_format: str, repeats: int = 1) -> Text:
+def format_event_line(event: pb.SystemEvent, width: int, time_format: str, repeats: int = 1) -> Text:
     """Format an event as one line. `repeats` is the number of repeated events that the line represents."""
     style = SEVERITY_COLOURS[event_text.get_severity(event)]
     line = Text.assemble(

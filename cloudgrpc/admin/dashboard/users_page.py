@@ -15,7 +15,14 @@ from textual.widgets import Input
 from cloudgrpc.admin.dashboard import actions
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Table, Title
 from cloudgrpc.admin.dashboard.poller import PollRequest
-from cloudgrpc.admin.dashboard.text import WARN, event_line, join_lines, labelled_lines, section, table
+from cloudgrpc.admin.dashboard.text import (
+    WARN,
+    draw_section,
+    draw_table,
+    format_event_line,
+    format_labelled_lines,
+    join_lines,
+)
 from cloudgrpc.admin.views import user_text, user_view
 from cloudgrpc.core.units import format_size
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -81,7 +88,7 @@ class UsersPage(Page):
         self._title.say("Users", truncated_note if answer else empty_note)
 
     def get_action_menu(self) -> actions.ActionMenu | None:
-        return partial(actions.user_menu, self._table.selected_key) if self._table.selected_key else None
+        return partial(actions.build_user_menu, self._table.selected_key) if self._table.selected_key else None
 
     def action_search(self) -> None:
         self._search.display = True
@@ -137,7 +144,7 @@ class UserPage(Page):
             self._drawn.draw(join_lines(_format_details(answer, self.width)))
 
     def get_action_menu(self) -> actions.ActionMenu | None:
-        return partial(actions.user_menu, self.who)
+        return partial(actions.build_user_menu, self.who)
 
     def handle_error(self, error: CloudError) -> None:
         self._title.say("User", render.printable(f"{error} Press d to look up another user."))
@@ -146,7 +153,7 @@ class UserPage(Page):
 
 def _format_details(reply: pb.UserDetailsResponse, width: int) -> list[Text]:
     now = datetime.now(UTC)
-    shown = labelled_lines(user_text.iter_details(reply, now), width)
+    shown = format_labelled_lines(user_text.iter_details(reply, now), width)
     # The third line is the account's status. Highlight it if the account is disabled, closed or over quota.
     for text in shown[2:3]:
         if next(user_text.iter_notes(reply.user), ""):
@@ -154,7 +161,7 @@ def _format_details(reply: pb.UserDetailsResponse, width: int) -> list[Text]:
     files = [
         [format_size(item.file_size), render.local_time(item.modified_at), user_view.name(item)] for item in reply.files
     ]
-    sessions = [user_view.session(item, now) for item in reply.sessions]
+    sessions = [user_view.format_session_row(item, now) for item in reply.sessions]
     payments = [receipt.format_row(item) for item in reply.payments]
     for title, titles, rows, right in (
         ("Active sessions", ["Last used", "From", "Client"], sessions, []),
@@ -162,8 +169,8 @@ def _format_details(reply: pb.UserDetailsResponse, width: int) -> list[Text]:
         ("Recent files", ["Size", "Modified", "Name"], files, ["Size"]),
     ):
         if rows:
-            shown += [section(title, width), *table(titles, rows, width, right)]
+            shown += [draw_section(title, width), *draw_table(titles, rows, width, right)]
     if events := user_text.sort_events(reply):
-        shown += [section("Events, newest first", width)]
-        shown += [event_line(event, width, "%m-%d %H:%M:%S") for event in reversed(events)]
+        shown += [draw_section("Events, newest first", width)]
+        shown += [format_event_line(event, width, "%m-%d %H:%M:%S") for event in reversed(events)]
     return shown

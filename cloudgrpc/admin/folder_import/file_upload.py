@@ -46,7 +46,7 @@ def copy(session: Session, plan: ImportPlan) -> ImportResult:
 def _prepare(plan: ImportPlan, source: Source) -> None:
     if not source.attributes.link_target:
         check_inside(plan.top.path, source.path, source.state)
-    source.name = plan.name_of(source.path)
+    source.name = plan.get_target_name(source.path)
     # Fail rather than add a version to an existing file: the owner may have uploaded one with this name since the plan
     # was made.
     source.is_new = True

@@ -105,7 +105,7 @@ class MetadataImporter:
     def _get_or_create_album(self, name: str, wanted_ids: list[str]) -> tuple[pb.AlbumInfo, set[str]]:
         """Return the album that an earlier run started (or create a new one), along with its member IDs."""
         listing = pb.ListAlbumsRequest(session_token=self._token)
-        pages = paging.pages(self._session, self._gateway.sharing.ListAlbums, listing)
+        pages = paging.iter_pages(self._session, self._gateway.sharing.ListAlbums, listing)
         candidates = [album for page in pages for album in page.albums if album.name == name]
         for album in reversed(candidates):
             member_ids = self._fetch_member_ids(album)
@@ -117,7 +117,7 @@ class MetadataImporter:
 
     def _fetch_member_ids(self, album: pb.AlbumInfo) -> set[str]:
         request = pb.OpenAlbumRequest(session_token=self._token, album_id=album.album_id)
-        pages = paging.pages(self._session, self._gateway.sharing.OpenAlbum, request)
+        pages = paging.iter_pages(self._session, self._gateway.sharing.OpenAlbum, request)
         return {member.file.file_id or member.folder.folder_id for page in pages for member in page.found}
 
     def _find_entry_id(self, relative: str) -> str | None:
@@ -125,5 +125,5 @@ class MetadataImporter:
         if path not in self._files:
             return self._folder_ids.get(path)
         folder_id = self._folder_ids[path.parent]
-        file = existing_file(self._session, folder_id, self._plan.name_of(path)) if folder_id else None
+        file = existing_file(self._session, folder_id, self._plan.get_target_name(path)) if folder_id else None
         return file.file_id if file else None

@@ -16,8 +16,8 @@ from cloudgrpc.client import paging
 from cloudgrpc.client.transfers.attributes import is_equal
 from cloudgrpc.client.transfers.folder_upload import PAGE
 from cloudgrpc.client.transfers.local_tree import LocalEntry, LocalFolder, LocalTree
-from cloudgrpc.core.files.import_rules import drive_name
-from cloudgrpc.core.files.paths import name_key, numbered_name
+from cloudgrpc.core.files.import_rules import make_valid_name
+from cloudgrpc.core.files.paths import make_numbered_name, name_key
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ class ImportPlan:
     def missing_bytes(self) -> int:
         return sum(file.size for file in self.missing)
 
-    def name_of(self, path: Path) -> str:
+    def get_target_name(self, path: Path) -> str:
         return self.renamed.get(path, path.name)
 
 
@@ -91,12 +91,14 @@ def _match_entries(
     entries: Sequence[Local], listing: Mapping[str, Remote], original_names: Mapping[Path, str]
 ) -> Iterator[tuple[Local, str, Remote | None]]:
     """Yield each entry in a folder with its destination name and the matching remote entry, if any."""
-    preferred = {entry: drive_name(os.fsencode(original_names.get(entry.path, entry.path.name))) for entry in entries}
+    preferred = {
+        entry: make_valid_name(os.fsencode(original_names.get(entry.path, entry.path.name))) for entry in entries
+    }
     reserved = set(map(name_key, preferred.values()))
     used: set[str] = set()
     # Entries that don't need renaming go first, so they get to keep their names.
     for entry in sorted(entries, key=lambda item: preferred[item] != item.path.name):
-        for name in _candidate_names(preferred[entry], reserved):
+        for name in _iter_candidate_names(preferred[entry], reserved):
             key = name_key(name)
             remote = listing.get(key)
             if key not in used and (remote is None or _is_same(entry, remote)):
@@ -105,10 +107,10 @@ def _match_entries(
                 break
 
 
-def _candidate_names(name: str, reserved: set[str]) -> Iterator[str]:
+def _iter_candidate_names(name: str, reserved: set[str]) -> Iterator[str]:
     yield name
     for number in itertools.count(2):
-        candidate = numbered_name(name, number)
+        candidate = make_numbered_name(name, number)
         if name_key(candidate) not in reserved:
             yield candidate
 
@@ -127,7 +129,7 @@ def _list_remote_entries(session: Session, folder: LocalFolder) -> dict[str, Rem
     listing: dict[str, Remote] = {}
     if folder.folder_id is not None:
         request = pb.ListFilesRequest(session_token=session.token, folder_id=folder.folder_id, page_size=PAGE)
-        for page in paging.pages(session, session.gateway.files.ListFiles, request):
+        for page in paging.iter_pages(session, session.gateway.files.ListFiles, request):
             listing |= {name_key(entry.filename): entry for entry in page.files}
             listing |= {name_key(entry.folder_name): entry for entry in page.folders}
     return listing

@@ -56,11 +56,11 @@ def check_importable(folder: Path, own_folders: Collection[Path]) -> None:
         )
 
 
-def scan(folder: Path, skipped: ImportExcludes) -> LocalTree:
+def scan(folder: Path, excludes: ImportExcludes) -> LocalTree:
     """Scan the folder, treating it as a child of the drive's root."""
     root = LocalFolder(folder.parent, "", None, "", folder_id="")
     tree = LocalTree(takes_any_name=True)
-    local_tree.walk(LocalFolder(folder, folder.name, root, ""), tree, skipped, with_links=True)
+    local_tree.walk(LocalFolder(folder, folder.name, root, ""), tree, excludes, with_links=True)
     return tree
 
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.uploads import unfinished_uploads
-from cloudgrpc.core.replication.pool import uploadable_bytes, zone_safe_bytes
+from cloudgrpc.core.replication.pool import compute_uploadable_bytes, compute_zone_safe_bytes
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ def measure(client: AdminClient, session: Session, plan: ImportPlan) -> ImportSp
     return ImportSpace(
         needed_bytes=plan.missing_bytes,
         quota_free_bytes=storage.available_bytes + sum(upload.file_size for upload in resumed),
-        nodes_free_bytes=uploadable_bytes(usage, copies) + stored_bytes,
-        replicable_bytes=zone_safe_bytes(free, copies) + stored_bytes,
+        nodes_free_bytes=compute_uploadable_bytes(usage, copies) + stored_bytes,
+        replicable_bytes=compute_zone_safe_bytes(free, copies) + stored_bytes,
         copies=copies,
     )

@@ -23,7 +23,7 @@ NON_OWNER_PERMISSIONS = 0o077
 STORAGE_ADVICE = "Move the file off this machine and keep it somewhere private. Anyone with this file has full access."
 
 
-def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
+def back_up(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
     """Save this data folder's secrets to a single file, and list any keys that aren't included.
 
     The master key is left out if it's set directly in the settings instead of in a file.

@@ -67,7 +67,7 @@ def offer_replacement(config: Config, invocation: Invocation) -> None:
 
     Call this before creating a new secret, because a leaked code would expose that secret too.
     """
-    if SealingKeys(secrets_folder(config)).active_key() is None:
+    if SealingKeys(secrets_folder(config)).load_current_key() is None:
         return
     _print_stderr(
         "Your recovery code will also unlock the new secret. If the code has been leaked, replace it first: "
@@ -84,9 +84,9 @@ def offer_replacement(config: Config, invocation: Invocation) -> None:
 def _confirm(config: Config, invocation: Invocation, code: str) -> None:
     keys = SealingKeys(secrets_folder(config))
     with invocation.as_service():
-        previous = keys.confirmed_key()
+        previous = keys.load_confirmed_key()
         keys.confirm(code)
-        is_replaced = previous not in {None, keys.confirmed_key()}
+        is_replaced = previous not in {None, keys.load_confirmed_key()}
     print(tr("Recovery code confirmed."))
     if is_replaced:
         print(

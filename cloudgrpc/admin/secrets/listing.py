@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.views import charts
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.deployment import format_command
 from cloudgrpc.terminal import render
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secret_files import list_statuses
 from cloudgrpc.trust.secrets import secrets_folder
-from cloudgrpc.trust.secrets_backup import read_last_backup, saved_fingerprints, sealed_fingerprints
+from cloudgrpc.trust.secrets_backup import read_last_backup, read_saved_fingerprints, read_sealed_fingerprints
 
 if TYPE_CHECKING:
     import argparse
@@ -27,7 +27,7 @@ MICROS_PER_SECOND = 1_000_000
 
 def show(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
     statuses = list_statuses(config)
-    saved = saved_fingerprints(config)
+    saved = read_saved_fingerprints(config)
     if args.json:
         render.print_json([_to_json(secret, saved) for secret in statuses])
         return
@@ -35,9 +35,9 @@ def show(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
     render.print_table(TITLES, [_format_row(secret, saved, now) for secret in statuses])
     print()
     backup = read_last_backup(config)
-    if sealed_fingerprints(config):
+    if read_sealed_fingerprints(config):
         print("The recovery code is confirmed, and its encrypted recovery kit is stored on a node.")
-    elif SealingKeys(secrets_folder(config)).confirmed_key():
+    elif SealingKeys(secrets_folder(config)).load_confirmed_key():
         print(
             "The recovery code is confirmed, but its encrypted recovery kit isn't stored on any node yet. Start or "
             "upgrade a node."
@@ -86,4 +86,4 @@ def _is_saved(secret: SecretStatus, saved: set[str]) -> bool:
 
 
 def _format_utc_time(seconds: float) -> str:
-    return rfc3339(int(seconds * MICROS_PER_SECOND))
+    return format_rfc3339(int(seconds * MICROS_PER_SECOND))

@@ -19,7 +19,7 @@ from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import CloudError, LocalFile, NotOffered, NotSignedIn, SecretInUse, Unavailable, UsageWrong
 from cloudgrpc.terminal import render
 from cloudgrpc.text import text_files
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 from cloudgrpc.trust.secret_files import SecretFile
 
 if TYPE_CHECKING:
@@ -150,7 +150,7 @@ def _release_master_key(config: Config, args: argparse.Namespace, role_args: arg
 
 
 def _check_unused_by_accounts(client: AdminClient, key_id: str) -> None:
-    needed = sum(key.accounts for key in client.master_keys() if key.key_id == key_id)
+    needed = sum(key.accounts for key in client.list_master_keys() if key.key_id == key_id)
     if needed:
         reason = f"the gateway is still rewrapping the keys of {render.count(needed, 'account')} protected by it"
         raise SecretInUse(fingerprint=key_id, reason=reason)
@@ -163,11 +163,11 @@ def _back_up_without_key(client: AdminClient, key_id: str) -> None:
     after `secrets use` isn't enough, because another gateway may have used this key to append to that backup's change
     log. Raises: SecretInUse.
     """
-    if not client.status().backup_made_at and not client.node_backups().backups:
+    if not client.status().backup_made_at and not client.list_node_backups().backups:
         return
     print("Creating a backup on the nodes that doesn't need this key…", file=sys.stderr, flush=True)
     try:
-        client.node_backups(make_first=True)
+        client.list_node_backups(make_first=True)
     except CloudError as error:
         reason = (
             f"the backup on the nodes may still need it, and creating a new backup failed: {str(error).rstrip('.')}"
@@ -187,7 +187,7 @@ def _read_secret(source: str) -> str:
         try:
             text = text_files.decode_leniently(Path(source).read_bytes())
         except OSError as error:
-            raise LocalFile(path=source, reason=system_reason(error)) from error
+            raise LocalFile(path=source, reason=describe_os_error(error)) from error
     lines = rotation.parse_lines(text)
     if len(lines) != 1:
         raise UsageWrong(

@@ -30,7 +30,7 @@ STYLES = {EventSeverity.GRAVE: "31", EventSeverity.GOOD: "32", EventSeverity.ACT
 
 @dataclass(frozen=True)
 class EventsOptions:
-    kinds: EventSelection
+    selection: EventSelection
     # Where to start, or None to print only the latest events.
     start: EventStreamStart | None
     # Maximum number of events to print, or 0 for all.
@@ -63,9 +63,9 @@ def parse_start(value: str | None, now: datetime | None = None) -> EventStreamSt
     return EventStreamStart(since=dates.start(value, now or datetime.now(UTC)))
 
 
-def show(client: AdminClient, view: EventsOptions) -> None:
-    events = _fetch_events(client, view)
-    if view.is_json:
+def show(client: AdminClient, options: EventsOptions) -> None:
+    events = _fetch_events(client, options)
+    if options.is_json:
         render.print_json_list(map(event_text.to_json, events))
         return
     seen = 0
@@ -74,8 +74,8 @@ def show(client: AdminClient, view: EventsOptions) -> None:
         print_event(event)
     if not seen:
         print("No events found.")
-    elif view.start is None and view.lines == seen:
-        print(f"Showing only the latest {view.lines}. Use -n 0 to show all.", file=sys.stderr)
+    elif options.start is None and options.lines == seen:
+        print(f"Showing only the latest {options.lines}. Use -n 0 to show all.", file=sys.stderr)
 
 
 def print_event(event: pb.SystemEvent) -> None:
@@ -84,8 +84,8 @@ def print_event(event: pb.SystemEvent) -> None:
     print(render.styled(line, STYLES[event_text.get_severity(event)]), flush=True)
 
 
-def _fetch_events(client: AdminClient, view: EventsOptions) -> Iterable[pb.SystemEvent]:
-    if view.start is None and view.lines:
-        return client.last_events(view.kinds, view.lines)
-    events = client.events(view.kinds, view.start or EventStreamStart(after_id=0), stop_at_end=True)
-    return deque(events, view.lines) if view.lines else events
+def _fetch_events(client: AdminClient, options: EventsOptions) -> Iterable[pb.SystemEvent]:
+    if options.start is None and options.lines:
+        return client.list_recent_events(options.selection, options.lines)
+    events = client.events(options.selection, options.start or EventStreamStart(after_id=0), stop_at_end=True)
+    return deque(events, options.lines) if options.lines else events

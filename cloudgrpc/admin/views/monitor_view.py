@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class MonitorOptions:
-    kinds: EventSelection
+    selection: EventSelection
     # Where to start, or None to print only new events.
     start: EventStreamStart | None
     is_json: bool
@@ -33,17 +33,17 @@ def parse_options(args: argparse.Namespace, now: datetime | None = None) -> Moni
     return MonitorOptions(events_view.parse_filter(args), events_view.parse_start(args.since, now), args.json)
 
 
-def show(client: AdminClient, view: MonitorOptions) -> None:
+def show(client: AdminClient, options: MonitorOptions) -> None:
     """Print events until interrupted.
 
     With --json, each event is one line of JSON, with the fields from `event_text.to_json`.
     """
     newest = client.status().last_event_id
-    start = view.start or EventStreamStart(after_id=newest)
-    if not view.is_json and view.start is None:
+    start = options.start or EventStreamStart(after_id=newest)
+    if not options.is_json and options.start is None:
         print(f"Waiting for events from {client.address}. Press Ctrl-C to stop.", file=sys.stderr)
-    for event in follow(client, view.kinds, start, _print_connection_status):
-        if view.is_json:
+    for event in follow(client, options.selection, start, _print_connection_status):
+        if options.is_json:
             print(json.dumps(event_text.to_json(event)), flush=True)
         else:
             events_view.print_event(event)

@@ -52,7 +52,7 @@ def get_titles(nodes: Sequence[pb.NodeInfo], bar: int = BAR_WIDTH) -> list[str]:
     return [title for title in TITLES if is_shown.get(title, True)]
 
 
-def rows(nodes: Sequence[pb.NodeInfo], bar: int = BAR_WIDTH) -> list[list[str]]:
+def format_rows(nodes: Sequence[pb.NodeInfo], bar: int = BAR_WIDTH) -> list[list[str]]:
     """Return a table row for each node, with the same columns as `get_titles`."""
     columns = [TITLES.index(title) for title in get_titles(nodes, bar)]
     return [[cells[index] for index in columns] for cells in (_format_row(node, bar) for node in nodes)]

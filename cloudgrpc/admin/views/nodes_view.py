@@ -27,14 +27,16 @@ def parse_options(args: argparse.Namespace) -> bool:
 
 def show(client: AdminClient, is_json: bool) -> None:
     # `upgrade` polls this view until every node has responded again, and an idle node only responds when probed.
-    nodes = list(client.node_listing(probe=True).nodes)
+    nodes = list(client.get_node_listing(probe=True).nodes)
     if is_json:
         render.print_json([to_json(node) for node in nodes])
         return
     if not nodes:
         print("No nodes yet. Start one with: cloudgrpc node node1 9001 2")
         return
-    rows = [[*row, node_text.format_version(node)] for row, node in zip(node_text.rows(nodes), nodes, strict=True)]
+    rows = [
+        [*row, node_text.format_version(node)] for row, node in zip(node_text.format_rows(nodes), nodes, strict=True)
+    ]
     head, *lines = charts.format_table([*node_text.get_titles(nodes), "Version"], rows, node_text.RIGHT_ALIGNED)
     print(styled(head, BOLD))
     now = datetime.now(UTC)

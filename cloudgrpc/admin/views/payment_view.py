@@ -66,38 +66,40 @@ def parse_options(args: argparse.Namespace, now: datetime | None = None) -> Paym
     return PaymentsOptions(payment_filter, lines, args.json, last.astimezone(UTC).date())
 
 
-def show(client: AdminClient, view: PaymentsOptions) -> None:
-    if view.is_json:
-        payments = [to_json(payment) for payment in client.payments(view.wanted, view.lines)]
-        render.print_json({"payments": payments, "totals": totals_to_json(client.payment_totals(view.wanted))})
+def show(client: AdminClient, options: PaymentsOptions) -> None:
+    if options.is_json:
+        payments = [to_json(payment) for payment in client.payments(options.wanted, options.lines)]
+        render.print_json({"payments": payments, "totals": totals_to_json(client.get_payment_totals(options.wanted))})
         return
-    totals = client.payment_totals(view.wanted)
+    totals = client.get_payment_totals(options.wanted)
     if text := TEST_MODE_LABELS.get(totals.mode, "" if totals.mode or totals.has_places else SALES_OFF_MESSAGE):
         print(f"{text}.\n")
-    _show_payments(client, view)
-    if not view.wanted.only_attention and totals.attention:
-        waiting = PaymentFilter("", view.wanted.user, view.wanted.since, view.wanted.until, only_attention=True)
+    _show_payments(client, options)
+    if not options.wanted.only_attention and totals.attention:
+        waiting = PaymentFilter(
+            "", options.wanted.user, options.wanted.since, options.wanted.until, only_attention=True
+        )
         print(f"\n{render.styled('Needs attention', render.BOLD)}")
         _show_needing_attention(client.payments(waiting))
     _show_totals(totals)
     if totals.days or not totals.test_days:
-        _show_chart("Revenue", totals.days, view.last_day, totals.currency)
+        _show_chart("Revenue", totals.days, options.last_day, totals.currency)
     if totals.test_days:
-        _show_chart("Test sales", totals.test_days, view.last_day, totals.currency)
+        _show_chart("Test sales", totals.test_days, options.last_day, totals.currency)
 
 
-def _show_payments(client: AdminClient, view: PaymentsOptions) -> None:
-    if view.wanted.only_attention:
-        _show_needing_attention(client.payments(view.wanted, view.lines))
+def _show_payments(client: AdminClient, options: PaymentsOptions) -> None:
+    if options.wanted.only_attention:
+        _show_needing_attention(client.payments(options.wanted, options.lines))
         return
     # Fetch one extra payment to find out whether there are more.
-    payments = list(client.payments(view.wanted, view.lines + 1 if view.lines else 0))
+    payments = list(client.payments(options.wanted, options.lines + 1 if options.lines else 0))
     table = StreamTable(TITLES, right=["Amount"])
-    table.add([_format_row(payment) for payment in (payments[: view.lines] if view.lines else payments)])
+    table.add([_format_row(payment) for payment in (payments[: options.lines] if options.lines else payments)])
     if not payments:
         print("No payments found.")
-    elif view.lines and len(payments) > view.lines:
-        print(f"Showing only the latest {view.lines}. Use -n 0 to show all.")
+    elif options.lines and len(payments) > options.lines:
+        print(f"Showing only the latest {options.lines}. Use -n 0 to show all.")
 
 
 def _format_row(payment: pb.PaymentRecord) -> list[str]:

@@ -132,7 +132,7 @@ def describe_content(status: pb.SystemStatusResponse) -> str:
 def describe_payments(status: pb.SystemStatusResponse) -> str:
     """Describe today's payments, most important part first, because narrow terminals truncate the line."""
     today = status.payments_today
-    kinds = [f"{today[kind]:,} {kind}" for kind in PaymentState if today.get(kind)]
+    kinds = [f"{today[state]:,} {state}" for state in PaymentState if today.get(state)]
     summary = f"{sum(today.values()):,} today"
     if status.revenue_today_xaf or (kinds and not status.test_sales_today):
         summary += f", {format_money(status.revenue_today_xaf, status.currency)}"

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.views import charts, event_text, payment_view, user_text
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal import receipt, render
-from cloudgrpc.terminal.client_names import client_name
+from cloudgrpc.terminal.client_names import format_client_name
 from cloudgrpc.terminal.render import BOLD, styled
 from cloudgrpc.terminal.stream_table import StreamTable
 
@@ -37,9 +37,9 @@ def parse_options(args: argparse.Namespace) -> UserOptions:
     return UserOptions(args.user, args.json)
 
 
-def show(client: AdminClient, view: UserOptions) -> None:
-    reply = client.user(view.who)
-    if view.is_json:
+def show(client: AdminClient, options: UserOptions) -> None:
+    reply = client.user(options.who)
+    if options.is_json:
         render.print_json(to_json(reply))
         return
     now = datetime.now(UTC)
@@ -50,7 +50,9 @@ def show(client: AdminClient, view: UserOptions) -> None:
         for item in reply.files
     ]
     _print_table("Recent files", ["ID", "Size", "Modified", "Name"], files[:MAX_FILES], ["Size"])
-    _print_table("Active sessions", ["Last used", "From", "Client"], [session(item, now) for item in reply.sessions])
+    _print_table(
+        "Active sessions", ["Last used", "From", "Client"], [format_session_row(item, now) for item in reply.sessions]
+    )
     _print_table(
         "Recent payments",
         receipt.COLUMN_TITLES,
@@ -68,8 +70,12 @@ def name(file: pb.FileEntry) -> str:
     return render.printable(file.filename) + (" (in the trash)" if file.is_deleted else "")
 
 
-def session(info: pb.SessionInfo, now: datetime) -> list[str]:
-    return [charts.format_time_ago(info.last_used_at, now), render.printable(info.peer), client_name(info.client)]
+def format_session_row(info: pb.SessionInfo, now: datetime) -> list[str]:
+    return [
+        charts.format_time_ago(info.last_used_at, now),
+        render.printable(info.peer),
+        format_client_name(info.client),
+    ]
 
 
 def _print_table(title: str, titles: Sequence[str], rows: Sequence[Sequence[str]], right: Sequence[str] = ()) -> None:

@@ -29,9 +29,9 @@ def parse_options(args: argparse.Namespace) -> UsersOptions:
     return UsersOptions(args.search or "", args.json)
 
 
-def show(client: AdminClient, view: UsersOptions) -> None:
-    users = client.users(view.search)
-    if view.is_json:
+def show(client: AdminClient, options: UsersOptions) -> None:
+    users = client.users(options.search)
+    if options.is_json:
         render.print_json_list(map(user_text.to_json, users))
         return
     now = datetime.now(UTC)
@@ -41,4 +41,4 @@ def show(client: AdminClient, view: UsersOptions) -> None:
         seen += len(page)
         table.add([user_text.format_row(user, now) for user in page])
     if not seen:
-        print(f"No accounts match {render.printable(view.search)}." if view.search else "No accounts yet.")
+        print(f"No accounts match {render.printable(options.search)}." if options.search else "No accounts yet.")

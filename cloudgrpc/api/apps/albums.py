@@ -16,7 +16,7 @@ from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.api.webdav import bodies, headers, mounts, replies
 from cloudgrpc.api.webdav.methods import ENTRIES_PER_WRITE, read_xml_body
 from cloudgrpc.core.files import paths
-from cloudgrpc.core.files.link_policy import archive_name
+from cloudgrpc.core.files.link_policy import make_archive_name
 from cloudgrpc.errors import AlbumsReadOnly, AlbumUnknown
 from cloudgrpc.meta.files.descriptions import File
 
@@ -46,41 +46,44 @@ class AlbumFolders:
         self._methods = methods
         self._files = files
 
-    def routes(self, keys: AccessKeyRequestRunner) -> list[Route]:
+    def build_routes(self, runner: AccessKeyRequestRunner) -> list[Route]:
         folder = f"{mounts.PHOTOS}/{{user}}/albums"
         catch_all = f"{mounts.PHOTOS}/{{user}}/{{rest:path}}"
         return [
-            keys.route("PROPFIND", folder, self._list, "SharingService/ListAlbums"),
-            keys.route("PROPFIND", f"{folder}/{{album}}", self._open, "SharingService/OpenAlbum"),
-            keys.route("GET", f"{folder}/{{album}}/{{member}}", self._get, "FileService/DownloadFile"),
-            *(keys.route(verb, catch_all, _reject_write, "SharingService/ChangeAlbum") for verb in WRITE_METHODS),
+            runner.build_route("PROPFIND", folder, self._list, "SharingService/ListAlbums"),
+            runner.build_route("PROPFIND", f"{folder}/{{album}}", self._open, "SharingService/OpenAlbum"),
+            runner.build_route("GET", f"{folder}/{{album}}/{{member}}", self._get, "FileService/DownloadFile"),
+            *(
+                runner.build_route(verb, catch_all, _reject_write, "SharingService/ChangeAlbum")
+                for verb in WRITE_METHODS
+            ),
         ]
 
     async def _list(self, request: Request, caller: Caller) -> Response:
         root = _albums_root(request)
         # Android treats every response with status 200 as an album, so the parent folder must not have that status.
-        folder_xml = replies.response_element(root, (), {404: ["<nc:nbItems/>"]}, is_folder=True)
+        folder_xml = replies.format_response_element(root, (), {404: ["<nc:nbItems/>"]}, is_folder=True)
         albums = {} if request.headers.get("depth") == "0" else await self._get_albums_by_name(caller)
-        albums_xml = [_album_xml(root, name, album) for name, album in reversed(albums.items())]
-        return replies.multistatus(folder_xml + "".join(albums_xml))
+        albums_xml = [_build_album_xml(root, name, album) for name, album in reversed(albums.items())]
+        return replies.build_multistatus(folder_xml + "".join(albums_xml))
 
     async def _open(self, request: Request, caller: Caller) -> Response:
-        wanted = bodies.parse_propfind(await read_xml_body(request))
+        requested = bodies.parse_propfind(await read_xml_body(request))
         name = request.path_params["album"]
         album = (await self._get_albums_by_name(caller)).get(name)
         if album is None:
             raise AlbumUnknown
         dav = headers.build_dav_request(request, caller, (name,), mounts.DavMount(_albums_root(request)))
         # Android requests an album's own properties with depth 1, and would mistake its photos for more albums.
-        has_members = request.headers.get("depth") != "0" and f"{replies.NC}nbItems" not in wanted.names
+        has_members = request.headers.get("depth") != "0" and f"{replies.NC}nbItems" not in requested.names
 
         async def write_body(write: BodyWriter) -> None:
-            await write((replies.PROLOG + replies.MULTISTATUS_START + _album_xml(dav.root, name, album)).encode())
+            await write((replies.PROLOG + replies.MULTISTATUS_START + _build_album_xml(dav.root, name, album)).encode())
             token = ""
             has_more = has_members
             while has_more:
                 members, token = await self._list_members(caller, album, name, token)
-                await write((await self._methods.describe(dav, members, wanted)).encode())
+                await write((await self._methods.describe(dav, members, requested)).encode())
                 has_more = bool(token)
             await write(replies.MULTISTATUS_END.encode())
 
@@ -110,7 +113,7 @@ class AlbumFolders:
             albums += page
         named: dict[str, ListedAlbum] = {}
         for album in reversed(albums):
-            name = archive_name(album.name)
+            name = make_archive_name(album.name)
             if name in named:
                 name = paths.find_free_name(name, named.__contains__)
             named[name] = album
@@ -125,7 +128,7 @@ def _albums_root(request: Request) -> str:
     return f"{mounts.PHOTOS}/{quote(request.path_params['user'], safe='@')}/albums"
 
 
-def _album_xml(root: str, name: str, album: ListedAlbum) -> str:
+def _build_album_xml(root: str, name: str, album: ListedAlbum) -> str:
     first_at, last_at = album.taken_between or (album.created_at, album.created_at)
     date_range = json.dumps({"start": first_at // 10**6, "end": last_at // 10**6})
     properties = [
@@ -135,4 +138,4 @@ def _album_xml(root: str, name: str, album: ListedAlbum) -> str:
         f"<nc:dateRange>{date_range}</nc:dateRange>",
         "<nc:location/><nc:collaborators/>",
     ]
-    return replies.response_element(root, (name,), {200: properties}, is_folder=True)
+    return replies.format_response_element(root, (name,), {200: properties}, is_folder=True)

@@ -32,12 +32,12 @@ RESPONSES: dict[str, object] = {
 }
 
 
-def routes(keys: AccessKeyRequestRunner) -> list[Route]:
+def build_routes(runner: AccessKeyRequestRunner) -> list[Route]:
     return [
         # Without this route, Android never starts uploads that are waiting for Wi-Fi.
         Route("/index.php/204", _handle_connectivity_check),
         *(
-            ocs.route(keys, "GET", path, partial(_return_data, data), "AuthService/WhoAmI")
+            ocs.build_route(runner, "GET", path, partial(_return_data, data), "AuthService/WhoAmI")
             for path, data in RESPONSES.items()
         ),
     ]

@@ -38,7 +38,7 @@ PERMISSIONS = {"read": READ, "upload": READ | CREATE, "drop": CREATE}
 FOLDER_TYPE = "httpd/unix-directory"
 
 
-def capabilities(links: PublicLinks) -> object:
+def build_capabilities(links: PublicLinks) -> object:
     # The apps choose an expiry date, and the link lasts until the end of that day. Advertise one day less than the
     # limit, so that the link can't exceed it.
     days = links.policy.max_days
@@ -59,13 +59,13 @@ class LinkShares:
         self._links = links
         self._resources = resources
 
-    def routes(self, keys: AccessKeyRequestRunner) -> list[Route]:
+    def build_routes(self, runner: AccessKeyRequestRunner) -> list[Route]:
         return [
-            ocs.route(keys, "GET", PATH, self._list, "SharingService/ListLinks"),
-            ocs.route(keys, "POST", PATH, self._create, "SharingService/CreateLink"),
-            ocs.route(keys, "GET", f"{PATH}/{{share}}", self._get, "SharingService/ListLinks"),
-            ocs.route(keys, "PUT", f"{PATH}/{{share}}", self._change, "SharingService/ChangeLink"),
-            ocs.route(keys, "DELETE", f"{PATH}/{{share}}", self._disable, "SharingService/EndLink"),
+            ocs.build_route(runner, "GET", PATH, self._list, "SharingService/ListLinks"),
+            ocs.build_route(runner, "POST", PATH, self._create, "SharingService/CreateLink"),
+            ocs.build_route(runner, "GET", f"{PATH}/{{share}}", self._get, "SharingService/ListLinks"),
+            ocs.build_route(runner, "PUT", f"{PATH}/{{share}}", self._change, "SharingService/ChangeLink"),
+            ocs.build_route(runner, "DELETE", f"{PATH}/{{share}}", self._disable, "SharingService/EndLink"),
         ]
 
     async def _list(self, request: Request, caller: Caller) -> object:
@@ -75,10 +75,14 @@ class LinkShares:
             return []
         matches = await self._list_all_links(caller)
         if params.get("subfiles") == "true":
-            matches = [link for link in matches if _path_parts(link.path)[:-1] == _path_parts(params.get("path", ""))]
+            matches = [
+                link
+                for link in matches
+                if _split_path_parts(link.path)[:-1] == _split_path_parts(params.get("path", ""))
+            ]
         elif params.get("path"):
             entry_id = get_entry_id(
-                (await self._resources.find(DavRequest(caller, _path_parts(params["path"])), with_usage=False))[1]
+                (await self._resources.find(DavRequest(caller, _split_path_parts(params["path"])), with_usage=False))[1]
             )
             matches = [link for link in matches if link.entry_id == entry_id]
         return await self._serialise_links(caller, [link for link in matches if link.state in {"active", "used_up"}])
@@ -89,7 +93,7 @@ class LinkShares:
         fields = await ocs.read_fields(request)
         if fields.get("shareType") != str(LINK_SHARE):
             raise InvalidField(field="shareType", reason="must be a link; to share with people, use the web app")
-        entry_id = await self._resources.find_id_by_path(DavRequest(caller, _path_parts(fields.get("path", ""))))
+        entry_id = await self._resources.find_id_by_path(DavRequest(caller, _split_path_parts(fields.get("path", ""))))
         # Always hide photo locations, because the apps have no way to request it.
         options = _parse_options(fields) | {"hide_position": True}
         return await self._serialise_link(caller, await self._links.create(caller, entry_id, options))
@@ -110,7 +114,9 @@ class LinkShares:
         if not _is_device(caller):
             raise SessionNeeded
         matches = [
-            link for link in await self._list_all_links(caller) if _share_id(link) == request.path_params["share"]
+            link
+            for link in await self._list_all_links(caller)
+            if _derive_share_id(link) == request.path_params["share"]
         ]
         if len(matches) != 1:
             raise LinkUnknown
@@ -141,11 +147,11 @@ def _is_device(caller: Caller) -> bool:
     return caller.key is not None and caller.key.is_for_device
 
 
-def _path_parts(path: str) -> Names:
+def _split_path_parts(path: str) -> Names:
     return tuple(split_path(f"/{path}"))
 
 
-def _share_id(link: ListedLink) -> str:
+def _derive_share_id(link: ListedLink) -> str:
     """Return the link's ID for the apps, which must fit in 31 bits."""
     return str(int(link.link_id[:8], 16) >> 1)
 
@@ -182,13 +188,13 @@ def _end_of_day(day: str) -> str:
 
 def _to_share(caller: Caller, link: ListedLink, entry: DavResource, url: str) -> object:
     """Serialise a public link as a Nextcloud share."""
-    terms = link.terms
+    options = link.terms
     path = "/" + "/".join(entry.names)
-    until = terms.until_at and datetime.fromtimestamp(terms.until_at // 10**6, UTC).strftime("%Y-%m-%d 00:00:00")
+    until = options.until_at and datetime.fromtimestamp(options.until_at // 10**6, UTC).strftime("%Y-%m-%d 00:00:00")
     # Apps only check whether there is a password.
-    password = "hidden" if terms.password_hash else None
+    password = "hidden" if options.password_hash else None
     return {
-        "id": _share_id(link),
+        "id": _derive_share_id(link),
         "share_type": LINK_SHARE,
         "url": url,
         "token": url.rpartition("/")[2],
@@ -200,10 +206,10 @@ def _to_share(caller: Caller, link: ListedLink, entry: DavResource, url: str) ->
         **dict.fromkeys(("displayname_owner", "displayname_file_owner"), caller.full_name),
         **dict.fromkeys(("password", "share_with"), password),
         **dict.fromkeys(("can_edit", "can_delete"), True),
-        "permissions": PERMISSIONS[terms.access],
+        "permissions": PERMISSIONS[options.access],
         "stime": link.created_at // 10**6,
         "expiration": until,
-        **dict.fromkeys(("label", "name"), terms.label),
+        **dict.fromkeys(("label", "name"), options.label),
         "note": "",
         "hide_download": 0,
         # Android's share list uses these two fields to choose an icon or thumbnail.

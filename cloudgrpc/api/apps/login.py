@@ -30,12 +30,12 @@ class Login:
         self._access_keys = access_keys
         self._public_url = public_url
 
-    def routes(self, keys: AccessKeyRequestRunner) -> list[Route]:
+    def build_routes(self, runner: AccessKeyRequestRunner) -> list[Route]:
         return [
-            keys.calls.route(BEGIN_PATH, self._begin, "AuthService/GetDeviceRequest", ["POST"]),
-            keys.calls.route(POLL_PATH, self._poll, "AuthService/GetDeviceRequest", ["POST"]),
-            ocs.route(keys, "GET", "/core/getapppassword", self._get_app_password, "AuthService/WhoAmI"),
-            ocs.route(keys, "DELETE", "/core/apppassword", self._revoke_device_key, "AuthService/EndAccessKey"),
+            runner.runner.build_route(BEGIN_PATH, self._begin, "AuthService/GetDeviceRequest", ["POST"]),
+            runner.runner.build_route(POLL_PATH, self._poll, "AuthService/GetDeviceRequest", ["POST"]),
+            ocs.build_route(runner, "GET", "/core/getapppassword", self._get_app_password, "AuthService/WhoAmI"),
+            ocs.build_route(runner, "DELETE", "/core/apppassword", self._revoke_device_key, "AuthService/EndAccessKey"),
         ]
 
     async def _begin(self, request: Request) -> Response:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.apps import ocs
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -28,11 +28,11 @@ class AppNotifications:
         self._notices = notices
         self._public_url = public_url
 
-    def routes(self, keys: AccessKeyRequestRunner) -> list[Route]:
+    def build_routes(self, runner: AccessKeyRequestRunner) -> list[Route]:
         return [
-            ocs.route(keys, "GET", PATH, self._list, "HistoryService/ListNotices"),
-            ocs.route(keys, "DELETE", PATH, self._dismiss, "HistoryService/ReadNotices"),
-            ocs.route(keys, "DELETE", f"{PATH}/{{number:int}}", self._dismiss, "HistoryService/ReadNotices"),
+            ocs.build_route(runner, "GET", PATH, self._list, "HistoryService/ListNotices"),
+            ocs.build_route(runner, "DELETE", PATH, self._dismiss, "HistoryService/ReadNotices"),
+            ocs.build_route(runner, "DELETE", f"{PATH}/{{number:int}}", self._dismiss, "HistoryService/ReadNotices"),
         ]
 
     async def _list_unread(self, caller: Caller) -> Sequence[TranslatedNotification]:
@@ -59,7 +59,7 @@ class AppNotifications:
 
 def _serialise_notification(notification: TranslatedNotification, caller: Caller, origin: str) -> dict[str, object]:
     """Serialise a notification for Nextcloud's API, whose timestamps use whole seconds and a numeric offset."""
-    whole_seconds, _, _ = rfc3339(notification.created_at).partition(".")
+    whole_seconds, _, _ = format_rfc3339(notification.created_at).partition(".")
     return {
         "notification_id": notification.number,
         "app": "drive",

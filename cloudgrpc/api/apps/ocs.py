@@ -33,9 +33,9 @@ FORM_TIMEOUT_S = 30.0
 HEADERS = {name: value for name, value in replies.HEADERS.items() if name != "Content-Type"}
 
 
-def route(keys: AccessKeyRequestRunner, verb: str, path: str, endpoint: OcsEndpoint, rpc: str) -> Route:
+def build_route(runner: AccessKeyRequestRunner, verb: str, path: str, endpoint: OcsEndpoint, rpc: str) -> Route:
     """Return a route under /ocs/v1.php and /ocs/v2.php. `endpoint` returns the data to put in the envelope."""
-    return keys.route(verb, PREFIX + path, partial(_respond, endpoint), rpc, _build_error_response)
+    return runner.build_route(verb, PREFIX + path, partial(_respond, endpoint), rpc, _build_error_response)
 
 
 def build_response(request: Request, data: object) -> Response:
@@ -80,7 +80,9 @@ def _wrap_in_envelope(
     content = {"meta": meta, "data": data}
     if request.query_params.get("format") == "json" or "json" in request.headers.get("accept", ""):
         return JSONResponse({"ocs": content}, status, {**HEADERS, **(headers or {})})
-    return replies.xml_response(tostring(_fill_element(Element("ocs"), content), encoding="unicode"), status, headers)
+    return replies.build_xml_response(
+        tostring(_fill_element(Element("ocs"), content), encoding="unicode"), status, headers
+    )
 
 
 def _fill_element(element: Element, value: object) -> Element:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.parameters import parse_number
-from cloudgrpc.api.http.previews import picture_response
+from cloudgrpc.api.http.previews import build_picture_response
 from cloudgrpc.core.files.paths import split_path
 from cloudgrpc.meta.webdav.checks import get_etags
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
@@ -41,7 +41,7 @@ MIN_PIXELS = 256
 MAX_PIXELS = 800
 
 
-def routes(keys: AccessKeyRequestRunner, resources: DavResources, previews: PreviewProvider) -> list[Route]:
+def build_routes(runner: AccessKeyRequestRunner, resources: DavResources, previews: PreviewProvider) -> list[Route]:
     async def send(request: Request, caller: Caller) -> Response:
         params = {**request.query_params, **request.path_params}
         if "fileId" in params:
@@ -57,17 +57,17 @@ def routes(keys: AccessKeyRequestRunner, resources: DavResources, previews: Prev
         is_screen = 1 < short < long
         size: Size = "thumbnail" if long <= MAX_TILE_PIXELS and not is_screen else "preview"
         # The last argument skips reading the image if the request's ETag shows that the app already has it.
-        picture = await previews.read(caller, file_id, 0, size, conditional.make_etag_check(request))
+        image = await previews.read(caller, file_id, 0, size, conditional.make_etag_check(request))
         if is_screen and long <= HALF_SCREEN_PIXELS:
-            picture = await previews.downscale(caller.account_id, picture, min(max(long, MIN_PIXELS), MAX_PIXELS))
+            image = await previews.downscale(caller.account_id, image, min(max(long, MIN_PIXELS), MAX_PIXELS))
         # The file's ETag, as the app saw it in its listing.
         etag = (params.get("c") or params.get("etag", "")).strip('"')
-        return picture_response(
+        return build_picture_response(
             request,
-            picture,
+            image,
             size,
             # A URL that identifies the file's current version can be cached without revalidation.
-            names_version=f'"{etag}"' in get_etags(picture.file, DavRequest(caller, (), is_by_app=True)),
+            names_version=f'"{etag}"' in get_etags(image.file, DavRequest(caller, (), is_by_app=True)),
         )
 
-    return [keys.route("GET", path, send, "FileService/DownloadFile") for path in PATHS]
+    return [runner.build_route("GET", path, send, "FileService/DownloadFile") for path in PATHS]

@@ -69,15 +69,15 @@ class AppSearch:
         self._methods = methods
         self._public_url = public_url
 
-    def routes(self, keys: AccessKeyRequestRunner) -> list[Route]:
+    def build_routes(self, runner: AccessKeyRequestRunner) -> list[Route]:
         return [
             *(
-                keys.route(verb, ROOT, _describe_root, "FileService/ResolvePath")
+                runner.build_route(verb, ROOT, _describe_root, "FileService/ResolvePath")
                 for verb in ("OPTIONS", "GET", "PROPFIND")
             ),
-            keys.route("SEARCH", ROOT, self._search, RPC),
-            ocs.route(keys, "GET", "/search/providers", _list_providers, RPC),
-            ocs.route(keys, "GET", "/search/providers/files/search", self._search_by_name, RPC),
+            runner.build_route("SEARCH", ROOT, self._search, RPC),
+            ocs.build_route(runner, "GET", "/search/providers", _list_providers, RPC),
+            ocs.build_route(runner, "GET", "/search/providers/files/search", self._search_by_name, RPC),
         ]
 
     async def report(self, request: Request, dav: DavRequest) -> Response:
@@ -102,9 +102,9 @@ class AppSearch:
         async def write_body(write: BodyWriter) -> None:
             await write((replies.PROLOG + replies.MULTISTATUS_START).encode())
             for start in range(0, len(entry_ids), ENTRIES_PER_WRITE):
-                resources = await self._resources.find_by_ids(dav.person, entry_ids[start : start + ENTRIES_PER_WRITE])
+                resources = await self._resources.find_by_ids(dav.caller, entry_ids[start : start + ENTRIES_PER_WRITE])
                 inside = [resource for resource in resources if _is_inside(resource, dav)]
-                await write((await self._methods.describe(dav, inside, query.wanted)).encode())
+                await write((await self._methods.describe(dav, inside, query.requested)).encode())
             await write(replies.MULTISTATUS_END.encode())
 
         return CompressedResponse(StreamedResponse(write_body, replies.HEADERS, 207))
@@ -131,14 +131,14 @@ class AppSearch:
         """
         if query.number is not None:
             with suppress(Missing):
-                return [await self._resources.find_id_by_number(dav.person, query.number)]
+                return [await self._resources.find_id_by_number(dav.caller, query.number)]
             return []
         resource, _ = await self._resources.find(dav, with_usage=False)
         # If the path isn't a stored file or folder, there is no folder to search. `_find_media` still searches the
         # shares that appear under that path.
         folder_id = resource.entry.entry_id if resource.entry else None
         end = query.skipped + query.limit
-        fetch_page = _fetch_empty_page if folder_id is None else self._get_page_fetcher(dav.person, folder_id, query)
+        fetch_page = _fetch_empty_page if folder_id is None else self._get_page_fetcher(dav.caller, folder_id, query)
         if query.name or query.only_favourites:
             entries = await _collect_entries(fetch_page, query, max(end, MAX_RESULTS))
             entries.sort(key=lambda entry: (isinstance(entry, File), sort_key(entry.name)))
@@ -153,14 +153,14 @@ class AppSearch:
 
         Shares must be included, because Android deletes any files it knows about that are missing from the response.
         """
-        shares = await self._resources.shares(dav.person)
+        shares = await self._resources.shares(dav.caller)
         shared_entries = [share.entry for share in shares if share.entry and _is_inside(share, dav)]
         entries = [entry for entry in shared_entries if _has_type(entry, query)]
 
         shared_folder_ids = [entry.folder_id for entry in shared_entries if not isinstance(entry, File)]
         for searched_id in (folder_id, *shared_folder_ids):
             if searched_id:
-                entries += await self._find_media_in_folder(dav.person, searched_id, query, count)
+                entries += await self._find_media_in_folder(dav.caller, searched_id, query, count)
 
         # Shares can be nested, so the same file may have been found twice.
         files = {}
@@ -170,7 +170,7 @@ class AppSearch:
         return sorted(files.values(), key=lambda file: (_sort_time(file, query), file.file_id), reverse=True)
 
     async def _find_media_in_folder(
-        self, person: Caller, folder_id: str, query: SearchQuery, count: int
+        self, caller: Caller, folder_id: str, query: SearchQuery, count: int
     ) -> list[File | Folder]:
         """Return up to `count` photos and videos under a folder, plus up to `count` that have no media metadata."""
         # Android deletes its offline copy of any photo missing from the response, so include hidden photos and omit
@@ -181,18 +181,18 @@ class AppSearch:
         undecoded = replace(decoded, is_undecoded=True)
         entries = []
         for photo_filter in (decoded, undecoded):
-            entries += await _collect_entries(partial(self._searching.list_photos, person, photo_filter), query, count)
+            entries += await _collect_entries(partial(self._searching.list_photos, caller, photo_filter), query, count)
         return entries
 
-    def _get_page_fetcher(self, person: Caller, folder_id: str, query: SearchQuery) -> PageFetcher:
+    def _get_page_fetcher(self, caller: Caller, folder_id: str, query: SearchQuery) -> PageFetcher:
         if query.only_favourites:
-            return partial(self._searching.list_favourites, person)
+            return partial(self._searching.list_favourites, caller)
         if query.name:
-            return partial(self._searching.search, person, folder_id, SearchTerms(query.name, "", "", 0, ""))
-        return _fetch_empty_page if query.since is None else partial(self._fetch_recent, person, query.since)
+            return partial(self._searching.search, caller, folder_id, SearchTerms(query.name, "", "", 0, ""))
+        return _fetch_empty_page if query.since is None else partial(self._fetch_recent, caller, query.since)
 
-    async def _fetch_recent(self, person: Caller, since: int, size: int, token: str) -> tuple[list[SearchHit], str]:
-        results, token = await self._searching.list_recent(person, size, token, with_shares=True)
+    async def _fetch_recent(self, caller: Caller, since: int, size: int, token: str) -> tuple[list[SearchHit], str]:
+        results, token = await self._searching.list_recent(caller, size, token, with_shares=True)
         recent = [result for result in results if result.entry.modified_at >= since]
         return recent, token if len(recent) == len(results) else ""
 
@@ -233,7 +233,7 @@ def _is_inside(resource: DavResource, dav: DavRequest) -> bool:
 async def _describe_root(request: Request, _caller: Caller) -> Response:
     if request.method == "PROPFIND":
         folder = {200: ["<d:resourcetype><d:collection/></d:resourcetype>"]}
-        return replies.multistatus(replies.response_element(ROOT, (), folder, is_folder=True))
+        return replies.build_multistatus(replies.format_response_element(ROOT, (), folder, is_folder=True))
     return Response(headers={"DAV": "1", "Allow": "OPTIONS, GET, HEAD, PROPFIND, SEARCH", "DASL": "<DAV:basicsearch>"})
 
 

@@ -26,7 +26,7 @@ MAX_RESULTS = 5000
 class SearchQuery:
     """Search criteria. Times are in microseconds since 1970, and None means no limit."""
 
-    wanted: bodies.RequestedProperties
+    requested: bodies.RequestedProperties
     # A URL path under /remote.php/dav.
     scope: str = ""
     limit: int = MAX_RESULTS

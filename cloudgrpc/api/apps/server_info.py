@@ -36,13 +36,13 @@ class ServerInfo:
         self._files = files
         self._links = links
 
-    def routes(self, keys: AccessKeyRequestRunner) -> list[Route]:
+    def build_routes(self, runner: AccessKeyRequestRunner) -> list[Route]:
         return [
             Route("/status.php", self._get_status),
             # This route doesn't require a key, because the apps request it before they have one.
             Route(f"{ocs.PREFIX}/cloud/capabilities", self._get_capabilities),
-            ocs.route(keys, "GET", "/cloud/user", self._get_user, "AuthService/WhoAmI"),
-            ocs.route(keys, "GET", "/cloud/users/{user}", self._get_user, "AuthService/WhoAmI"),
+            ocs.build_route(runner, "GET", "/cloud/user", self._get_user, "AuthService/WhoAmI"),
+            ocs.build_route(runner, "GET", "/cloud/users/{user}", self._get_user, "AuthService/WhoAmI"),
         ]
 
     async def _get_status(self, _request: Request) -> Response:
@@ -78,7 +78,7 @@ class ServerInfo:
             # Make the apps upload their conflict copies. Otherwise, the edit that loses a conflict would only exist on
             # one computer.
             "uploadConflictFiles": True,
-            "files_sharing": links.capabilities(self._links),
+            "files_sharing": links.build_capabilities(self._links),
             "notifications": {"ocs-endpoints": ["list", "delete", "delete-all"]},
             "theming": {"name": title, "slogan": "", "color": apps.color, "color-text": _choose_text_color(apps.color)},
         }
@@ -91,7 +91,7 @@ class ServerInfo:
         total = usage.allocated_bytes
         used = usage.kept_bytes
         percent = round(100 * used / total, 2) if total else 100
-        name = caller.full_name if detect_phone(request.headers.get("user-agent", "")) else _name_with_device(caller)
+        name = caller.full_name if detect_phone(request.headers.get("user-agent", "")) else _format_display_name(caller)
         return {
             # The ID is used in paths, so it must stay the same when the email address changes.
             "id": caller.account_id,
@@ -105,7 +105,7 @@ class ServerInfo:
         }
 
 
-def _name_with_device(caller: Caller) -> str:
+def _format_display_name(caller: Caller) -> str:
     """Return a display name that's different on each device.
 
     The desktop app names a conflict copy using the display name and the file's timestamp, and aborts every sync if that

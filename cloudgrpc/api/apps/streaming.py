@@ -25,8 +25,12 @@ if TYPE_CHECKING:
 PATH = "/remote.php/direct"
 
 
-def routes(
-    keys: AccessKeyRequestRunner, links: StreamLinks, resources: DavResources, files: FileDownloadRoute, public_url: str
+def build_routes(
+    runner: AccessKeyRequestRunner,
+    links: StreamLinks,
+    resources: DavResources,
+    files: FileDownloadRoute,
+    public_url: str,
 ) -> list[Route]:
     async def issue_address(request: Request, caller: Caller) -> object:
         fields = await ocs.read_fields(request)
@@ -36,13 +40,13 @@ def routes(
         return {"url": f"{origin}{PATH}/{links.token(caller, file_id)}"}
 
     async def send_file(request: Request) -> Response:
-        player, asked = await links.open(request.path_params["token"])
+        player, stream_request = await links.open(request.path_params["token"])
 
         # The URL is only valid for the content the file had when it was issued. Otherwise, a rewind could expose an old
         # draft through it.
-        return await files.serve_if_unchanged(request, player, asked.file_id, since_at=asked.asked_at)
+        return await files.serve_if_unchanged(request, player, stream_request.file_id, since_at=stream_request.asked_at)
 
     return [
-        ocs.route(keys, "POST", "/apps/dav/api/v1/direct", issue_address, "FileService/GetFileMetadata"),
-        keys.calls.route(f"{PATH}/{{token}}", send_file, "FileService/DownloadFile"),
+        ocs.build_route(runner, "POST", "/apps/dav/api/v1/direct", issue_address, "FileService/GetFileMetadata"),
+        runner.runner.build_route(f"{PATH}/{{token}}", send_file, "FileService/DownloadFile"),
     ]

@@ -41,14 +41,14 @@ class TrashFolder:
     def __init__(self, trash: Trash) -> None:
         self._trash = trash
 
-    def routes(self, keys: AccessKeyRequestRunner) -> list[Route]:
+    def build_routes(self, runner: AccessKeyRequestRunner) -> list[Route]:
         folder = f"{ROOT}/trashbin/{{user}}/trash"
         entry = f"{folder}/{{ids:path}}"
         return [
-            *(keys.route("PROPFIND", path, self._list, "HistoryService/ListTrash") for path in (folder, entry)),
-            keys.route("DELETE", folder, self._empty, "HistoryService/EmptyTrash"),
-            keys.route("DELETE", entry, self._purge, "FileService/DeleteFile"),
-            keys.route("MOVE", entry, self._restore, "HistoryService/RestoreFile"),
+            *(runner.build_route("PROPFIND", path, self._list, "HistoryService/ListTrash") for path in (folder, entry)),
+            runner.build_route("DELETE", folder, self._empty, "HistoryService/EmptyTrash"),
+            runner.build_route("DELETE", entry, self._purge, "FileService/DeleteFile"),
+            runner.build_route("MOVE", entry, self._restore, "HistoryService/RestoreFile"),
         ]
 
     async def _list(self, request: Request, caller: Caller) -> Response:
@@ -58,10 +58,10 @@ class TrashFolder:
         first_page = await self._trash.list(caller, 0, "", folder_id)
 
         async def write_body(write: BodyWriter) -> None:
-            await write((replies.PROLOG + replies.MULTISTATUS_START + _entry_xml(names, {})).encode())
+            await write((replies.PROLOG + replies.MULTISTATUS_START + _build_entry_xml(names, {})).encode())
             page, token = first_page if request.headers.get("depth") != "0" else ([], "")
             while page or token:
-                await write("".join(_trash_entry_xml(names, item.trashed) for item in page).encode())
+                await write("".join(_build_trash_entry_xml(names, item.trashed) for item in page).encode())
                 page, token = await self._trash.list(caller, 0, token, folder_id) if token else ([], "")
             await write(replies.MULTISTATUS_END.encode())
 
@@ -88,19 +88,21 @@ class VersionFolders:
         self._resources = resources
         self._files = files
 
-    def routes(self, keys: AccessKeyRequestRunner) -> list[Route]:
+    def build_routes(self, runner: AccessKeyRequestRunner) -> list[Route]:
         folder = f"{ROOT}/versions/{{user}}/versions/{{number}}"
         return [
-            keys.route("PROPFIND", folder, self._list, "HistoryService/ListVersions"),
-            keys.route("GET", f"{folder}/{{time}}", self._get, "FileService/DownloadFile"),
-            keys.route("MOVE", f"{folder}/{{time}}", self._restore, "HistoryService/RestoreVersion"),
+            runner.build_route("PROPFIND", folder, self._list, "HistoryService/ListVersions"),
+            runner.build_route("GET", f"{folder}/{{time}}", self._get, "FileService/DownloadFile"),
+            runner.build_route("MOVE", f"{folder}/{{time}}", self._restore, "HistoryService/RestoreVersion"),
         ]
 
     async def _list(self, request: Request, caller: Caller) -> Response:
         names = ("versions", request.path_params["user"], "versions", request.path_params["number"])
         _, previous_versions = await self._list_previous_versions(request, caller)
-        responses = (_version_xml(names, time_s, version) for time_s, version in reversed(previous_versions.items()))
-        return replies.multistatus(_entry_xml(names, {}) + "".join(responses))
+        responses = (
+            _build_version_xml(names, time_s, version) for time_s, version in reversed(previous_versions.items())
+        )
+        return replies.build_multistatus(_build_entry_xml(names, {}) + "".join(responses))
 
     async def _get(self, request: Request, caller: Caller) -> Response:
         return await self._files.content(request, caller, *await self._get_requested_version(request, caller))
@@ -125,9 +127,9 @@ class VersionFolders:
 
     async def _get_requested_version(self, request: Request, caller: Caller) -> tuple[str, int]:
         file_id, previous_versions = await self._list_previous_versions(request, caller)
-        for time_s, content in previous_versions.items():
+        for time_s, version in previous_versions.items():
             if str(time_s) == request.path_params["time"]:
-                return file_id, content.version
+                return file_id, version.version
         raise Missing(what="This version")
 
 
@@ -135,7 +137,7 @@ def _last_id(request: Request) -> str:
     return str(request.path_params["ids"].rpartition("/")[2])
 
 
-def _trash_entry_xml(folder: Names, entry: TrashRecord) -> str:
+def _build_trash_entry_xml(folder: Names, entry: TrashRecord) -> str:
     values = {
         "nc:trashbin-filename": entry.name,
         "nc:trashbin-original-location": entry.path.removeprefix("/"),
@@ -151,25 +153,25 @@ def _trash_entry_xml(folder: Names, entry: TrashRecord) -> str:
         "d:getcontenttype": entry.mime_type,
         "nc:has-preview": "true" if detect_kind(entry.name, entry.mime_type) else "false",
     }
-    return _entry_xml((*folder, entry.entry_id), values if entry.is_folder else values | file_values)
+    return _build_entry_xml((*folder, entry.entry_id), values if entry.is_folder else values | file_values)
 
 
-def _version_xml(folder: Names, time_s: int, content: ListedVersion) -> str:
+def _build_version_xml(folder: Names, time_s: int, version: ListedVersion) -> str:
     values = {
         "d:getlastmodified": format_date_time(time_s),
-        "d:getcontentlength": content.size_bytes,
-        "d:getcontenttype": content.mime_type,
-        "d:getetag": f'"{content.version}"',
+        "d:getcontentlength": version.size_bytes,
+        "d:getcontenttype": version.mime_type,
+        "d:getetag": f'"{version.version}"',
     }
-    return _entry_xml((*folder, str(time_s)), values)
+    return _build_entry_xml((*folder, str(time_s)), values)
 
 
-def _entry_xml(names: Names, values: Mapping[str, object]) -> str:
+def _build_entry_xml(names: Names, values: Mapping[str, object]) -> str:
     """Build the WebDAV response for a file, or for a folder if `values` has no content length.
 
     The apps only request these few properties, and ignore any extra ones.
     """
     is_folder = "d:getcontentlength" not in values
-    properties = [f"<{tag}>{replies.text(str(value))}</{tag}>" for tag, value in values.items()]
+    properties = [f"<{tag}>{replies.escape_text(str(value))}</{tag}>" for tag, value in values.items()]
     kind = f"<d:resourcetype>{'<d:collection/>' if is_folder else ''}</d:resourcetype>"
-    return replies.response_element(ROOT, names, {200: [kind, *properties]}, is_folder=is_folder)
+    return replies.format_response_element(ROOT, names, {200: [kind, *properties]}, is_folder=is_folder)

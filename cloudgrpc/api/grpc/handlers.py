@@ -49,24 +49,24 @@ def _build_handler(rpc: GuardedRpc, silence_s: float) -> Handler:
     parse = request_type.FromString
     serialize = GetMessageClass(method.output_type).SerializeToString
 
-    async def answer_upload(_stream: object, context: Context) -> object:
+    async def handle_upload(_stream: object, context: Context) -> object:
         messages = MessageStream(context, silence_s, request_type, UPLOADS[method.name])
         first = await messages.head()
         return await rpc.answer(first, messages)
 
-    async def answer_stream(requests: AsyncIterator[object], _context: Context) -> object:
+    async def handle_stream(requests: AsyncIterator[object], _context: Context) -> object:
         first = await anext(requests, request_type())
         return await rpc.answer(first, requests)
 
-    async def answer_request(request: object, _context: Context) -> object:
+    async def handle_request(request: object, _context: Context) -> object:
         return await rpc.answer(request)
 
     if method.name in UPLOADS:
-        return grpc.stream_unary_rpc_method_handler(answer_upload, response_serializer=serialize)
+        return grpc.stream_unary_rpc_method_handler(handle_upload, response_serializer=serialize)
     if method.name == DOWNLOAD_RPC:
         return grpc.unary_stream_rpc_method_handler(rpc.answer, request_deserializer=parse)
     if method.client_streaming:
-        return grpc.stream_unary_rpc_method_handler(answer_stream, parse, serialize)
+        return grpc.stream_unary_rpc_method_handler(handle_stream, parse, serialize)
     if method.server_streaming:
         return grpc.unary_stream_rpc_method_handler(rpc.answer, parse, serialize)
-    return grpc.unary_unary_rpc_method_handler(answer_request, parse, serialize)
+    return grpc.unary_unary_rpc_method_handler(handle_request, parse, serialize)

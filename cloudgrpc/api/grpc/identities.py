@@ -15,7 +15,7 @@ from cloudgrpc.api.grpc.interceptors import wrap_with_check
 from cloudgrpc.core.nodes.peers import VISITOR, identify_visitor
 from cloudgrpc.errors import CertificateOver, IdentityWrong
 from cloudgrpc.network.rpc import NODE_KEY
-from cloudgrpc.network.rpc_rules import rules
+from cloudgrpc.network.rpc_rules import load_rules
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.trust.identity import GATEWAY, NODE, PresentedCertificate, describe
 
@@ -88,11 +88,11 @@ class CertificateInterceptor(grpc.aio.ServerInterceptor):
         name = method.removeprefix(NODE_SERVICE)
         roles = ALL_ROLES
         if name != method:
-            roles = self._allowed.get(rules()[method.removeprefix(PREFIX)].callers, ONLY_GATEWAYS)
+            roles = self._allowed.get(load_rules()[method.removeprefix(PREFIX)].callers, ONLY_GATEWAYS)
         presented = get_peer_certificate(context)
         if presented is None or presented.identity.role not in roles:
             identity = presented.identity.host if presented else "none from this cluster"
-            raise _log_rejection(context, IdentityWrong(method=name, needed=_role_names(roles), shown=identity))
+            raise _log_rejection(context, IdentityWrong(method=name, needed=_format_role_names(roles), shown=identity))
         # The certificate may have expired since the connection was opened.
         if presented.expires_at < time.time():
             raise _log_rejection(context, CertificateOver(name=presented.identity.host, serial=presented.serial))
@@ -129,5 +129,5 @@ def _log_rejection(context: Context, error: CloudError) -> CloudError:
     return error
 
 
-def _role_names(roles: frozenset[str]) -> str:
+def _format_role_names(roles: frozenset[str]) -> str:
     return " or ".join(f"a {role}" for role in sorted(roles))

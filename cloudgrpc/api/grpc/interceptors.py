@@ -44,8 +44,8 @@ Handler = Any
 class RequestMeter(grpc.aio.ServerInterceptor):
     """Counts calls by method and status, and measures their duration. Must be the outermost interceptor."""
 
-    def __init__(self, meters: ProcessMetrics) -> None:
-        self._meters = meters
+    def __init__(self, metrics: ProcessMetrics) -> None:
+        self._metrics = metrics
 
     async def intercept_service(
         self, continuation: Callable[[grpc.HandlerCallDetails], Awaitable[Handler]], details: grpc.HandlerCallDetails
@@ -53,7 +53,7 @@ class RequestMeter(grpc.aio.ServerInterceptor):
         handler = await continuation(details)
         if handler is None:
             # Unknown methods share one label, because callers can make up any number of them.
-            self._meters.requests.labels("other", "UNIMPLEMENTED").inc()
+            self._metrics.requests.labels("other", "UNIMPLEMENTED").inc()
             return None
         kind = _handler_kind(handler)
         method = str(details.method)
@@ -64,11 +64,11 @@ class RequestMeter(grpc.aio.ServerInterceptor):
         started_at = clock.monotonic()
 
         def record(context: Context, failure: BaseException | None) -> None:
-            calls.count(self._meters, method, started_at, _status_name(context, failure))
+            calls.count(self._metrics, method, started_at, _get_status_name(context, failure))
 
         if inspect.isasyncgenfunction(behaviour):
 
-            async def streaming(request: object, context: Context) -> AsyncIterator[object]:
+            async def handle_stream(request: object, context: Context) -> AsyncIterator[object]:
                 try:
                     async for response in behaviour(request, context):
                         yield response
@@ -80,9 +80,9 @@ class RequestMeter(grpc.aio.ServerInterceptor):
                     raise
                 record(context, None)
 
-            return streaming
+            return handle_stream
 
-        async def answering(request: object, context: Context) -> object:
+        async def handle_unary(request: object, context: Context) -> object:
             try:
                 response = await behaviour(request, context)
             except BaseException as error:
@@ -94,7 +94,7 @@ class RequestMeter(grpc.aio.ServerInterceptor):
             record(context, None)
             return response
 
-        return answering
+        return handle_unary
 
 
 class ErrorInterceptor(grpc.aio.ServerInterceptor):
@@ -126,7 +126,7 @@ class ErrorInterceptor(grpc.aio.ServerInterceptor):
         return handler._replace(request_deserializer=parse, **{kind: guard(behaviour, str(details.method), check)})
 
     def _guard_unary(self, behaviour: Callable[..., Any], method: str, check: Check) -> Callable[..., Any]:
-        async def guarded(request: object, context: Context) -> object:
+        async def handle_unary(request: object, context: Context) -> object:
             try:
                 response = behaviour(check(request), context)
                 return await response if inspect.isawaitable(response) else response
@@ -136,10 +136,10 @@ class ErrorInterceptor(grpc.aio.ServerInterceptor):
                 request = None
                 await self._fail(context, method, error)
 
-        return guarded
+        return handle_unary
 
     def _guard_stream(self, behaviour: Callable[..., Any], method: str, check: Check) -> Callable[..., Any]:
-        async def guarded(request: object, context: Context) -> AsyncIterator[object]:
+        async def handle_stream(request: object, context: Context) -> AsyncIterator[object]:
             try:
                 async for response in behaviour(check(request), context):
                     yield response
@@ -149,7 +149,7 @@ class ErrorInterceptor(grpc.aio.ServerInterceptor):
                 request = None
                 await self._fail(context, method, error)
 
-        return guarded
+        return handle_stream
 
     async def _fail(self, context: Context, method: str, error: Exception) -> NoReturn:
         """Abort a failed call with the gRPC status for its error. An AbortError has already set a status."""
@@ -171,8 +171,8 @@ class AdmissionInterceptor(grpc.aio.ServerInterceptor):
     Must come after `ErrorInterceptor`, which converts this interceptor's errors to gRPC statuses.
     """
 
-    def __init__(self, admission: calls.RequestRunner, proxies: TrustedProxies) -> None:
-        self._admission = admission
+    def __init__(self, runner: calls.RequestRunner, proxies: TrustedProxies) -> None:
+        self._runner = runner
         self._proxies = proxies
 
     async def intercept_service(
@@ -188,8 +188,8 @@ class AdmissionInterceptor(grpc.aio.ServerInterceptor):
 
         async def admit(_request: object, context: Context) -> None:
             client = metadata.get(rpc.CLIENT_KEY) or metadata.get("user-agent") or ""
-            visitor = identify_visitor(context.peer(), forwarded, client, self._proxies)
-            await self._admission.admit(method, visitor)
+            peer = identify_visitor(context.peer(), forwarded, client, self._proxies)
+            await self._runner.admit(method, peer)
 
         return wrap_with_check(admit, handler)
 
@@ -199,17 +199,17 @@ def wrap_with_check(check: Callable[[object, Context], Awaitable[None]], handler
     kind = _handler_kind(handler)
     behaviour = getattr(handler, kind)
 
-    async def streaming(request: object, context: Context) -> AsyncIterator[object]:
+    async def handle_stream(request: object, context: Context) -> AsyncIterator[object]:
         await check(request, context)
         async for response in behaviour(request, context):
             yield response
 
-    async def answering(request: object, context: Context) -> object:
+    async def handle_unary(request: object, context: Context) -> object:
         await check(request, context)
         response = behaviour(request, context)
         return await response if inspect.isawaitable(response) else response
 
-    return handler._replace(**{kind: streaming if inspect.isasyncgenfunction(behaviour) else answering})
+    return handler._replace(**{kind: handle_stream if inspect.isasyncgenfunction(behaviour) else handle_unary})
 
 
 class ClusterSecretInterceptor(grpc.aio.ServerInterceptor):
@@ -231,7 +231,7 @@ class ClusterSecretInterceptor(grpc.aio.ServerInterceptor):
         if any(matches):
             return handler
 
-        async def refuse(_request: object, context: Context) -> NoReturn:
+        async def reject(_request: object, context: Context) -> NoReturn:
             log.warning("rejected %s from %s: incorrect cluster secret", details.method, context.peer())
             # The caller may not have been recorded by an earlier interceptor.
             if not VISITOR.get().host:
@@ -239,7 +239,7 @@ class ClusterSecretInterceptor(grpc.aio.ServerInterceptor):
             raise ClusterSecretWrong
 
         # A unary handler can reject streaming calls too.
-        return grpc.unary_unary_rpc_method_handler(refuse)
+        return grpc.unary_unary_rpc_method_handler(reject)
 
 
 def release_frames(error: BaseException | None) -> None:
@@ -263,7 +263,7 @@ def _wrap_parser(parse: Callable[[bytes], object], method: str) -> Callable[[byt
     """
     kind = _request_type(method)
 
-    def parsed(packed: bytes) -> object:
+    def check_and_parse(packed: bytes) -> object:
         try:
             if kind:
                 message_limits.check(packed, kind)
@@ -273,7 +273,7 @@ def _wrap_parser(parse: Callable[[bytes], object], method: str) -> Callable[[byt
         except DecodeError:
             return InvalidField(field="message", reason="couldn't be parsed")
 
-    return parsed
+    return check_and_parse
 
 
 @functools.cache
@@ -299,7 +299,7 @@ async def _check_parsed_stream(requests: Any) -> AsyncIterator[object]:
         yield _check_parsed(request)
 
 
-def _status_name(context: Context, failure: BaseException | None) -> str:
+def _get_status_name(context: Context, failure: BaseException | None) -> str:
     """Return the name of the gRPC status that a call finished with."""
     if failure is None:
         return "OK"

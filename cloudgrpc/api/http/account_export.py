@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.content_headers import content_headers
+from cloudgrpc.api.http.content_headers import build_content_headers
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 
@@ -22,16 +22,16 @@ if TYPE_CHECKING:
 FILENAME = "account.json"
 
 
-def routes(calls: HttpRequestRunner, accounts: Accounts, own_account: AccountSelfService) -> list[Route]:
+def build_routes(runner: HttpRequestRunner, accounts: Accounts, own_account: AccountSelfService) -> list[Route]:
     async def export(request: Request) -> Response:
         # The owner of a closed account can still export it.
-        caller = await accounts.owner(calls.cookie.get_token(request))
+        caller = await accounts.owner(runner.cookie.get_token(request))
 
         async def write_body(write: BodyWriter) -> None:
             async for piece in own_account.export(caller):
                 await write(piece.encode())
 
-        headers = {**content_headers(FILENAME, UNKNOWN_TYPE), "Cache-Control": "no-store"}
-        return conditional.generated(request, StreamedResponse(write_body, headers))
+        headers = {**build_content_headers(FILENAME, UNKNOWN_TYPE), "Cache-Control": "no-store"}
+        return conditional.check_generated_response(request, StreamedResponse(write_body, headers))
 
-    return [calls.route(f"/{FILENAME}", export, "AuthService/ExportAccount")]
+    return [runner.build_route(f"/{FILENAME}", export, "AuthService/ExportAccount")]

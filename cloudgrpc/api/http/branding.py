@@ -10,10 +10,10 @@ from starlette.routing import Route
 
 from cloudgrpc import languages
 from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.content_headers import content_headers
+from cloudgrpc.api.http.content_headers import build_content_headers
 from cloudgrpc.api.http.static_files import CACHE_FOREVER, CACHE_REVALIDATE, CONTENT_TYPES, STATIC
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.accounts.site import LOGO_PATH, detect_logo_type, logo_digest
+from cloudgrpc.core.accounts.site import LOGO_PATH, detect_logo_type, hash_logo
 from cloudgrpc.languages import to_tag
 
 if TYPE_CHECKING:
@@ -27,33 +27,33 @@ if TYPE_CHECKING:
 MANIFEST = "manifest.webmanifest"
 
 
-def routes(calls: HttpRequestRunner, site: SiteAdmin) -> list[Route]:
-    async def logo(request: Request) -> Response:
+def build_routes(runner: HttpRequestRunner, site: SiteAdmin) -> list[Route]:
+    async def serve_logo(request: Request) -> Response:
         picture = await site.logo()
-        caching = CACHE_FOREVER if request.query_params.get("v") == logo_digest(picture) else CACHE_REVALIDATE
-        headers = {**content_headers("logo", detect_logo_type(picture)), "Cache-Control": caching}
+        caching = CACHE_FOREVER if request.query_params.get("v") == hash_logo(picture) else CACHE_REVALIDATE
+        headers = {**build_content_headers("logo", detect_logo_type(picture)), "Cache-Control": caching}
         return conditional.from_memory(request, picture, headers)
 
-    async def manifest(request: Request) -> Response:
+    async def serve_manifest(request: Request) -> Response:
         title = (await site.get_cached()).title
         named = json.loads((STATIC / MANIFEST).read_bytes()) | {"name": title, "short_name": title}
         headers = {"Content-Type": CONTENT_TYPES[".webmanifest"], "Cache-Control": CACHE_REVALIDATE}
         return conditional.from_memory(request, json.dumps(named).encode(), headers)
 
-    async def plain_terms(request: Request) -> Response:
+    async def serve_plain_terms(request: Request) -> Response:
         """Return the terms as plain text for link visitors, whose browsers may not run JavaScript."""
         language = languages.best_match([request.query_params.get("lang", "")])
         _, text = await site.get_localised_terms(Locale(language))
         return PlainTextResponse(text, 200 if text else 404, {"Cache-Control": CACHE_REVALIDATE})
 
     return [
-        calls.route(LOGO_PATH, logo, "AdminService/GetSite"),
-        Route(f"/{MANIFEST}", manifest),
-        Route("/terms.txt", plain_terms),
+        runner.build_route(LOGO_PATH, serve_logo, "AdminService/GetSite"),
+        Route(f"/{MANIFEST}", serve_manifest),
+        Route("/terms.txt", serve_plain_terms),
     ]
 
 
-def public_settings(site: SiteSettings) -> dict[str, object]:
+def build_public_settings(site: SiteSettings) -> dict[str, object]:
     """Return the public site settings. Domains are left out because they may identify the admin's customers."""
     return {
         "name": site.name,

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 HEADERS = frozenset({b"content-md5", b"oc-checksum", b"x-oc-mtime"})
 
 
-def stated_checksums(request: Request) -> DeclaredChecksums | None:
+def parse_declared_checksums(request: Request) -> DeclaredChecksums | None:
     """Return the declared checksums, or None if no header suggests that the client uses checksums.
 
     Raises: InvalidField.

@@ -12,8 +12,8 @@ from wsgiref.handlers import format_date_time
 
 from starlette.responses import Response
 
-from cloudgrpc.api.http.http_calls import error_response
-from cloudgrpc.core.transfers.byte_range import requested_range
+from cloudgrpc.api.http.http_calls import build_error_response
+from cloudgrpc.core.transfers.byte_range import parse_range
 from cloudgrpc.core.transfers.preconditions import NO_PRECONDITIONS, Preconditions, Validators
 from cloudgrpc.errors import ConditionFailed, InvalidField
 
@@ -67,16 +67,16 @@ def select(
     conditions = parse_preconditions(request)
     if early_response := _check_preconditions(request, conditions, current, headers):
         return early_response
-    byte_range = requested_range(request.headers.get("range", ""), size_bytes)
+    byte_range = parse_range(request.headers.get("range", ""), size_bytes)
     if byte_range is None or not conditions.allows_range(current):
         return ByteSelection(range(size_bytes), HTTPStatus.OK, headers)
     # Reject the range if its only precondition is an If-Unmodified-Since date that another version of the file shares.
     # The client could end up mixing parts of both versions.
     if conditions.may_mix_versions(current):
-        return _precondition_failed()
+        return _build_precondition_error()
     if not byte_range:
         error = InvalidField(field="Range", reason=f"is beyond the end of the file ({size_bytes} bytes)")
-        response = _error_with_status(error, HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE)
+        response = _build_error_response(error, HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE)
         response.headers.update({"Content-Range": f"bytes */{size_bytes}", "ETag": headers["ETag"]})
         return response
     headers["Content-Range"] = f"bytes {byte_range.start}-{byte_range.stop - 1}/{size_bytes}"
@@ -97,7 +97,7 @@ def make_etag_check(request: Request) -> Callable[[str], bool]:
     return lambda tag: bool(parse_preconditions(request).evaluate(Validators((f'"{tag}"',)), is_read=True))
 
 
-def generated(request: Request, response: Response) -> Response:
+def check_generated_response(request: Request, response: Response) -> Response:
     """Check the preconditions for a response that is generated as it's sent.
 
     Such a response has no ETag, date or range support. A client that tries to resume it gets the whole body, or 412 if
@@ -121,14 +121,14 @@ def _check_preconditions(
     status = conditions.evaluate(current, is_read=request.method in READ_METHODS)
     if status is HTTPStatus.NOT_MODIFIED:
         return Response(None, status, headers)
-    return _precondition_failed() if status else None
+    return _build_precondition_error() if status else None
 
 
-def _precondition_failed() -> Response:
-    return _error_with_status(ConditionFailed(path="The file"), HTTPStatus.PRECONDITION_FAILED)
+def _build_precondition_error() -> Response:
+    return _build_error_response(ConditionFailed(path="The file"), HTTPStatus.PRECONDITION_FAILED)
 
 
-def _error_with_status(error: CloudError, status: HTTPStatus) -> Response:
-    response = error_response(error)
+def _build_error_response(error: CloudError, status: HTTPStatus) -> Response:
+    response = build_error_response(error)
     response.status_code = status
     return response

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
-from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE, canonical_type
+from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE, normalize_type
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -37,13 +37,13 @@ INLINE_TYPES = frozenset(
 TEXT_TYPE_PREFIXES = ("text/", "application/json", "application/xml", "application/javascript")
 
 
-def content_headers(name: str, kind: str, *, download: bool = False) -> Mapping[str, str]:
+def build_content_headers(name: str, kind: str, *, download: bool = False) -> Mapping[str, str]:
     """Return the response headers for an uploaded file.
 
     `name` is the filename to save it as. `kind` is the MIME type reported by the owner's client, which could be
     anything. `download` makes the browser save the file instead of displaying it.
     """
-    kind = canonical_type(kind)
+    kind = normalize_type(kind)
     if kind.startswith(TEXT_TYPE_PREFIXES):
         kind = TEXT
     elif kind not in INLINE_TYPES and kind != SVG:
@@ -51,14 +51,14 @@ def content_headers(name: str, kind: str, *, download: bool = False) -> Mapping[
     disposition = "attachment" if download or kind not in INLINE_TYPES else "inline"
     return {
         "Content-Type": kind,
-        "Content-Disposition": f"{disposition}; {_filename_params(name)}",
+        "Content-Disposition": f"{disposition}; {_format_filename_params(name)}",
         "Content-Security-Policy": PDF_POLICY if (kind, disposition) == (PDF, "inline") else POLICY,
         "X-Content-Type-Options": "nosniff",
         "Cross-Origin-Resource-Policy": "same-origin",
     }
 
 
-def _filename_params(name: str) -> str:
+def _format_filename_params(name: str) -> str:
     """Return the filename parameters: an ASCII fallback for old clients, and the full name."""
     plain = "".join(char if " " <= char <= "~" and char not in '"\\%;' else "_" for char in name)
     return f"filename=\"{plain}\"; filename*=UTF-8''{quote(name, safe='')}"

@@ -23,7 +23,7 @@ from starlette.responses import JSONResponse, Response
 
 from cloudgrpc.actions.transfers.downloads import SLOW_PIECE_BYTES
 from cloudgrpc.api.http import conditional, parameters
-from cloudgrpc.api.http.content_headers import content_headers
+from cloudgrpc.api.http.content_headers import build_content_headers
 from cloudgrpc.api.http.downloads import FileDownloadRoute
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.clock import SECOND_US
@@ -47,25 +47,25 @@ ETAG_DIGITS = 32
 
 
 class ConversionRoutes:
-    """Serves converted files. Location data is removed, but `motion` may keep it if `hide_location` is false."""
+    """Serves converted files. Location data is removed, but `serve_motion` may keep it if `hide_location` is false."""
 
     def __init__(
-        self, calls: HttpRequestRunner, downloads: Downloads, videos: VideoCopies, converter: FileConverter
+        self, runner: HttpRequestRunner, downloads: Downloads, videos: VideoCopies, converter: FileConverter
     ) -> None:
-        self._calls = calls
+        self._runner = runner
         self._downloads = downloads
         self.videos = videos
         self.converter = converter
 
-    def routes(self) -> list[Route]:
+    def build_routes(self) -> list[Route]:
         return [
-            self._route("/videos/{file_id}", self.video),
-            self._route("/jpegs/{file_id}", self.jpeg),
-            self._route("/motions/{file_id}", partial(self.motion, hide_location=False)),
-            self._route("/pages/{file_id}", self._cacheable_page),
+            self._build_route("/videos/{file_id}", self.serve_video),
+            self._build_route("/jpegs/{file_id}", self.serve_jpeg),
+            self._build_route("/motions/{file_id}", partial(self.serve_motion, hide_location=False)),
+            self._build_route("/pages/{file_id}", self._serve_cacheable_page),
         ]
 
-    async def video(self, request: Request, original: OpenDownload) -> Response:
+    async def serve_video(self, request: Request, original: OpenDownload) -> Response:
         """Return a video's small copy, or its state. Raises: Missing."""
         if parameters.is_set(request, "state"):
             state = await self.videos.state(original.file, is_played=parameters.is_set(request, "play"))
@@ -73,18 +73,18 @@ class ConversionRoutes:
         copy, tag = await self.videos.open(original)
         etag = f'"{tag}"'
         modified_s = copy.file.modified_at // SECOND_US
-        return await FileDownloadRoute(self._calls, self._downloads).answer(request, copy, (etag,), modified_s)
+        return await FileDownloadRoute(self._runner, self._downloads).answer(request, copy, (etag,), modified_s)
 
-    async def jpeg(self, request: Request, original: OpenDownload) -> Response:
+    async def serve_jpeg(self, request: Request, original: OpenDownload) -> Response:
         """Return a HEIC photo as a JPEG. Raises: see `FileConverter`."""
         jpeg = await self.converter.get_jpeg(original.file)
-        headers = content_headers(f"{_stem(original)}.jpg", MIME_TYPE, download=True)
+        headers = build_content_headers(f"{_stem(original)}.jpg", MIME_TYPE, download=True)
         return self._respond(request, original, jpeg, headers)
 
-    async def motion(self, request: Request, original: OpenDownload, *, hide_location: bool) -> Response:
+    async def serve_motion(self, request: Request, original: OpenDownload, *, hide_location: bool) -> Response:
         """Return a Motion Photo's video. Raises: see `FileConverter`."""
         video = await self.converter.get_motion(original.file, hide_location=hide_location)
-        headers = content_headers(f"{_stem(original)}.mp4", video_copies.MIME_TYPE)
+        headers = build_content_headers(f"{_stem(original)}.mp4", video_copies.MIME_TYPE)
         return self._respond(request, original, video, headers)
 
     async def page(self, request: Request, original: OpenDownload) -> Response:
@@ -94,9 +94,11 @@ class ConversionRoutes:
             layout = await self.converter.get_layout(original.file)
             return JSONResponse(msgspec.to_builtins(layout), headers=conditional.CACHE_REVALIDATE)
         page = await self.converter.get_page(original.file, number)
-        return self._respond(request, original, page, content_headers(f"{_stem(original)} {number}.jpg", MIME_TYPE))
+        return self._respond(
+            request, original, page, build_content_headers(f"{_stem(original)} {number}.jpg", MIME_TYPE)
+        )
 
-    async def _cacheable_page(self, request: Request, original: OpenDownload) -> Response:
+    async def _serve_cacheable_page(self, request: Request, original: OpenDownload) -> Response:
         """Respond like `page`, but let the browser keep the pages of a specific version, as it does with previews."""
         response = await self.page(request, original)
         if parameters.get_number(request, "version") and response.status_code == HTTPStatus.OK:
@@ -126,16 +128,16 @@ class ConversionRoutes:
             write_body, {**selected.headers, "Content-Length": str(len(selected.part))}, selected.status
         )
 
-    def _route(self, path: str, answer: Callable[[Request, OpenDownload], Awaitable[Response]]) -> Route:
+    def _build_route(self, path: str, answer: Callable[[Request, OpenDownload], Awaitable[Response]]) -> Route:
         """Return a route that opens the original as the signed-in user and passes it to `answer` to convert."""
 
         async def endpoint(request: Request) -> Response:
-            caller = await self._calls.authenticate(request)
+            caller = await self._runner.authenticate(request)
             version = parameters.get_number(request, "version") or 0
             original = await self._downloads.open(caller, request.path_params["file_id"], version)
             return await answer(request, original)
 
-        return self._calls.route(path, endpoint, "FileService/DownloadFile")
+        return self._runner.build_route(path, endpoint, "FileService/DownloadFile")
 
 
 def _stem(original: OpenDownload) -> str:

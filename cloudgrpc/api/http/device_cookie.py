@@ -36,9 +36,9 @@ class DeviceCookie:
     def _name(self) -> str:
         return "__Host-cloudgrpc-device" if self._is_secure else f"cloudgrpc-device-{self._port}"
 
-    def identify(self, request: HTTPConnection, visitor: PeerInfo) -> PeerInfo:
+    def identify(self, request: HTTPConnection, peer: PeerInfo) -> PeerInfo:
         """Return the visitor, with their device filled in if the request has the cookie."""
-        return self._key.identify(visitor, request.cookies.get(self._name, ""))
+        return self._key.identify(peer, request.cookies.get(self._name, ""))
 
     def header_if_missing(self, request: HTTPConnection) -> str:
         """Return a Set-Cookie header that lasts until the browser closes, or "" if it already has the cookie."""

@@ -13,9 +13,9 @@ from starlette.convertors import StringConvertor, register_url_convertor
 from starlette.responses import Response
 
 from cloudgrpc.api.http import conditional, parameters
-from cloudgrpc.api.http.content_headers import content_headers
+from cloudgrpc.api.http.content_headers import build_content_headers
 from cloudgrpc.api.http.streamed_response import StreamedResponse
-from cloudgrpc.core.transfers.preconditions import NO_HISTORY, Validators, file_etags
+from cloudgrpc.core.transfers.preconditions import NO_HISTORY, Validators, make_file_etags
 from cloudgrpc.errors import Missing
 
 if TYPE_CHECKING:
@@ -34,28 +34,28 @@ class _EntryId(StringConvertor):
     regex = "[0-9a-f]{32}"
 
 
-def routes(calls: HttpRequestRunner, downloads: Downloads) -> list[Route]:
+def build_routes(runner: HttpRequestRunner, downloads: Downloads) -> list[Route]:
     register_url_convertor("entry_id", _EntryId())
-    endpoint = FileDownloadRoute(calls, downloads).respond
-    return [calls.route("/files/{file_id:entry_id}/{name}", endpoint, "FileService/DownloadFile")]
+    endpoint = FileDownloadRoute(runner, downloads).respond
+    return [runner.build_route("/files/{file_id:entry_id}/{name}", endpoint, "FileService/DownloadFile")]
 
 
 class FileDownloadRoute:
-    def __init__(self, calls: HttpRequestRunner, downloads: Downloads) -> None:
-        self._calls = calls
+    def __init__(self, runner: HttpRequestRunner, downloads: Downloads) -> None:
+        self._runner = runner
         self._downloads = downloads
 
     async def respond(self, request: Request) -> Response:
-        caller = await self._calls.authenticate(request)
+        caller = await self._runner.authenticate(request)
         version = parameters.get_number(request, "version") or 0
         return await self.content(request, caller, request.path_params["file_id"], version)
 
-    async def content(self, request: Request, person: Principal, file_id: str, version: int = 0) -> Response:
+    async def content(self, request: Request, principal: Principal, file_id: str, version: int = 0) -> Response:
         """Return a file, or the requested range of it. Raises: Missing."""
-        opened = await self._downloads.open(person, file_id, version)
+        opened = await self._downloads.open(principal, file_id, version)
         file = opened.file
         response = await self.answer(
-            request, opened, file_etags(file.digest, file.version_id), file.modified_at // 10**6
+            request, opened, make_file_etags(file.digest, file.version_id), file.modified_at // 10**6
         )
         # Browsers may cache a specific version of a media file. Other files, which may be opened in an editor, are
         # always revalidated: after a restore from backup, a version number may refer to different content.
@@ -63,20 +63,26 @@ class FileDownloadRoute:
             response.headers.update(conditional.CACHE_IMMUTABLE)
         return response
 
-    async def serve_if_unchanged(self, request: Request, person: Principal, file_id: str, *, since_at: int) -> Response:
+    async def serve_if_unchanged(
+        self, request: Request, principal: Principal, file_id: str, *, since_at: int
+    ) -> Response:
         """Return a file like `content` does, unless it was modified after `since_at`. Raises: Missing."""
-        opened = await self._downloads.open(person, file_id, 0)
+        opened = await self._downloads.open(principal, file_id, 0)
         file = opened.file
         if file.modified_at > since_at:
             raise Missing(what="This URL")
-        return await self.answer(request, opened, file_etags(file.digest, file.version_id), file.modified_at // 10**6)
+        return await self.answer(
+            request, opened, make_file_etags(file.digest, file.version_id), file.modified_at // 10**6
+        )
 
     async def answer(self, request: Request, opened: OpenDownload, etags: tuple[str, ...], modified_s: int) -> Response:
         """Return an opened file like `content` does, with the given ETags and modification time."""
         file = opened.file
-        headers = content_headers(file.name, file.mime_type, download=parameters.is_set(request, "download"))
+        headers = build_content_headers(file.name, file.mime_type, download=parameters.is_set(request, "download"))
         has_dates = conditional.parse_preconditions(request).has_dates
-        current = Validators(etags, modified_s, await self._downloads.date_history(opened) if has_dates else NO_HISTORY)
+        current = Validators(
+            etags, modified_s, await self._downloads.get_date_history(opened) if has_dates else NO_HISTORY
+        )
         selection = conditional.select(request, current, file.size_bytes, {**headers, **conditional.CACHE_REVALIDATE})
         if isinstance(selection, Response):
             return selection

@@ -36,7 +36,7 @@ class ForwardedSms(msgspec.Struct, rename={"sender": "from", "sent_ms": "sentSta
     sim: str = ""
 
 
-def routes(calls: HttpRequestRunner, incoming: IncomingTransactions) -> list[Route]:
+def build_routes(runner: HttpRequestRunner, incoming: IncomingTransactions) -> list[Route]:
     async def receive(request: Request) -> Response:
         key = request.path_params["key"]
         await incoming.check_key(key)
@@ -51,7 +51,7 @@ def routes(calls: HttpRequestRunner, incoming: IncomingTransactions) -> list[Rou
         return PlainTextResponse("ok\n")
 
     # Like a claim, a forwarded SMS can complete a payment, so a read-only server rejects both.
-    return [calls.route(PATH + "{key}", receive, "PaymentService/ClaimPayment", ["POST"])]
+    return [runner.build_route(PATH + "{key}", receive, "PaymentService/ClaimPayment", ["POST"])]
 
 
 def _parse_sms(body: bytes) -> ForwardedSms:

@@ -81,7 +81,7 @@ class HttpRequestRunner:
 
     def __init__(
         self,
-        calls: RequestRunner,
+        runner: RequestRunner,
         accounts: Accounts,
         cookie: SessionCookie,
         devices: DeviceCookie,
@@ -89,7 +89,7 @@ class HttpRequestRunner:
     ) -> None:
         self.cookie = cookie
         self.devices = devices
-        self._calls = calls
+        self._runner = runner
         self._accounts = accounts
         self._proxies = proxies
 
@@ -104,7 +104,7 @@ class HttpRequestRunner:
         """Check that someone is signed in, even to a closed account. Raises: the same as `authenticate`."""
         await self._accounts.owner(self.cookie.get_token(request))
 
-    def route(self, path: str, endpoint: Endpoint, method: str, verbs: Sequence[str] = ("GET",)) -> Route:
+    def build_route(self, path: str, endpoint: Endpoint, method: str, verbs: Sequence[str] = ("GET",)) -> Route:
         """Return a route whose endpoint runs like an RPC and may raise any CloudError.
 
         `method` is the equivalent gRPC method, such as FileService/DownloadFile. It determines whether the route is
@@ -123,26 +123,26 @@ class HttpRequestRunner:
         """Run an endpoint like an RPC and send its response or error. `report` overrides the JSON error format."""
         has_started = False
 
-        async def watched(message: Message) -> None:
+        async def send_and_track(message: Message) -> None:
             nonlocal has_started
             has_started = True
             await send(message)
 
         async def respond() -> None:
             response = await endpoint(request)
-            await response(request.scope, request.receive, watched)
+            await response(request.scope, request.receive, send_and_track)
 
         try:
-            await self._calls.run(f"{PREFIX}{method}", self.identify_visitor(request), respond)
+            await self._runner.run(f"{PREFIX}{method}", self.identify_visitor(request), respond)
         except CloudError as error:
             if has_started:
                 # Re-raising makes the server drop the connection, so the client notices the failure.
                 raise
-            await (report or error_response)(error)(request.scope, request.receive, send)
+            await (report or build_error_response)(error)(request.scope, request.receive, send)
 
     async def admit(self, request: Request, method: str) -> None:
         """Check that the sender may call this RPC now. Raises: the same as `RequestRunner.admit`."""
-        await self._calls.admit(f"{PREFIX}{method}", self.identify_visitor(request))
+        await self._runner.admit(f"{PREFIX}{method}", self.identify_visitor(request))
 
     def identify_visitor(self, request: Request) -> PeerInfo:
         """Identify the sender of a request.
@@ -154,30 +154,30 @@ class HttpRequestRunner:
         # A proxy may add its own header line instead of extending the existing one.
         forwarded = ",".join(request.headers.getlist("x-forwarded-for"))
         agent = request.headers.get("user-agent", "")
-        visitor = _parse_visitor(host, forwarded[-MAX_HEADER_CHARS:], agent[:MAX_HEADER_CHARS], self._proxies)
-        return self.devices.identify(request, visitor)
+        peer = _parse_visitor(host, forwarded[-MAX_HEADER_CHARS:], agent[:MAX_HEADER_CHARS], self._proxies)
+        return self.devices.identify(request, peer)
 
 
 # Cached because a client sends the same headers with every request.
 @lru_cache(1024)
 def _parse_visitor(host: str, forwarded: str, agent: str, proxies: TrustedProxies) -> PeerInfo:
-    visitor = identify_visitor(f"ipv4:{host}:0", forwarded, USER_AGENT_BOILERPLATE.sub("", agent), proxies)
-    return PeerInfo("", visitor.host, visitor.client)
+    peer = identify_visitor(f"ipv4:{host}:0", forwarded, USER_AGENT_BOILERPLATE.sub("", agent), proxies)
+    return PeerInfo("", peer.host, peer.client)
 
 
 class _EndpointApp:
     """An ASGI app that runs one endpoint like an RPC. Starlette treats objects as apps and functions as endpoints."""
 
-    def __init__(self, calls: HttpRequestRunner, endpoint: Endpoint, method: str) -> None:
-        self._calls = calls
+    def __init__(self, runner: HttpRequestRunner, endpoint: Endpoint, method: str) -> None:
+        self._runner = runner
         self._endpoint = endpoint
         self._method = method
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        await self._calls.run(Request(scope, receive, send), self._method, self._endpoint, send)
+        await self._runner.run(Request(scope, receive, send), self._method, self._endpoint, send)
 
 
-def error_response(error: CloudError) -> Response:
+def build_error_response(error: CloudError) -> Response:
     """Return an error as JSON. `facts` lets the web app show the message in the user's language."""
     body = {
         "code": error.status.lower(),

@@ -18,7 +18,7 @@ from starlette.routing import Route
 
 from cloudgrpc.api import message_limits
 from cloudgrpc.api.http.compression import CompressedResponse
-from cloudgrpc.api.http.http_calls import error_response, read_body
+from cloudgrpc.api.http.http_calls import build_error_response, read_body
 from cloudgrpc.api.http.request_body import get_content_length
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.errors import InvalidField, NotOffered, SessionEnded
@@ -61,35 +61,35 @@ LOGOUT = "AuthService/Logout"
 TOKEN_FIELD = "session_token"  # noqa: S105 - the name of a field, not a token
 
 
-def routes(calls: HttpRequestRunner, rpcs: Iterable[GuardedRpc]) -> list[Route]:
+def build_routes(runner: HttpRequestRunner, rpcs: Iterable[GuardedRpc]) -> list[Route]:
     """Return the single route that serves all unary RPCs."""
-    return [Route("/api/{name:path}", _JsonApiRouter(calls, rpcs), methods=["GET", "POST"])]
+    return [Route("/api/{name:path}", _JsonApiRouter(runner, rpcs), methods=["GET", "POST"])]
 
 
 class _JsonApiRouter:
     """An ASGI app that looks up RPCs by name. With one route per RPC, Starlette would try each in turn."""
 
-    def __init__(self, calls: HttpRequestRunner, rpcs: Iterable[GuardedRpc]) -> None:
+    def __init__(self, runner: HttpRequestRunner, rpcs: Iterable[GuardedRpc]) -> None:
         unary = (rpc for rpc in rpcs if not rpc.method.client_streaming and not rpc.method.server_streaming)
-        self._calls = calls
-        self._by_name = {method_name(rpc.method): JsonEndpoint(calls, rpc.method, rpc.answer) for rpc in unary}
+        self._runner = runner
+        self._by_name = {method_name(rpc.method): JsonEndpoint(runner, rpc.method, rpc.answer) for rpc in unary}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         request = Request(scope, receive, send)
         name = request.path_params["name"]
         if request.method == "POST" and name in self._by_name:
-            await self._calls.run(request, name, self._by_name[name].respond, send)
+            await self._runner.run(request, name, self._by_name[name].respond, send)
         else:
-            await error_response(NotOffered(method=name[:100]))(scope, receive, send)
+            await build_error_response(NotOffered(method=name[:100]))(scope, receive, send)
 
 
 class JsonEndpoint:
     """Serves one RPC as JSON. `answer(request)` is the same handler that serves gRPC."""
 
     def __init__(
-        self, calls: HttpRequestRunner, method: MethodDescriptor, answer: Callable[..., Awaitable[Any]]
+        self, runner: HttpRequestRunner, method: MethodDescriptor, answer: Callable[..., Awaitable[Any]]
     ) -> None:
-        self._calls = calls
+        self._runner = runner
         self._answer = answer
         self._name = method_name(method)
         self._request: type[Message] = GetMessageClass(method.input_type)
@@ -101,7 +101,7 @@ class JsonEndpoint:
         If the response contains a session token, it's moved into the cookie so that scripts in the web app can't see
         it.
         """
-        message = await read_message(request, self._request, await self._max_bytes(request))
+        message = await read_message(request, self._request, await self._get_max_bytes(request))
         if getattr(message, TOKEN_FIELD, "") or is_access_key(
             getattr(getattr(message, "metadata", None), TOKEN_FIELD, "")
         ):
@@ -109,7 +109,7 @@ class JsonEndpoint:
                 field="sessionToken", reason="isn't allowed here because the session token is sent in a cookie"
             )
         if self._takes_session_token:
-            cookie = self._calls.cookie
+            cookie = self._runner.cookie
             get_token = cookie.get_token_to_end if self._name == LOGOUT else cookie.get_token
             setattr(message, TOKEN_FIELD, get_token(request))
         result = await self._call_rpc(message)
@@ -118,24 +118,24 @@ class JsonEndpoint:
             result.ClearField(TOKEN_FIELD)
         response = await to_response(result)
         if token:
-            self._calls.cookie.set(response, token, stays=getattr(message, "stay_signed_in", False))
+            self._runner.cookie.set(response, token, stays=getattr(message, "stay_signed_in", False))
         elif self._name == LOGOUT:
-            self._calls.cookie.clear(response)
+            self._runner.cookie.clear(response)
         elif isinstance(result, pb.VerifyOTPResponse):
-            self._calls.devices.set(response, result.device_token)
+            self._runner.devices.set(response, result.device_token)
         return response
 
-    async def _max_bytes(self, request: Request) -> int:
+    async def _get_max_bytes(self, request: Request) -> int:
         """Return the body size limit, checking the session first if the body may be large. Raises: SessionEnded."""
         length = get_content_length(request)
         if length is None:
-            is_large = "transfer-encoding" in request.headers and bool(self._calls.cookie.get_token(request))
+            is_large = "transfer-encoding" in request.headers and bool(self._runner.cookie.get_token(request))
         else:
             is_large = length > MAX_ANONYMOUS_BYTES
         if not (is_large and self._takes_session_token):
             return MAX_ANONYMOUS_BYTES
         if (length or 0) <= MAX_BYTES:
-            await self._calls.check_session(request)
+            await self._runner.check_session(request)
         return MAX_BYTES
 
     async def _call_rpc(self, message: Message) -> Any:

@@ -33,28 +33,28 @@ class MonitoredServer(Protocol):
         """The function that reports whether the process is ready."""
 
 
-def build_app(observed: MonitoredServer) -> Starlette:
-    return Starlette(routes=routes(observed))
+def build_app(server: MonitoredServer) -> Starlette:
+    return Starlette(routes=build_routes(server))
 
 
-def routes(observed: MonitoredServer) -> list[Route]:
-    async def metrics(_request: Request) -> Response:
-        await observed.refresh()
-        return Response(generate_latest(observed.registry), media_type=CONTENT_TYPE_LATEST)
+def build_routes(server: MonitoredServer) -> list[Route]:
+    async def serve_metrics(_request: Request) -> Response:
+        await server.refresh()
+        return Response(generate_latest(server.registry), media_type=CONTENT_TYPE_LATEST)
 
-    async def alive(_request: Request) -> Response:
+    async def check_liveness(_request: Request) -> Response:
         return PlainTextResponse("ok\n")
 
-    async def ready(_request: Request) -> Response:
-        state = await observed.look()
+    async def check_readiness(_request: Request) -> Response:
+        state = await server.look()
         answer = {"ready": not state.troubles, "troubles": state.troubles, "version": __version__}
         return JSONResponse(answer, 503 if state.troubles else 200)
 
-    return [Route("/metrics", metrics), Route("/healthz", alive), Route("/readyz", ready)]
+    return [Route("/metrics", serve_metrics), Route("/healthz", check_liveness), Route("/readyz", check_readiness)]
 
 
 def probe_route(path: str, is_true: Callable[[], Awaitable[bool]]) -> Route:
-    async def answer(_request: Request) -> Response:
+    async def respond(_request: Request) -> Response:
         return Response(status_code=200 if await is_true() else 503)
 
-    return Route(path, answer)
+    return Route(path, respond)

@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
 
 
-def routes(upgrades: NodeUpgrades, files: Callable[[], list[Path]]) -> list[Route]:
+def build_routes(upgrades: NodeUpgrades, files: Callable[[], list[Path]]) -> list[Route]:
     """Return the route that serves the install script and the release files listed by `files`."""
 
-    async def program(request: Request) -> Response:
+    async def serve_release_file(request: Request) -> Response:
         name = request.path_params["name"]
         offer = await upgrades.offer()
         if name == SCRIPT and offer.script:
@@ -36,4 +36,4 @@ def routes(upgrades: NodeUpgrades, files: Callable[[], list[Path]]) -> list[Rout
                 return FileResponse(path)
         return PlainTextResponse("This file isn't available on this server.\n", status_code=404)
 
-    return [Route(PATH + "{name}", program)]
+    return [Route(PATH + "{name}", serve_release_file)]

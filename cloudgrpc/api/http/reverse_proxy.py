@@ -9,7 +9,7 @@ import msgspec
 from starlette.responses import Response
 from starlette.routing import Route
 
-from cloudgrpc.api.http.http_calls import error_response
+from cloudgrpc.api.http.http_calls import build_error_response
 from cloudgrpc.core.nodes.proxy_check import CHECK_PATH, ProxyCheck
 from cloudgrpc.errors import ProxyUntrusted
 from cloudgrpc.network import rpc
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import TrustedProxies
 
 
-def routes(proxies: TrustedProxies) -> list[Route]:
+def build_routes(proxies: TrustedProxies) -> list[Route]:
     async def check(request: Request) -> Response:
         sender = request.client.host if request.client else ""
         result = ProxyCheck(
@@ -46,4 +46,4 @@ class PlainHttpMiddleware:
         if scope["scheme"] == "https" or self._proxies.is_listed(sender) or rpc.is_loopback(sender):
             await self._app(scope, receive, send)
         else:
-            await error_response(ProxyUntrusted(sender=sender))(scope, receive, send)
+            await build_error_response(ProxyUntrusted(sender=sender))(scope, receive, send)

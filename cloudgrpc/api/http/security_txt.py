@@ -20,13 +20,13 @@ PATH = "/.well-known/security.txt"
 VALID_FOR = timedelta(days=30)
 
 
-def routes(contact: str) -> list[Route]:
+def build_routes(contact: str) -> list[Route]:
     """Return the security.txt route. `contact` comes from [web]; if it's empty, the route returns 404."""
     uri = contact if contact.startswith("https://") else f"mailto:{quote(contact, safe='@+')}"
 
-    async def security_txt(_request: Request) -> PlainTextResponse:
+    async def serve_security_txt(_request: Request) -> PlainTextResponse:
         if not contact:
             return PlainTextResponse("The admin hasn't set a contact address for security reports.\n", 404)
         return PlainTextResponse(f"Contact: {uri}\nExpires: {clock.utc_now() + VALID_FOR:%Y-%m-%dT00:00:00Z}\n")
 
-    return [Route(PATH, security_txt)]
+    return [Route(PATH, serve_security_txt)]

@@ -16,7 +16,7 @@ from starlette.responses import PlainTextResponse, Response
 
 from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.web_languages import embed_languages
-from cloudgrpc.core.files.mime_types import type_by_name
+from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.core.transfers.compression import zstd
 
 if TYPE_CHECKING:
@@ -100,7 +100,7 @@ class StaticFiles:
         text = META_TAG_PATTERN.sub(lambda found: found[1] + escaped_json, text)
         return Response(text, media_type=CONTENT_TYPES[".html"], headers={"Cache-Control": "no-store"})
 
-    def service_worker(self, request: Request) -> Response:
+    def serve_service_worker(self, request: Request) -> Response:
         """Return the service worker script.
 
         The script lists the web app's files with their digests, so it changes with every release.
@@ -131,7 +131,7 @@ class StaticFiles:
 @functools.lru_cache(256)
 def _read(path: Path, _modified_ns: int, _size: int) -> StaticFile:
     content = path.read_bytes()
-    content_type = CONTENT_TYPES.get(path.suffix) or type_by_name(path.name)
+    content_type = CONTENT_TYPES.get(path.suffix) or guess_type(path.name)
     digest = hashlib.sha256(content).hexdigest()[:16]
     return StaticFile(content, path.suffix in COMPRESSIBLE_EXTENSIONS, content_type, digest)
 

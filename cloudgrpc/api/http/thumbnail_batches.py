@@ -12,7 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.http import conditional, parameters
-from cloudgrpc.api.http.content_headers import content_headers
+from cloudgrpc.api.http.content_headers import build_content_headers
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.errors import CloudError, InvalidField
@@ -33,18 +33,18 @@ if TYPE_CHECKING:
 MAX_THUMBNAILS = 32
 
 
-def routes(calls: HttpRequestRunner, previews: PreviewProvider) -> list[Route]:
+def build_routes(runner: HttpRequestRunner, previews: PreviewProvider) -> list[Route]:
     async def send(request: Request) -> Response:
-        caller = await calls.authenticate(request)
+        caller = await runner.authenticate(request)
         requested = _parse_requested_versions(request)
         readings = await previews.read_many(caller, list(requested.values()), "thumbnail")
         is_versioned = all(item.version for item in requested.values())
         caching = conditional.CACHE_IMMUTABLE if is_versioned else conditional.CACHE_REVALIDATE
-        headers = {**content_headers("thumbnails", UNKNOWN_TYPE), **caching}
+        headers = {**build_content_headers("thumbnails", UNKNOWN_TYPE), **caching}
         write_body = partial(_write_records, dict(zip(requested, readings, strict=True)))
-        return conditional.generated(request, StreamedResponse(write_body, headers))
+        return conditional.check_generated_response(request, StreamedResponse(write_body, headers))
 
-    return [calls.route("/thumbnails", send, "FileService/DownloadFile")]
+    return [runner.build_route("/thumbnails", send, "FileService/DownloadFile")]
 
 
 def _parse_requested_versions(request: Request) -> dict[str, RequestedVersion]:
@@ -74,11 +74,11 @@ async def _write_records(readings: Mapping[str, PreviewReader], write: BodyWrite
 
 async def _read_record(name: str, reading: PreviewReader) -> bytes:
     try:
-        picture = await reading()
+        image = await reading()
     except CloudError as error:
-        return _json_line(id=name, length=0, error=error.code)
-    return _json_line(id=name, length=len(picture.content), final=bool(picture.tag)) + picture.content
+        return _encode_json_line(id=name, length=0, error=error.code)
+    return _encode_json_line(id=name, length=len(image.content), final=bool(image.tag)) + image.content
 
 
-def _json_line(**fields: object) -> bytes:
+def _encode_json_line(**fields: object) -> bytes:
     return json.dumps(fields).encode() + b"\n"

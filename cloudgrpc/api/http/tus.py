@@ -26,7 +26,7 @@ from starlette.routing import Route
 from cloudgrpc.api.grpc.services import upload_stream
 from cloudgrpc.api.grpc.services.upload import parse_fingerprint, parse_upload_id
 from cloudgrpc.api.http import parameters
-from cloudgrpc.api.http.http_calls import error_response
+from cloudgrpc.api.http.http_calls import build_error_response
 from cloudgrpc.api.http.request_body import RequestBody, get_content_length
 from cloudgrpc.errors import InvalidField, UploadEnded, UploadInUse, UploadMoved
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -60,18 +60,18 @@ IDLE_TIMEOUT_S = 3.0
 MAX_METADATA_CHARS = 2048
 
 
-def routes(calls: HttpRequestRunner, ordered: OrderedUploads) -> list[Route]:
+def build_routes(runner: HttpRequestRunner, ordered: OrderedUploads) -> list[Route]:
     uploads = TusUploads(ordered)
 
     async def begin_own(request: Request) -> Response:
-        return await uploads.begin(request, await calls.authenticate(request))
+        return await uploads.begin(request, await runner.authenticate(request))
 
     async def continue_own_upload(step: UploadHandler, request: Request) -> Response:
-        return await step(request, await calls.authenticate(request), request.path_params["upload_id"])
+        return await step(request, await runner.authenticate(request), request.path_params["upload_id"])
 
-    create_endpoint = _Endpoint(calls, {"POST": (BEGIN_RPC, begin_own)})
+    create_endpoint = _Endpoint(runner, {"POST": (BEGIN_RPC, begin_own)})
     upload_endpoint = _Endpoint(
-        calls, {verb: (rpc, partial(continue_own_upload, handler)) for verb, (rpc, handler) in uploads.steps().items()}
+        runner, {verb: (rpc, partial(continue_own_upload, handler)) for verb, (rpc, handler) in uploads.steps().items()}
     )
     return [
         Route(PATH, create_endpoint, methods=["POST", "OPTIONS"]),
@@ -83,38 +83,38 @@ class _Endpoint:
     """An ASGI app for one URL. `verbs` maps each HTTP method to its equivalent RPC and its handler."""
 
     def __init__(
-        self, calls: HttpRequestRunner, verbs: Mapping[str, tuple[str, Callable[[Request], Awaitable[Response]]]]
+        self, runner: HttpRequestRunner, verbs: Mapping[str, tuple[str, Callable[[Request], Awaitable[Response]]]]
     ) -> None:
-        self._calls = calls
+        self._runner = runner
         self._verbs = verbs
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        async def marked(message: Message) -> None:
+        async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
                 MutableHeaders(scope=message)["Tus-Resumable"] = VERSION
             await send(message)
 
-        request = Request(scope, receive, marked)
+        request = Request(scope, receive, send_with_headers)
         verb = request.method
         # Some networks block the other HTTP methods, so clients can tunnel them through POST.
         if verb == "POST":
             verb = request.headers.get("x-http-method-override", verb).upper()
         if verb == "OPTIONS":
             await Response(status_code=204, headers={"Tus-Version": VERSION, "Tus-Extension": EXTENSIONS})(
-                scope, receive, marked
+                scope, receive, send_with_headers
             )
         elif verb not in self._verbs:
             await Response(status_code=405, headers={"Allow": ", ".join([*self._verbs, "OPTIONS"])})(
-                scope, receive, marked
+                scope, receive, send_with_headers
             )
         elif request.headers.get("tus-resumable") != VERSION:
-            response = error_response(InvalidField(field="Tus-Resumable", reason=f"must be {VERSION}"))
+            response = build_error_response(InvalidField(field="Tus-Resumable", reason=f"must be {VERSION}"))
             response.status_code = 412
             response.headers["Tus-Version"] = VERSION
-            await response(scope, receive, marked)
+            await response(scope, receive, send_with_headers)
         else:
             method, handler = self._verbs[verb]
-            await self._calls.run(request, method, handler, marked, _tus_error_response)
+            await self._runner.run(request, method, handler, send_with_headers, _build_tus_error_response)
 
 
 @dataclass(frozen=True)
@@ -177,16 +177,16 @@ class TusUploads:
         # A resumed upload may have been created with a different `expected_version`. Put this request's value in the
         # upload URL, so that later requests use it.
         query = f"?expected_version={expected}" if expected else ""
-        return progress_response(201, progress, Location=f"{PATH}/{session.upload_id}{query}")
+        return build_progress_response(201, progress, Location=f"{PATH}/{session.upload_id}{query}")
 
     async def report(self, request: Request, caller: Principal, upload_id: str) -> Response:
         progress = await self._find(caller, upload_id)
         metadata = {"Upload-Metadata": progress.metadata} if progress.metadata else {}
-        return progress_response(200, progress, **{"Upload-Length": str(progress.session.size_bytes)}, **metadata)
+        return build_progress_response(200, progress, **{"Upload-Length": str(progress.session.size_bytes)}, **metadata)
 
     async def receive(self, request: Request, caller: Principal, upload_id: str) -> Response:
         if request.headers.get("content-type") != CONTENT_TYPE:
-            error = error_response(InvalidField(field="Content-Type", reason=f"must be {CONTENT_TYPE}"))
+            error = build_error_response(InvalidField(field="Content-Type", reason=f"must be {CONTENT_TYPE}"))
             error.status_code = 415
             return error
         progress = await self._find(caller, upload_id)
@@ -196,7 +196,7 @@ class TusUploads:
         if not progress.session.answer:
             expected_version = parameters.get_number(request, "expected_version")
             progress = await self._receive(request, caller, progress.session, offset, expected_version)
-        return progress_response(204, progress)
+        return build_progress_response(204, progress)
 
     async def cancel(self, _request: Request, caller: Principal, upload_id: str) -> Response:
         await self._sessions.cancel(caller, parse_upload_id(upload_id))
@@ -207,13 +207,13 @@ class TusUploads:
         upload_id = parse_upload_id(upload_id)
         # Look up the upload first, so that only its owner can abort a connection.
         progress = await self._uploads.find(caller, upload_id)
-        sender = self._senders.get(upload_id)
-        if sender is None or sender.body.silence_s <= IDLE_TIMEOUT_S:
+        connection = self._senders.get(upload_id)
+        if connection is None or connection.body.silence_s <= IDLE_TIMEOUT_S:
             return progress
         del self._senders[upload_id]
-        sender.work.cancel()
+        connection.work.cancel()
         # The cancelled task still stores the chunks that it has already received.
-        await asyncio.wait([sender.work])
+        await asyncio.wait([connection.work])
         return await self._uploads.find(caller, upload_id)
 
     async def _receive(
@@ -233,37 +233,37 @@ class TusUploads:
             raise UploadInUse
         body = RequestBody(request, remaining_bytes)
 
-        async def work() -> OrderedUploadProgress:
+        async def receive_body() -> OrderedUploadProgress:
             progress = await self._uploads.put(caller, session, offset, length, body.read_strict)
             if progress.session.stored_bytes < session.size_bytes:
                 return progress
             await self._sessions.finish(caller, session.upload_id, "", expected_version)
             return await self._uploads.find(caller, session.upload_id)
 
-        sender = _TusConnection(body, asyncio.create_task(work()))
-        self._senders[session.upload_id] = sender
+        connection = _TusConnection(body, asyncio.create_task(receive_body()))
+        self._senders[session.upload_id] = connection
         try:
-            progress = await sender.work
+            progress = await connection.work
         except asyncio.CancelledError:
-            if self._senders.get(session.upload_id) is sender:
+            if self._senders.get(session.upload_id) is connection:
                 raise
             # Another connection has taken over the upload.
             raise UploadInUse from None
         finally:
-            if self._senders.get(session.upload_id) is sender:
+            if self._senders.get(session.upload_id) is connection:
                 del self._senders[session.upload_id]
         return progress
 
 
-def _tus_error_response(error: CloudError) -> Response:
-    response = error_response(error)
+def _build_tus_error_response(error: CloudError) -> Response:
+    response = build_error_response(error)
     if isinstance(error, UploadEnded):
         # This status makes clients restart the upload.
         response.status_code = 410
     return response
 
 
-def progress_response(status: int, progress: OrderedUploadProgress, **headers: str) -> Response:
+def build_progress_response(status: int, progress: OrderedUploadProgress, **headers: str) -> Response:
     """Return a response whose headers report the upload's progress."""
     session = progress.session
     state = {"Upload-Offset": str(progress.offset), "Upload-Expires": _format_http_date(session.ends_at)}

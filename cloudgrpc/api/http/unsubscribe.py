@@ -21,9 +21,9 @@ if TYPE_CHECKING:
     from cloudgrpc.api.http.http_calls import HttpRequestRunner
 
 
-def routes(calls: HttpRequestRunner, notifications: NotificationLists) -> list[Route]:
+def build_routes(runner: HttpRequestRunner, notifications: NotificationLists) -> list[Route]:
     async def unsubscribe(request: Request) -> Response:
         await notifications.set_subscription(request.query_params.get("token", ""), is_wanted=False)
         return PlainTextResponse("Unsubscribed.\n")
 
-    return [calls.route(UNSUBSCRIBE_PATH, unsubscribe, "HistoryService/SetShareMails", ["POST"])]
+    return [runner.build_route(UNSUBSCRIBE_PATH, unsubscribe, "HistoryService/SetShareMails", ["POST"])]

@@ -12,7 +12,7 @@ from starlette.responses import JSONResponse
 
 from cloudgrpc.api.grpc.services import upload_stream
 from cloudgrpc.api.http import parameters
-from cloudgrpc.api.http.checksum_headers import stated_checksums
+from cloudgrpc.api.http.checksum_headers import parse_declared_checksums
 from cloudgrpc.api.http.request_body import RequestBody, get_content_length
 from cloudgrpc.errors import BodyTooLarge, InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -28,17 +28,17 @@ if TYPE_CHECKING:
 MAX_BYTES = 8 << 20
 
 
-def routes(calls: HttpRequestRunner, uploads: Uploads) -> list[Route]:
-    return [calls.route("/files", FileUploadRoute(calls, uploads).respond, "FileService/UploadFile", ["PUT"])]
+def build_routes(runner: HttpRequestRunner, uploads: Uploads) -> list[Route]:
+    return [runner.build_route("/files", FileUploadRoute(runner, uploads).respond, "FileService/UploadFile", ["PUT"])]
 
 
 class FileUploadRoute:
-    def __init__(self, calls: HttpRequestRunner, uploads: Uploads) -> None:
-        self._calls = calls
+    def __init__(self, runner: HttpRequestRunner, uploads: Uploads) -> None:
+        self._runner = runner
         self._uploads = uploads
 
     async def respond(self, request: Request) -> Response:
-        caller = await self._calls.authenticate(request)
+        caller = await self._runner.authenticate(request)
         size = get_content_length(request)
         if size is None:
             raise InvalidField(field="Content-Length", reason="is required")
@@ -54,7 +54,9 @@ class FileUploadRoute:
             attributes=parameters.parse_attributes(request.query_params),
             only_if_changed=request.query_params.get("only_if_changed") == "1",
         )
-        upload = replace(upload_stream.parse_request(caller, metadata), stated_checksums=stated_checksums(request))
+        upload = replace(
+            upload_stream.parse_request(caller, metadata), stated_checksums=parse_declared_checksums(request)
+        )
         result = await self._uploads.upload(upload, RequestBody(request).read)
         return JSONResponse(
             {"fileId": result.file_id, "version": result.version, "checksum": result.digest},

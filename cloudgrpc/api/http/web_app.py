@@ -13,7 +13,7 @@ from starlette.routing import Route
 
 from cloudgrpc import __version__
 from cloudgrpc.api.http import branding, json_calls, origins
-from cloudgrpc.api.http.http_calls import error_response
+from cloudgrpc.api.http.http_calls import build_error_response
 from cloudgrpc.api.http.static_files import SERVICE_WORKER, StaticFiles
 from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.core.accounts.email_topics import UNSUBSCRIBE_PATH
@@ -67,7 +67,7 @@ ROOT_FILES = ("favicon.ico", "robots.txt")
 
 
 def build_app(
-    calls: HttpRequestRunner,
+    runner: HttpRequestRunner,
     rpcs: Sequence[GuardedRpc],
     *,
     site: SiteAdmin,
@@ -81,27 +81,27 @@ def build_app(
     """Build the ASGI app that serves the web app.
 
     `rpcs` are the RPCs that the web app can call. `public_url` is the [web] setting. `has_tls` is True if browsers only
-    reach this gateway over HTTPS. `routes` are extra routes, created with `HttpRequestRunner.route`. `app_color` is ""
+    reach this gateway over HTTPS. `routes` are extra routes from `HttpRequestRunner.build_route`. `app_color` is ""
     if apps are disabled. `oidc_name` is the identity provider's name, or "" if there is none.
     """
     files = StaticFiles()
 
-    async def static(request: Request) -> Response:
+    async def serve_static(request: Request) -> Response:
         response = files.respond(request, request.path_params["name"])
         if request.path_params["name"] in WORKERS:
             response.headers["Content-Security-Policy"] = WORKER_POLICY
         return response
 
-    async def service_worker(request: Request) -> Response:
-        return files.service_worker(request)
+    async def serve_service_worker(request: Request) -> Response:
+        return files.serve_service_worker(request)
 
-    async def root_file(request: Request) -> Response:
+    async def serve_root_file(request: Request) -> Response:
         return files.respond(request, request.url.path.removeprefix("/"))
 
-    async def index(request: Request) -> Response:
+    async def serve_index(request: Request) -> Response:
         initial_data = {
-            "isSignedIn": bool(calls.cookie.get_token(request)),
-            "signedOutCookie": calls.cookie.signed_out_name,
+            "isSignedIn": bool(runner.cookie.get_token(request)),
+            "signedOutCookie": runner.cookie.signed_out_name,
             "newAccountBytes": str(new_account_bytes),
             "version": __version__,
             "passkeyHost": get_passkey_host(public_url),
@@ -110,28 +110,28 @@ def build_app(
             "isAtHome": is_home_url(public_url),
             "appColor": app_color,
             "termsVersion": (await site.terms()).version,
-            "site": branding.public_settings(await site.get_cached()),
+            "site": branding.build_public_settings(await site.get_cached()),
         }
         response = files.index(request, initial_data)
-        calls.cookie.renew(request, response)
+        runner.cookie.renew(request, response)
         return response
 
     app = Starlette(
         routes=[
             # Starlette tries routes in order, and JSON API requests are the most frequent.
-            *json_calls.routes(calls, rpcs),
+            *json_calls.build_routes(runner, rpcs),
             *routes,
-            *branding.routes(calls, site),
-            Route("/static/{name}", static),
-            *(Route(f"/{name}", root_file) for name in ROOT_FILES),
-            Route(f"/{SERVICE_WORKER}", service_worker),
+            *branding.build_routes(runner, site),
+            Route("/static/{name}", serve_static),
+            *(Route(f"/{name}", serve_root_file) for name in ROOT_FILES),
+            Route(f"/{SERVICE_WORKER}", serve_service_worker),
             Route("/share", _handle_missed_share, methods=["POST"]),
             Route("/clear-cache", _clear_cache, methods=["POST"]),
-            Route("/{address:path}", index),
+            Route("/{address:path}", serve_index),
         ]
     )
     app.router.redirect_slashes = False
-    return SecurityMiddleware(app, calls.devices, urlsplit(public_url).netloc, has_tls=has_tls)
+    return SecurityMiddleware(app, runner.devices, urlsplit(public_url).netloc, has_tls=has_tls)
 
 
 async def _handle_missed_share(_request: Request) -> Response:
@@ -158,7 +158,7 @@ class SecurityMiddleware:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         is_link = scope["path"].startswith(link_urls.PATH)
 
-        async def guarded(message: Message) -> None:
+        async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
                 headers = MutableHeaders(scope=message)
                 for name, value in HEADERS.items():
@@ -180,9 +180,9 @@ class SecurityMiddleware:
         # that another site could exploit, and their requests don't include an origin.
         is_sessionless = is_link or scope["path"] == UNSUBSCRIBE_PATH or scope["path"].startswith(forwarder.PATH)
         if is_sessionless or scope["method"] in {"GET", "HEAD"} or self._is_same_origin(Headers(scope=scope)):
-            await self._app(scope, receive, guarded)
+            await self._app(scope, receive, send_with_headers)
         else:
-            await error_response(CrossSite())(scope, receive, guarded)
+            await build_error_response(CrossSite())(scope, receive, send_with_headers)
 
     def _is_same_origin(self, headers: Headers) -> bool:
         """Return whether the browser's headers show that the request came from one of our own pages."""

@@ -32,10 +32,10 @@ def embed_languages(page: str, request: Request, parts: Sequence[str], get_url: 
         head += f'<meta name="language" lang="{to_tag(code)}" content="{name}"{digests}>'
         if addresses and code == preferred:
             head += f'<link rel="modulepreload" href="{addresses[parts[0]]}">'
-    return page.replace("<!-- languages -->", head).replace("<!-- old browsers -->", _old_browser_html(preferred))
+    return page.replace("<!-- languages -->", head).replace("<!-- old browsers -->", _build_old_browser_html(preferred))
 
 
-def _old_browser_html(code: str) -> str:
+def _build_old_browser_html(code: str) -> str:
     """Return the HTML shown if the web app doesn't start.
 
     The stylesheet controls which message is visible. If it doesn't load, the problem is the server's URL rather than

@@ -61,7 +61,7 @@ class WebhookHandler(Protocol):
 
 
 def build_app(
-    payments: WebhookHandler,
+    handler: WebhookHandler,
     webhook_key: str,
     per_minute: int,
     *,
@@ -71,9 +71,9 @@ def build_app(
     """Build the app for the gateway's HTTP port.
 
     `per_minute` is the webhook rate limit for each IP address. `watched` contains the routes from
-    `monitoring.routes`.
+    `monitoring.build_routes`.
     """
-    webhook = CampayWebhook(payments, webhook_key, per_minute, proxies)
+    webhook = CampayWebhook(handler, webhook_key, per_minute, proxies)
     app = Starlette(routes=[Route(PATH, webhook.answer, methods=["GET", "POST"]), *watched])
     # Don't redirect paths that have a trailing slash.
     app.router.redirect_slashes = False
@@ -81,8 +81,8 @@ def build_app(
 
 
 class CampayWebhook:
-    def __init__(self, payments: WebhookHandler, key: str, per_minute: int, proxies: TrustedProxies) -> None:
-        self._payments = payments
+    def __init__(self, handler: WebhookHandler, key: str, per_minute: int, proxies: TrustedProxies) -> None:
+        self._handler = handler
         self._key = key
         self._limiter = RateLimiter(per_minute, period_s=60, burst_s=60)
         self._proxies = proxies
@@ -91,13 +91,13 @@ class CampayWebhook:
         try:
             self._limiter.take(self._get_client_ip(request))
         except TooManyCalls as error:
-            return _response(429, "too many requests", {"Retry-After": str(error.seconds)})
+            return _build_response(429, "too many requests", {"Retry-After": str(error.seconds)})
         try:
             body = await _read_body(request)
         except (TimeoutError, ClientDisconnect):
-            return _response(408, "timed out waiting for the request body")
+            return _build_response(408, "timed out waiting for the request body")
         if body is None:
-            return _response(413, f"request body exceeds {MAX_BYTES} bytes", {"Connection": "close"})
+            return _build_response(413, f"request body exceeds {MAX_BYTES} bytes", {"Connection": "close"})
         parameters = _parse_parameters(request, body)
         response = await self._process(parameters)
         if response.status_code in (200, 403):
@@ -117,7 +117,7 @@ class CampayWebhook:
             return
         names = sorted(filter(FIELD_NAME.fullmatch, parameters))[:MAX_FIELDS]
         try:
-            await self._payments.record_webhook(payment_id, reference, method, names, is_refused=is_refused)
+            await self._handler.record_webhook(payment_id, reference, method, names, is_refused=is_refused)
         except CloudError as error:
             log.info("couldn't record webhook request for payment %s: %s", payment_id, error)
 
@@ -125,18 +125,18 @@ class CampayWebhook:
         """Handle a webhook request. The response doesn't reveal whether the payment exists."""
         if not self._key:
             log.warning("can't verify webhook request: [campay] webhook_key isn't set")
-            return _response(503, "can't verify the request right now")
+            return _build_response(503, "can't verify the request right now")
         if not is_signed(parameters.get("signature", ""), self._key):
             log.warning("rejected webhook request without a valid signature")
-            return _response(403, BAD_SIGNATURE_MESSAGE)
+            return _build_response(403, BAD_SIGNATURE_MESSAGE)
         payment_id = _get_payment_id(parameters)
         reference = _sanitise_id(parameters.get("reference", ""))
         try:
-            await self._payments.handle_webhook(payment_id, reference)
+            await self._handler.handle_webhook(payment_id, reference)
         except CloudError as error:
             log.warning("webhook request for payment %s, transaction %s: %s", payment_id, reference, error)
-            return _response(503, "can't verify the request right now")
-        return _response(200, "ok")
+            return _build_response(503, "can't verify the request right now")
+        return _build_response(200, "ok")
 
     def _get_client_ip(self, request: Request) -> str:
         host = request.client.host if request.client else ""
@@ -188,5 +188,5 @@ def _sanitise_id(text: str) -> str:
     return "".join(char for char in text[:MAX_ID_CHARS] if char.isprintable())
 
 
-def _response(status: int, message: str, headers: dict[str, str] | None = None) -> Response:
+def _build_response(status: int, message: str, headers: dict[str, str] | None = None) -> Response:
     return PlainTextResponse(f"{message}\n", status, headers)

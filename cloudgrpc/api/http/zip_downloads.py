@@ -13,7 +13,7 @@ from urllib.parse import parse_qs
 
 from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.content_headers import content_headers
+from cloudgrpc.api.http.content_headers import build_content_headers
 from cloudgrpc.api.http.http_calls import read_body
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.accounts.locales import Locale
@@ -64,26 +64,26 @@ WINDOWS_FILE = 0x20
 WINDOWS_FOLDER = 0x10
 
 
-def routes(calls: HttpRequestRunner, archiving: ArchiveSource, downloads: Downloads) -> list[Route]:
-    endpoint = ZipDownloadRoute(calls, archiving, downloads).respond
-    return [calls.route("/zip", endpoint, "FileService/DownloadFile", ["GET", "POST"])]
+def build_routes(runner: HttpRequestRunner, archiving: ArchiveSource, downloads: Downloads) -> list[Route]:
+    endpoint = ZipDownloadRoute(runner, archiving, downloads).respond
+    return [runner.build_route("/zip", endpoint, "FileService/DownloadFile", ["GET", "POST"])]
 
 
 class ZipDownloadRoute:
-    def __init__(self, calls: HttpRequestRunner, archiving: ArchiveSource, downloads: Downloads) -> None:
-        self._calls = calls
+    def __init__(self, runner: HttpRequestRunner, archiving: ArchiveSource, downloads: Downloads) -> None:
+        self._runner = runner
         self._archiving = archiving
         self._downloads = downloads
 
     async def respond(self, request: Request) -> Response:
-        caller = await self._calls.authenticate(request)
+        caller = await self._runner.authenticate(request)
         form = await _read_form(request)
         entry_ids = list(dict.fromkeys(form.get("id", [])))
         if not 1 <= len(entry_ids) <= MAX_SELECTED:
             raise InvalidField(field="id", reason=f"must be specified between 1 and {MAX_SELECTED} times")
-        selected = [serializers.folder_id(entry_id) for entry_id in entry_ids]
+        selected = [serializers.parse_folder_id(entry_id) for entry_id in entry_ids]
         name = form.get("name", [""])[0]
-        return conditional.generated(request, await self.archive(caller, selected, name))
+        return conditional.check_generated_response(request, await self.archive(caller, selected, name))
 
     async def archive(
         self, caller: Principal, entry_ids: Sequence[str], name: str = "", language: str = ""
@@ -100,7 +100,7 @@ class ZipDownloadRoute:
         async def write_body(write: BodyWriter) -> None:
             await self._send(caller, selected, write, Locale(language))
 
-        headers = content_headers(f"{name}{EXTENSION}", "application/zip", download=True)
+        headers = build_content_headers(f"{name}{EXTENSION}", "application/zip", download=True)
         return StreamedResponse(write_body, {**headers, "Cache-Control": "no-store"})
 
     async def _send(
@@ -111,7 +111,7 @@ class ZipDownloadRoute:
         Folders and small files arrive as bytes, and larger files are streamed. `content` is None for a file whose GPS
         location can't be removed; that file is replaced by a text file explaining why it's missing.
         """
-        archive = ZipWriter(await self._archiving.utc_offset_s())
+        archive = ZipWriter(await self._archiving.get_utc_offset_s())
         output = _ZipOutputBuffer(write)
         async with aclosing(self._archiving.iter_contents(caller, selected, self._downloads)) as members:
             async for member, content in members:

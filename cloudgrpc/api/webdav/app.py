@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.api.webdav import headers, replies
 from cloudgrpc.api.webdav.key_calls import AccessKeyEndpoint
-from cloudgrpc.api.webdav.methods import options_response
+from cloudgrpc.api.webdav.methods import build_options_response
 from cloudgrpc.api.webdav.mounts import check_user, find_mount
 from cloudgrpc.errors import NotOffered
 
@@ -36,7 +36,7 @@ class DavApp:
     def __init__(
         self,
         others: ASGIApp,
-        keys: AccessKeyRequestRunner,
+        runner: AccessKeyRequestRunner,
         methods: DavMethods,
         *,
         put: Method,
@@ -61,7 +61,7 @@ class DavApp:
             "UNLOCK": (methods.unlock, "SetAttributes"),
         }
         self._calls = {
-            verb: AccessKeyEndpoint(keys, partial(_respond, method), f"FileService/{rpc}")
+            verb: AccessKeyEndpoint(runner, partial(_respond, method), f"FileService/{rpc}")
             for verb, (method, rpc) in table.items()
         }
 
@@ -70,11 +70,11 @@ class DavApp:
         mount = find_mount(scope)
         # Windows sends OPTIONS to the server's root before connecting.
         if (verb, scope["path"]) == ("OPTIONS", "/"):
-            await options_response()(scope, receive, send)
+            await build_options_response()(scope, receive, send)
         elif mount is None or (mount.is_for_apps and not self._has_apps):
             await self._others(scope, receive, send)
         elif verb not in self._calls or (verb == "REPORT" and not mount.is_for_apps):
-            await replies.error_response(NotOffered(method=verb[:100]))(scope, receive, send)
+            await replies.build_error_response(NotOffered(method=verb[:100]))(scope, receive, send)
         else:
             await self._calls[verb](scope, receive, send)
 

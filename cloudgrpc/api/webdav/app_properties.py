@@ -61,7 +61,7 @@ def _get_permissions(resource: DavResource, dav: DavRequest) -> str:
     S = shared with me, G = read, R = share, D = delete, N = rename, V = move, W = write a file, CK = create files and
     folders.
     """
-    key = dav.person.key
+    key = dav.caller.key
     is_own = resource.permission == "own"
     letters = "G" if is_own else "SG"
     is_key_read_only = key is not None and key.is_read_only
@@ -84,12 +84,14 @@ def _get_etag(resource: DavResource, dav: DavRequest) -> str:
 
 
 def _get_last_modified(resource: DavResource, dav: DavRequest) -> str:
-    return format_date_time(get_modified_s(resource.entry, dav) if resource.entry else dav.person.created_at // 10**6)
+    return format_date_time(get_modified_s(resource.entry, dav) if resource.entry else dav.caller.created_at // 10**6)
 
 
 def _get_owner(resource: DavResource, own_value: str) -> str:
     """Return `own_value` for the caller's own resources, or the owner's email address for shared ones."""
-    return replies.text(own_value if resource.permission == "own" or len(resource.names) == 1 else resource.names[1])
+    return replies.escape_text(
+        own_value if resource.permission == "own" or len(resource.names) == 1 else resource.names[1]
+    )
 
 
 def _get_live_photo(resource: DavResource, _dav: DavRequest) -> str | None:
@@ -98,13 +100,13 @@ def _get_live_photo(resource: DavResource, _dav: DavRequest) -> str | None:
     The stored element can't be returned as is, because iOS wouldn't recognise its namespace prefix.
     """
     return (
-        replies.text(bodies.parse(resource.dead[LIVE_PHOTO].encode(), LIVE_PHOTO).text or "")
+        replies.escape_text(bodies.parse(resource.dead[LIVE_PHOTO].encode(), LIVE_PHOTO).text or "")
         if LIVE_PHOTO in resource.dead
         else None
     )
 
 
-def _media_property(value: Callable[[MediaInfo], object]) -> Callable[[DavResource, DavRequest], object]:
+def _build_media_property(value: Callable[[MediaInfo], object]) -> Callable[[DavResource, DavRequest], object]:
     return lambda resource, _: (
         value(resource.entry.media) if isinstance(resource.entry, File) and resource.entry.media else None
     )
@@ -119,8 +121,8 @@ LIVE: dict[str, Callable[[DavResource, DavRequest], object]] = {
     f"{OC}permissions": _get_permissions,
     f"{OC}size": lambda resource, _: resource.size_bytes,
     f"{OC}data-fingerprint": lambda resource, _: resource.fingerprint or None,
-    f"{OC}owner-id": lambda resource, dav: _get_owner(resource, dav.person.account_id),
-    f"{OC}owner-display-name": lambda resource, dav: _get_owner(resource, dav.person.full_name),
+    f"{OC}owner-id": lambda resource, dav: _get_owner(resource, dav.caller.account_id),
+    f"{OC}owner-display-name": lambda resource, dav: _get_owner(resource, dav.caller.full_name),
     FAVOURITE: lambda resource, _: int(resource.is_favourite),
     SHARE_TYPES: lambda resource, _: f"<oc:share-type>{LINK_SHARE}</oc:share-type>" if resource.has_link else "",
     SHAREES: lambda resource, _: _LINK_SHAREE if resource.has_link else "",
@@ -130,8 +132,10 @@ LIVE: dict[str, Callable[[DavResource, DavRequest], object]] = {
         resource.entry.modified_at // 10**6 if isinstance(resource.entry, File) else None
     ),
     f"{NC}has-preview": lambda resource, _: "true" if has_preview(resource.entry) else "false",
-    DIMENSIONS: _media_property(
-        lambda it: f"<width>{it.width}</width><height>{it.height}</height>" if it.width else None
+    DIMENSIONS: _build_media_property(
+        lambda media_info: (
+            f"<width>{media_info.width}</width><height>{media_info.height}</height>" if media_info.width else None
+        )
     ),
-    f"{NC}metadata-photos-original_date_time": _media_property(lambda it: it.taken_at // 10**6),
+    f"{NC}metadata-photos-original_date_time": _build_media_property(lambda media_info: media_info.taken_at // 10**6),
 }

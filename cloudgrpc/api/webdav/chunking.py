@@ -46,18 +46,18 @@ class ChunkedUploadRoutes:
 
     def __init__(self, uploads: PartUploads, methods: DavMethods, public_url: str) -> None:
         self._uploads = uploads
-        self._parts = uploads.parts
+        self._multipart_uploads = uploads.multipart_uploads
         self._methods = methods
         self._public_url = public_url
 
-    def routes(self, keys: AccessKeyRequestRunner) -> list[Route]:
+    def build_routes(self, runner: AccessKeyRequestRunner) -> list[Route]:
         folder = f"{ROOT}/{{user}}/{{upload}}"
         return [
-            keys.route("MKCOL", folder, self._begin, "UploadService/BeginUpload"),
-            keys.route("PROPFIND", folder, self._list, "UploadService/GetUpload"),
-            keys.route("DELETE", folder, self._cancel, "UploadService/CancelUpload"),
-            keys.route("MOVE", f"{folder}/.file", self._finish, "UploadService/FinishUpload"),
-            keys.route("PUT", f"{folder}/{{part}}", self._put, "UploadService/PutChunks"),
+            runner.build_route("MKCOL", folder, self._begin, "UploadService/BeginUpload"),
+            runner.build_route("PROPFIND", folder, self._list, "UploadService/GetUpload"),
+            runner.build_route("DELETE", folder, self._cancel, "UploadService/CancelUpload"),
+            runner.build_route("MOVE", f"{folder}/.file", self._finish, "UploadService/FinishUpload"),
+            runner.build_route("PUT", f"{folder}/{{part}}", self._put, "UploadService/PutChunks"),
         ]
 
     async def put(self, request: Request, dav: DavRequest) -> Response:
@@ -75,7 +75,7 @@ class ChunkedUploadRoutes:
         # Include the path in the upload name, because the app's upload IDs are timestamps and aren't unique.
         name = sha256(repr((dav.names, match["upload"])).encode()).hexdigest()
         await self._uploads.begin(name, dav, _get_total_size(request))
-        response = await self._store(request, dav.person, name, number, match["index"])
+        response = await self._store(request, dav.caller, name, number, match["index"])
         is_last = response.status_code == HTTPStatus.CREATED and number == int(match["count"])
         return await self._join(request, dav, name) if is_last else response
 
@@ -92,13 +92,13 @@ class ChunkedUploadRoutes:
     async def _list(self, request: Request, caller: Caller) -> Response:
         """List the parts of an open upload with their sizes, so that an app can resume it."""
         name = _get_upload_name(request)
-        upload = await self._parts.find_open(caller, name)
+        upload = await self._multipart_uploads.find_open(caller, name)
         folder = (caller.account_id, name)
-        responses = [replies.response_element(ROOT, folder, {200: [_FOLDER_TYPE_XML]}, is_folder=True)]
+        responses = [replies.format_response_element(ROOT, folder, {200: [_FOLDER_TYPE_XML]}, is_folder=True)]
         for part in upload.parts if request.headers.get("depth") != "0" else ():
             xml = f"<d:resourcetype/><d:getcontentlength>{part.size_bytes}</d:getcontentlength>"
-            responses.append(replies.response_element(ROOT, (*folder, part.name), {200: [xml]}, is_folder=False))
-        return replies.multistatus("".join(responses))
+            responses.append(replies.format_response_element(ROOT, (*folder, part.name), {200: [xml]}, is_folder=False))
+        return replies.build_multistatus("".join(responses))
 
     async def _put(self, request: Request, caller: Caller) -> Response:
         match = _PART_NAME.fullmatch(request.path_params["part"])
@@ -112,17 +112,17 @@ class ChunkedUploadRoutes:
         `number` determines the order of the parts, and `part_name` is the name shown in listings.
         """
         if (size_bytes := headers.get_upload_size(request)) is None:
-            return replies.error_response(InvalidField(field="Content-Length", reason="is required"), 411)
-        upload = await self._parts.find_open(caller, name)
+            return replies.build_error_response(InvalidField(field="Content-Length", reason="is required"), 411)
+        upload = await self._multipart_uploads.find_open(caller, name)
         read = RequestBody(request).read_strict
         try:
-            await self._parts.put(caller, upload, number, part_name, size_bytes, read=read)
+            await self._multipart_uploads.put(caller, upload, number, part_name, size_bytes, read=read)
         except QuotaExceeded:
             # Discard the stored parts, or the quota they use would block smaller photos that do fit. Only do this for
             # Android: it's the only app known to check which parts exist on every attempt, so it will notice that
             # they're gone.
             if headers.is_android(request) and not upload.announced_bytes:
-                await self._parts.reset_over_quota(upload, size_bytes)
+                await self._multipart_uploads.reset_over_quota(upload, size_bytes)
             raise
         return Response(status_code=201)
 
@@ -140,7 +140,7 @@ class ChunkedUploadRoutes:
         return await self._methods.build_upload_response(dav, file, *await self._uploads.finish(name, dav, file))
 
     async def _cancel(self, request: Request, caller: Caller) -> Response:
-        await self._parts.cancel(await self._parts.find_open(caller, _get_upload_name(request)))
+        await self._multipart_uploads.cancel(await self._multipart_uploads.find_open(caller, _get_upload_name(request)))
         return Response(status_code=204)
 
 

@@ -36,8 +36,8 @@ if TYPE_CHECKING:
     ErrorRenderer = Callable[[Request, CloudError], Response]
 
 
-def xml_error_response(_request: Request, error: CloudError) -> Response:
-    response = replies.error_response(error)
+def build_xml_error_response(_request: Request, error: CloudError) -> Response:
+    response = replies.build_error_response(error)
     if isinstance(error, BodyTooLarge | PeerSilent):
         # The rest of the body hasn't been read, so the connection can't be reused.
         response.headers["Connection"] = "close"
@@ -46,12 +46,12 @@ def xml_error_response(_request: Request, error: CloudError) -> Response:
 
 @dataclass(frozen=True)
 class AccessKeyRequestRunner:
-    calls: HttpRequestRunner
+    runner: HttpRequestRunner
     accounts: Accounts
     access_keys: AccessKeys
 
-    def route(
-        self, verb: str, path: str, endpoint: KeyEndpoint, rpc: str, report: ErrorRenderer = xml_error_response
+    def build_route(
+        self, verb: str, path: str, endpoint: KeyEndpoint, rpc: str, report: ErrorRenderer = build_xml_error_response
     ) -> Route:
         """Return a route that requires an access key.
 
@@ -69,11 +69,11 @@ class AccessKeyEndpoint:
     keys: AccessKeyRequestRunner
     endpoint: KeyEndpoint
     rpc: str
-    report: ErrorRenderer = xml_error_response
+    report: ErrorRenderer = build_xml_error_response
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         request = Request(scope, receive, send)
-        await self.keys.calls.run(request, self.rpc, self._respond, send, partial(self.report, request))
+        await self.keys.runner.run(request, self.rpc, self._respond, send, partial(self.report, request))
 
     async def _respond(self, request: Request) -> Response:
         """Check the access key and run the endpoint.
@@ -97,7 +97,7 @@ class AccessKeyEndpoint:
             # A 404 here makes Android try to create the folder, and it gives up on the photo if that fails. So if
             # creating a folder would be rejected right now, let `admit` raise that error instead of returning 404.
             if request.method == "HEAD" and request.scope["path"].endswith("/") and headers.is_android(request):
-                await self.keys.calls.admit(request, "FileService/CreateFolder")
+                await self.keys.runner.admit(request, "FileService/CreateFolder")
             raise
 
     def _get_upload_filename(self, request: Request, error: CloudError) -> str:

@@ -13,7 +13,7 @@ from starlette.responses import Response
 from cloudgrpc.actions.visitors.access_check import ACCESS_ERRORS
 from cloudgrpc.actions.webdav.path_uploads import IncomingFile
 from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.checksum_headers import stated_checksums
+from cloudgrpc.api.http.checksum_headers import parse_declared_checksums
 from cloudgrpc.api.http.compression import CompressedResponse
 from cloudgrpc.api.http.content_headers import TEXT
 from cloudgrpc.api.http.http_calls import read_body
@@ -21,7 +21,7 @@ from cloudgrpc.api.http.request_body import RequestBody
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.api.webdav import app_properties, bodies, headers, properties, replies
 from cloudgrpc.api.webdav.headers import INFINITY
-from cloudgrpc.core.files.mime_types import type_by_name
+from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.core.photos.media import MediaInfo
 from cloudgrpc.core.photos.raw_size import read_dimensions
 from cloudgrpc.core.webdav.conditions import make_etag
@@ -62,7 +62,7 @@ FOLDER_TEXT = "This is a WebDAV folder. Open this URL in a file manager or anoth
 _ARCHIVE = re.compile(r"(?:application/)?(?:x-)?(zip|tar)")
 
 
-def options_response(*, has_locks: bool = True) -> Response:
+def build_options_response(*, has_locks: bool = True) -> Response:
     return Response(headers={"DAV": "1, 2" if has_locks else "1", "Allow": replies.ALLOW, "MS-Author-Via": "DAV"})
 
 
@@ -77,13 +77,13 @@ class DavMethods:
         checksums: ContentChecksums,
         previews: PreviewProvider,
         *,
-        archives: ZipDownloadRoute,
+        zip_route: ZipDownloadRoute,
         downloads: Downloads,
         listing_guard: ListingGuard,
         public_url: str,
     ) -> None:
         self._listing_guard = listing_guard
-        self._archives = archives
+        self._zip_route = zip_route
         self._downloads = downloads
         self._previews = previews
         self._resources = resources
@@ -93,9 +93,9 @@ class DavMethods:
         self._public_url = public_url
 
     async def options(self, request: Request, dav: DavRequest) -> Response:
-        key = dav.person.key
+        key = dav.caller.key
         # Finder mounts the drive read-only if the server doesn't advertise lock support.
-        return options_response(has_locks=not (key and key.is_read_only))
+        return build_options_response(has_locks=not (key and key.is_read_only))
 
     async def get(self, request: Request, dav: DavRequest) -> Response:
         opened = await self._resources.open(dav)
@@ -109,11 +109,11 @@ class DavMethods:
         if archive_match is None:
             return conditional.from_memory(request, FOLDER_TEXT.encode(), {**replies.HEADERS, "Content-Type": TEXT})
         if archive_match[1] != "zip" or "files" in request.query_params or "x-nc-files" in request.headers:
-            return replies.error_response(
+            return replies.build_error_response(
                 InvalidField(field="Accept", reason="must request the whole folder as a zip file"), 406
             )
-        archive = await self._archives.archive(dav.person, [await self._resources.find_id_by_path(dav)])
-        return conditional.generated(request, archive)
+        archive = await self._zip_route.archive(dav.caller, [await self._resources.find_id_by_path(dav)])
+        return conditional.check_generated_response(request, archive)
 
     async def put(self, request: Request, dav: DavRequest) -> Response:
         # Reject partial uploads, because the part would replace the whole file.
@@ -128,22 +128,22 @@ class DavMethods:
         return await self.build_upload_response(dav, file, *await self._uploads.put(dav, file))
 
     async def build_upload_response(
-        self, dav: DavRequest, file: IncomingFile, answer: UploadResult, is_new: bool
+        self, dav: DavRequest, file: IncomingFile, result: UploadResult, is_new: bool
     ) -> Response:
         """Return the response for a completed upload, whether the file was sent whole or in parts."""
         accepted = {} if file.attributes.modified_ns is None else {"X-OC-Mtime": "accepted"}
-        etag = make_etag(answer.digest)
+        etag = make_etag(result.digest)
         if dav.has_app_prefix:
-            written = await self._resources.describe_written(dav.person, answer.file_id)
-            accepted |= {"OC-ETag": etag, **_id_header(dav, written)}
+            written = await self._resources.describe_written(dav.caller, result.file_id)
+            accepted |= {"OC-ETag": etag, **_build_id_header(dav, written)}
             accepted |= {} if file.attributes.creation_s is None else {"X-OC-CTime": "accepted"}
         return Response(status_code=201 if is_new else 204, headers={"ETag": etag, **accepted})
 
     async def mkcol(self, request: Request, dav: DavRequest) -> Response:
         if await read_xml_body(request):
-            return replies.error_response(InvalidField(field="body", reason="must be empty"), 415)
+            return replies.build_error_response(InvalidField(field="body", reason="must be empty"), 415)
         written = await self._resources.make_folder(dav, headers.parse_attributes(request))
-        return Response(status_code=201, headers=_id_header(dav, written) if dav.has_app_prefix else None)
+        return Response(status_code=201, headers=_build_id_header(dav, written) if dav.has_app_prefix else None)
 
     async def delete(self, request: Request, dav: DavRequest) -> Response:
         await self._resources.delete(dav, is_retry=self._uploads.has_just_failed(dav))
@@ -171,8 +171,8 @@ class DavMethods:
         if dav.has_app_prefix:
             # Another request may have removed the entry in the meantime.
             with suppress(Missing):
-                written = await self._resources.describe_written(dav.person, await self._resources.find_id_by_path(dav))
-                response.headers.update(_id_header(dav, written))
+                written = await self._resources.describe_written(dav.caller, await self._resources.find_id_by_path(dav))
+                response.headers.update(_build_id_header(dav, written))
         return response
 
     async def _check_listing(self, request: Request, dav: DavRequest) -> None:
@@ -203,14 +203,14 @@ class DavMethods:
             await self._check_listing(request, dav)
         has_usage = not properties.QUOTA.isdisjoint(requested.names)
         has_checksums = properties.CHECKSUMS in requested.names and not dav.is_by_app
-        place, resource = await self._resources.find(dav, with_usage=has_usage, with_checksums=has_checksums)
+        resolved, resource = await self._resources.find(dav, with_usage=has_usage, with_checksums=has_checksums)
         has_members = depth != "0" and not isinstance(resource.entry, File)
         lacks_checksums = has_checksums and not resource.checksums
         if not (has_members or lacks_checksums):
             # A visitor who isn't allowed to download the image can still see its other properties.
             with suppress(*ACCESS_ERRORS):
                 resource = await self._add_dimensions(dav, resource, requested)
-            return replies.multistatus(await self.describe(dav, [resource], requested))
+            return replies.build_multistatus(await self.describe(dav, [resource], requested))
         if has_members and depth == INFINITY:
             raise DepthInfinite
 
@@ -224,7 +224,7 @@ class DavMethods:
             await write_some(write, [resource])
             if has_members:
                 has_etags = requested.is_all or "{DAV:}getetag" in requested.names
-                async for page in self._resources.list_members(dav, place, resource, with_digests=has_etags):
+                async for page in self._resources.list_members(dav, resolved, resource, with_digests=has_etags):
                     for start in range(0, len(page), ENTRIES_PER_WRITE):
                         await write_some(write, page[start : start + ENTRIES_PER_WRITE])
             await write(replies.MULTISTATUS_END.encode())
@@ -232,26 +232,26 @@ class DavMethods:
         return CompressedResponse(StreamedResponse(write_body, replies.HEADERS, 207))
 
     async def describe(
-        self, dav: DavRequest, resources: Sequence[DavResource], wanted: bodies.RequestedProperties
+        self, dav: DavRequest, resources: Sequence[DavResource], requested: bodies.RequestedProperties
     ) -> str:
         """Return the multistatus `response` elements for these resources."""
         if dav.has_app_prefix:
-            await self._resources.add_extras(dav.person, resources, properties.get_requested_extras(wanted))
-        return "".join(properties.describe(dav, resource, wanted) for resource in resources)
+            await self._resources.add_extras(dav.caller, resources, properties.get_requested_extras(requested))
+        return "".join(properties.describe(dav, resource, requested) for resource in resources)
 
     async def _add_dimensions(
-        self, dav: DavRequest, resource: DavResource, wanted: bodies.RequestedProperties
+        self, dav: DavRequest, resource: DavResource, requested: bodies.RequestedProperties
     ) -> DavResource:
         """Return the resource with its dimensions if they were requested, processing a new image immediately.
 
         If the response to an upload is lost, Android can only recognise its own upload by the width and height.
         """
         file = resource.entry
-        if not (isinstance(file, File) and dav.has_app_prefix and app_properties.DIMENSIONS in wanted.names):
+        if not (isinstance(file, File) and dav.has_app_prefix and app_properties.DIMENSIONS in requested.names):
             return resource
         if file.media and file.media.state == "waiting":
             with suppress(Missing):
-                await self._previews.read(dav.person, get_entry_id(resource), 0, "thumbnail")
+                await self._previews.read(dav.caller, get_entry_id(resource), 0, "thumbnail")
             _, resource = await self._resources.find(dav, with_usage=False)
         if dav.is_by_android and isinstance(resource.entry, File):
             await self._set_android_dimensions(dav, resource.entry)
@@ -277,7 +277,7 @@ class DavMethods:
         if not files:
             return
         checksums = await _await_with_keep_alive(
-            self._checksums.get_or_compute(dav.person.account_id, [key for key, _ in files]), write
+            self._checksums.get_or_compute(dav.caller.account_id, [key for key, _ in files]), write
         )
         for version_id, resource in files:
             resource.checksums = checksums[version_id]
@@ -301,8 +301,8 @@ class DavMethods:
         for name in changes:
             status = patch.refused.get(name, 424) if patch.refused else 200
             by_status.setdefault(status, []).append(replies.empty_element(name))
-        return replies.multistatus(
-            replies.response_element(dav.root, dav.names, by_status, is_folder=request.scope["path"][-1] == "/")
+        return replies.build_multistatus(
+            replies.format_response_element(dav.root, dav.names, by_status, is_folder=request.scope["path"][-1] == "/")
         )
 
     async def lock(self, request: Request, dav: DavRequest) -> Response:
@@ -311,8 +311,8 @@ class DavMethods:
         seconds = headers.parse_lock_timeout(request)
         if not body:
             return replies.lock_response(dav.root, await self._resources.refresh(dav, seconds), 200)
-        terms = bodies.parse_lock(body, seconds, is_deep=headers.parse_depth(request, "0", INFINITY) == INFINITY)
-        lock, is_new = await self._resources.lock(dav, terms, _guess_mime_type(dav))
+        options = bodies.parse_lock(body, seconds, is_deep=headers.parse_depth(request, "0", INFINITY) == INFINITY)
+        lock, is_new = await self._resources.lock(dav, options, _guess_mime_type(dav))
         return replies.lock_response(dav.root, lock, 201 if is_new else 200)
 
     async def unlock(self, request: Request, dav: DavRequest) -> Response:
@@ -327,11 +327,11 @@ def build_incoming_file(request: Request, dav: DavRequest, size_bytes: int | Non
     """Describe the file that this request uploads, either whole or by joining its parts."""
     read = RequestBody(request).read_strict
     return IncomingFile(
-        size_bytes, _guess_mime_type(dav), headers.parse_attributes(request), read, stated_checksums(request)
+        size_bytes, _guess_mime_type(dav), headers.parse_attributes(request), read, parse_declared_checksums(request)
     )
 
 
-def _id_header(dav: DavRequest, written: WrittenEntry) -> dict[str, str]:
+def _build_id_header(dav: DavRequest, written: WrittenEntry) -> dict[str, str]:
     return {"OC-FileId": app_properties.format_id(written.number, dav.names, is_own=written.is_own)}
 
 
@@ -356,4 +356,4 @@ def _is_finder(request: Request) -> bool:
 
 def _guess_mime_type(dav: DavRequest) -> str:
     """Guess the MIME type from the file name, because file managers omit it or send the wrong one."""
-    return type_by_name(dav.names[-1] if dav.names else "")
+    return guess_type(dav.names[-1] if dav.names else "")

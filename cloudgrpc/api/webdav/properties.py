@@ -84,7 +84,7 @@ def build_patch(dav: DavRequest, changes: Mapping[str, Element | None]) -> Prope
     return patch
 
 
-def describe(dav: DavRequest, resource: DavResource, wanted: RequestedProperties) -> str:
+def describe(dav: DavRequest, resource: DavResource, requested: RequestedProperties) -> str:
     """Return the PROPFIND `response` element for one file or folder."""
     found = []
     missing = []
@@ -95,29 +95,29 @@ def describe(dav: DavRequest, resource: DavResource, wanted: RequestedProperties
     if dav.has_app_prefix:
         live = _LIVE_FOR_APPS
         dead = {name: xml for name, xml in dead.items() if not name.startswith((OC, NC))}
-    for name in dict.fromkeys((*live, *dead, *wanted.names)) if wanted.is_all else wanted.names:
-        xml = _checksums_xml(resource) if name == CHECKSUMS else dead.get(name)
+    for name in dict.fromkeys((*live, *dead, *requested.names)) if requested.is_all else requested.names:
+        xml = _build_checksums_xml(resource) if name == CHECKSUMS else dead.get(name)
         content = live[name](resource, dav) if not xml and name in live else None
         if content is not None:
             xml = f"<{_TAGS[name]}>{content}</{_TAGS[name]}>"
         if xml:
-            found.append(xml if wanted.has_values else replies.empty_element(name))
-        elif not dav.is_by_android and (not wanted.is_all or name in wanted.names):
+            found.append(xml if requested.has_values else replies.empty_element(name))
+        elif not dav.is_by_android and (not requested.is_all or name in requested.names):
             # Don't list missing properties for Android, which doesn't need them and doesn't accept compressed
             # responses.
             missing.append(replies.empty_element(name))
-    return replies.response_element(
+    return replies.format_response_element(
         dav.root, resource.names, {200: found, 404: missing}, is_folder=not isinstance(resource.entry, File)
     )
 
 
-def get_requested_extras(wanted: RequestedProperties) -> ExtraResourceFields:
-    names = app_properties.LIVE if wanted.is_all else wanted.names
+def get_requested_extras(requested: RequestedProperties) -> ExtraResourceFields:
+    names = app_properties.LIVE if requested.is_all else requested.names
     has_links = app_properties.SHARE_TYPES in names or app_properties.SHAREES in names
-    return ExtraResourceFields(CHECKSUMS in wanted.names, app_properties.FAVOURITE in names, has_links)
+    return ExtraResourceFields(CHECKSUMS in requested.names, app_properties.FAVOURITE in names, has_links)
 
 
-def _checksums_xml(resource: DavResource) -> str:
+def _build_checksums_xml(resource: DavResource) -> str:
     """Return the `oc:checksums` property, or "" if there are no checksums.
 
     Any value that a client stored under this name in an earlier release is ignored, because it would be stale.
@@ -133,19 +133,29 @@ def _get_creation_date(resource: DavResource, _dav: DavRequest) -> str:
 
 # Live properties. Each function returns the property's content as XML, or None if the resource doesn't have it.
 _LIVE: dict[str, Callable[[DavResource, DavRequest], object]] = {
-    "{DAV:}resourcetype": lambda one, _: "" if isinstance(one.entry, File) else "<d:collection/>",
-    "{DAV:}displayname": lambda one, _: replies.text(one.names[-1]) if one.names else "",
+    "{DAV:}resourcetype": lambda resource, _: "" if isinstance(resource.entry, File) else "<d:collection/>",
+    "{DAV:}displayname": lambda resource, _: replies.escape_text(resource.names[-1]) if resource.names else "",
     "{DAV:}creationdate": _get_creation_date,
-    "{DAV:}getlastmodified": lambda one, dav: format_date_time(get_modified_s(one.entry, dav) if one.entry else 0),
-    "{DAV:}supportedlock": lambda one, _: SUPPORTED_LOCKS if one.entry else "",
-    "{DAV:}lockdiscovery": lambda one, dav: "".join(replies.active_lock(dav.root, lock) for lock in one.locks),
-    "{DAV:}getcontentlength": lambda one, _: one.entry.size_bytes if isinstance(one.entry, File) else None,
-    "{DAV:}getcontenttype": lambda one, _: replies.text(one.entry.mime_type) if isinstance(one.entry, File) else None,
-    "{DAV:}getetag": lambda one, dav: get_etags(one.entry, dav)[0] if isinstance(one.entry, File) else None,
-    "{DAV:}quota-available-bytes": lambda one, _: (
-        one.usage and max(0, one.usage.allocated_bytes - one.usage.kept_bytes)
+    "{DAV:}getlastmodified": lambda resource, dav: format_date_time(
+        get_modified_s(resource.entry, dav) if resource.entry else 0
     ),
-    "{DAV:}quota-used-bytes": lambda one, _: one.usage and one.usage.kept_bytes,
+    "{DAV:}supportedlock": lambda resource, _: SUPPORTED_LOCKS if resource.entry else "",
+    "{DAV:}lockdiscovery": lambda resource, dav: "".join(
+        replies.format_active_lock(dav.root, lock) for lock in resource.locks
+    ),
+    "{DAV:}getcontentlength": lambda resource, _: (
+        resource.entry.size_bytes if isinstance(resource.entry, File) else None
+    ),
+    "{DAV:}getcontenttype": lambda resource, _: (
+        replies.escape_text(resource.entry.mime_type) if isinstance(resource.entry, File) else None
+    ),
+    "{DAV:}getetag": lambda resource, dav: (
+        get_etags(resource.entry, dav)[0] if isinstance(resource.entry, File) else None
+    ),
+    "{DAV:}quota-available-bytes": lambda resource, _: (
+        resource.usage and max(0, resource.usage.allocated_bytes - resource.usage.kept_bytes)
+    ),
+    "{DAV:}quota-used-bytes": lambda resource, _: resource.usage and resource.usage.kept_bytes,
 }
 _LIVE_FOR_APPS = _LIVE | app_properties.LIVE
 _PROTECTED_FOR_APPS = app_properties.LIVE.keys() - {app_properties.LIVE_PHOTO}

@@ -63,15 +63,15 @@ _PHRASES = {status.value: status.phrase for status in HTTPStatus}
 _ILLEGAL_XML_CHARS = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
-def xml_response(xml: str, status: int, headers: Mapping[str, str] | None = None) -> Response:
+def build_xml_response(xml: str, status: int, headers: Mapping[str, str] | None = None) -> Response:
     return Response(PROLOG + xml, status, {**HEADERS, **(headers or {})})
 
 
-def multistatus(responses: str) -> Response:
-    return xml_response(MULTISTATUS_START + responses + MULTISTATUS_END, 207)
+def build_multistatus(responses: str) -> Response:
+    return build_xml_response(MULTISTATUS_START + responses + MULTISTATUS_END, 207)
 
 
-def response_element(root: str, names: Names, by_status: Mapping[int, Sequence[str]], *, is_folder: bool) -> str:
+def format_response_element(root: str, names: Names, by_status: Mapping[int, Sequence[str]], *, is_folder: bool) -> str:
     """Return the multistatus `response` element for one path. `by_status` maps statuses to property XML."""
     groups = {status: elements for status, elements in by_status.items() if elements} or {200: []}
     parts = "".join(
@@ -79,24 +79,24 @@ def response_element(root: str, names: Names, by_status: Mapping[int, Sequence[s
         f"<d:status>HTTP/1.1 {status} {_PHRASES[status]}</d:status></d:propstat>"
         for status, elements in groups.items()
     )
-    return f"<d:response>{_href(root, names, is_folder=is_folder)}{parts}</d:response>"
+    return f"<d:response>{_format_href(root, names, is_folder=is_folder)}{parts}</d:response>"
 
 
-def active_lock(root: str, shown: ShownLock) -> str:
-    terms = shown.lock.terms
+def format_active_lock(root: str, shown: ShownLock) -> str:
+    options = shown.lock.terms
     return (
         "<d:activelock><d:locktype><d:write/></d:locktype>"
-        f"<d:lockscope><d:{'exclusive' if terms.is_exclusive else 'shared'}/></d:lockscope>"
-        f"<d:depth>{'infinity' if terms.is_deep else 0}</d:depth>{terms.owner_xml}"
-        f"<d:timeout>Second-{terms.seconds}</d:timeout>"
+        f"<d:lockscope><d:{'exclusive' if options.is_exclusive else 'shared'}/></d:lockscope>"
+        f"<d:depth>{'infinity' if options.is_deep else 0}</d:depth>{options.owner_xml}"
+        f"<d:timeout>Second-{options.seconds}</d:timeout>"
         f"<d:locktoken><d:href>{shown.lock.token}</d:href></d:locktoken>"
-        f"<d:lockroot>{_href(root, shown.root)}</d:lockroot></d:activelock>"
+        f"<d:lockroot>{_format_href(root, shown.root)}</d:lockroot></d:activelock>"
     )
 
 
 def lock_response(root: str, shown: ShownLock, status: int) -> Response:
-    xml = f'<d:prop xmlns:d="DAV:"><d:lockdiscovery>{active_lock(root, shown)}</d:lockdiscovery></d:prop>'
-    return xml_response(xml, status, {"Lock-Token": f"<{shown.lock.token}>"})
+    xml = f'<d:prop xmlns:d="DAV:"><d:lockdiscovery>{format_active_lock(root, shown)}</d:lockdiscovery></d:prop>'
+    return build_xml_response(xml, status, {"Lock-Token": f"<{shown.lock.token}>"})
 
 
 def get_error_status(error: errors.CloudError) -> int:
@@ -116,7 +116,7 @@ def get_error_headers(error: errors.CloudError, status: int) -> dict[str, str]:
     return headers
 
 
-def error_response(error: errors.CloudError, status: int = 0) -> Response:
+def build_error_response(error: errors.CloudError, status: int = 0) -> Response:
     """Return an error response that includes the error's stable code.
 
     rclone and the apps display the `s:exception` and `s:message` elements.
@@ -124,13 +124,13 @@ def error_response(error: errors.CloudError, status: int = 0) -> Response:
     status = status or get_error_status(error)
     xml = (
         f'<d:error xmlns:d="DAV:" xmlns:s="urn:cloudgrpc">{PRECONDITIONS.get(type(error), "")}'
-        f"<s:exception>{error.code}</s:exception><s:message>{text(str(error))}</s:message>"
-        f"<s:hint>{text(error.public_advice)}</s:hint></d:error>"
+        f"<s:exception>{error.code}</s:exception><s:message>{escape_text(str(error))}</s:message>"
+        f"<s:hint>{escape_text(error.public_advice)}</s:hint></d:error>"
     )
-    return xml_response(xml, status, get_error_headers(error, status))
+    return build_xml_response(xml, status, get_error_headers(error, status))
 
 
-def text(value: str) -> str:
+def escape_text(value: str) -> str:
     return replace_illegal_chars(escape(value, quote=False))
 
 
@@ -151,5 +151,5 @@ def empty_element(name: str) -> str:
     return f"<{prefixed_name(name)}/>" if prefixed_name(name) else tostring(Element(name), encoding="unicode")
 
 
-def _href(root: str, names: Names, *, is_folder: bool = False) -> str:
+def _format_href(root: str, names: Names, *, is_folder: bool = False) -> str:
     return f"<d:href>{escape(root)}{quote('/'.join(('', *names)))}{'/' if is_folder else ''}</d:href>"

@@ -13,7 +13,13 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.local_files import has_content
 from cloudgrpc.client.transfers.retries import AWAY_OR_SLOW
-from cloudgrpc.core.files.attributes import MODE_BITS, TIME_RANGE_NS, FileAttributes, link_target_error, stays_inside
+from cloudgrpc.core.files.attributes import (
+    MODE_BITS,
+    TIME_RANGE_NS,
+    FileAttributes,
+    find_link_target_error,
+    stays_inside,
+)
 from cloudgrpc.errors import CloudError, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system import files
@@ -28,31 +34,31 @@ FOREIGN_SYMLINK_MESSAGE = "is someone else's symlink and was skipped because its
 _UMASK_LOCK = threading.Lock()
 
 
-def local_attributes(state: os.stat_result, link_target: str = "") -> FileAttributes:
+def attributes_from_stat(state: os.stat_result, link_target: str = "") -> FileAttributes:
     modified_ns = state.st_mtime_ns if state.st_mtime_ns in TIME_RANGE_NS else None
     return FileAttributes(
         modified_ns, state.st_mode & MODE_BITS if files.HAS_MODES and not link_target else None, link_target
     )
 
 
-def localised_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> FileAttributes:
+def localise_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> FileAttributes:
     """Return the modification time, mode and symlink target to apply to a downloaded entry.
 
     The time is rounded down to this system's precision, and the mode is dropped on Windows. The umask is applied to a
     mode set by someone else (`is_foreign`), so they can't give a local file broader permissions than usual.
     """
-    stored = stored_attributes(entry)
+    stored = get_stored_attributes(entry)
     if stored.modified_ns:
         excess_ns = stored.modified_ns % files.TIME_STEP_NS
         stored = replace(stored, modified_ns=stored.modified_ns - excess_ns)
     if not files.HAS_MODES:
         return replace(stored, mode=None)
     if stored.is_foreign and stored.mode is not None:
-        return replace(stored, mode=stored.mode & ~_umask())
+        return replace(stored, mode=stored.mode & ~_read_umask())
     return stored
 
 
-def stored_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> FileAttributes:
+def get_stored_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> FileAttributes:
     """Return an entry's attributes as the drive stores them, without adapting them to this computer."""
     stored = entry.attributes if entry else pb.FileAttributes()
     return FileAttributes(
@@ -65,10 +71,12 @@ def stored_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None)
 
 def has_attributes(entry: pb.FileEntry | pb.FolderEntry | None, local: FileAttributes) -> bool:
     """Return whether an entry's time and mode match `local`, either as stored or as downloaded."""
-    return any(local.apply_to(remote) == remote for remote in (stored_attributes(entry), localised_attributes(entry)))
+    return any(
+        local.apply_to(remote) == remote for remote in (get_stored_attributes(entry), localise_attributes(entry))
+    )
 
 
-def _umask() -> int:
+def _read_umask() -> int:
     with suppress(OSError), Path("/proc/self/status").open("rb") as status:
         if match := re.search(rb"^Umask:\s*([0-7]+)", status.read(), re.MULTILINE):
             return int(match[1], 8)
@@ -81,11 +89,11 @@ def _umask() -> int:
 
 def download_attributes(path: Path, info: pb.FileInfo) -> FileAttributes:
     """Return the attributes for a download. If no mode is stored, keep that of the file being replaced."""
-    attributes = localised_attributes(info)
+    attributes = localise_attributes(info)
     if attributes.mode is None:
         with suppress(OSError):
             if stat.S_ISREG((state := path.lstat()).st_mode):
-                return replace(attributes, mode=local_attributes(state).mode)
+                return replace(attributes, mode=attributes_from_stat(state).mode)
     return attributes
 
 
@@ -97,7 +105,7 @@ def attributes_to_proto(attributes: FileAttributes) -> pb.FileAttributes:
 
 def is_transferable_link(target: str, depth: int) -> bool:
     """Return whether a symlink should be transferred. `depth` is 0 directly inside the folder the user chose."""
-    return not link_target_error(target) and stays_inside(target, depth)
+    return not find_link_target_error(target) and stays_inside(target, depth)
 
 
 def is_equal(path: Path, file: pb.FileEntry | pb.FileInfo, on_read: Callable[[int], None] = lambda _: None) -> bool:
@@ -128,19 +136,19 @@ def restore(what: Path | int, attributes: FileAttributes) -> None:
             files.set_time(what, state, attributes.modified_ns)
 
 
-def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, wanted: FileAttributes) -> None:
+def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, desired: FileAttributes) -> None:
     """Set the time and mode of a stored file or folder, unless they match or the gateway is too old.
 
     A file must still be at the version in `entry`, so that newer content doesn't get the old content's time.
 
     Raises: VersionMoved, and any other error from the gateway.
     """
-    if has_attributes(entry, wanted):
+    if has_attributes(entry, desired):
         return
     request = pb.SetAttributesRequest(
         session_token=session.token,
         file_id=entry.file_id if isinstance(entry, pb.FileEntry) else entry.folder_id,
-        attributes=pb.FileAttributes(modified_ns=wanted.modified_ns, mode=wanted.mode),
+        attributes=pb.FileAttributes(modified_ns=desired.modified_ns, mode=desired.mode),
         expected_version=entry.version if isinstance(entry, pb.FileEntry) else None,
     )
     with suppress(NotOffered):

@@ -31,7 +31,7 @@ def get_change_token(path: Path, state: os.stat_result, *, is_own_write: bool = 
     `state` must be up to date. `is_own_write`: this process has just set the file's modification time, so any later
     write would change it.
     """
-    changed_ns = files.changed_ns(path, state)
+    changed_ns = files.get_changed_ns(path, state)
     is_recent = abs(time.time_ns() - changed_ns) < TICK_NS
     if not changed_ns % COARSE_NS or (is_recent and not is_own_write):
         return ""

@@ -47,7 +47,7 @@ def fold_name(name: str) -> str:
     )
 
 
-def windows_name_error(name: str) -> str:
+def find_windows_name_error(name: str) -> str:
     """Return the reason a name is invalid on Windows file systems, or "" if it's valid."""
     if match := FORBIDDEN_CHARS.search(name):
         return f"names on this disk can't contain {match[0]}"
@@ -92,7 +92,7 @@ class DiskFolder:
                 continue
             winner = winners_by_folded_name.setdefault(fold_name(name), name)
             if winner != name and self.ignores_case:
-                errors[name] = name_clash_reason(winner)
+                errors[name] = format_name_clash_reason(winner)
         return errors
 
     def explain_missing(self, names: Collection[str], missing: Iterable[str]) -> dict[str, str]:
@@ -108,25 +108,25 @@ class DiskFolder:
             if reason := self.fault(name):
                 reasons[name] = reason
             elif counts[key] > 1 and self.ignores_case:
-                reasons[name] = name_clash_reason(
+                reasons[name] = format_name_clash_reason(
                     next(other for other in names if other != name and fold_name(other) == key)
                 )
         return reasons
 
-    def name_error_or_clash(self, name: str) -> str:
+    def find_name_error_or_clash(self, name: str) -> str:
         """Return the reason a single name can't be written here, or "", as in `find_name_errors`.
 
         The folder is only listed if the name exists with its case swapped.
         """
         # Only swap ASCII letters, because few file systems treat "ß" and "SS" as the same.
         swapped = name.encode().swapcase().decode()
-        may_clash = not windows_name_error(name) and os.path.lexists(self._path / swapped)
+        may_clash = not find_windows_name_error(name) and os.path.lexists(self._path / swapped)
         return self.find_name_errors([name], list_names(self._path) if may_clash else ()).get(name, "")
 
     def fault(self, name: str) -> str:
         """Return the reason a name can't be stored here regardless of other files, or "" if it can."""
         # macOS substitutes other characters for the forbidden ones, even on FAT.
-        reason = "" if sys.platform == "darwin" else windows_name_error(name)
+        reason = "" if sys.platform == "darwin" else find_windows_name_error(name)
         if reason and (sys.platform == "win32" or self.ignores_case):
             return reason
         # Estimate from the folder's cached `_spare_length` first, and only measure the full path if it may be too long.
@@ -167,5 +167,5 @@ class DiskFolder:
         return files.remaining_path_length(self._path)
 
 
-def name_clash_reason(other: str) -> str:
+def format_name_clash_reason(other: str) -> str:
     return f"this disk treats its name as identical to {other}"

@@ -86,8 +86,8 @@ class Reader:
         """
         limit = self._calls.limit
         if limit is None:
-            reach = self._session.gateway.node_reach
-            prefers_direct = reach.is_line_quick and reach.is_worth_trying
+            connectivity = self._session.gateway.node_reach
+            prefers_direct = connectivity.is_line_quick and connectivity.is_worth_trying
             with ExitStack() as call:
                 info, relayed = call.enter_context(self._open_download(offset, length, prefers_direct=prefers_direct))
                 if not info.suits_direct:
@@ -110,26 +110,26 @@ class Reader:
         (`reach.share`) and enough bytes remain. Closing `call` ends the gateway's stream. Anything the nodes can't
         deliver falls back to the gateway.
         """
-        reach = self._session.gateway.node_reach
+        connectivity = self._session.gateway.node_reach
         token = self._session.token
         offset = info.offset
         end = info.offset + info.length
         started = time.monotonic()
-        reach.probe_nodes(token, wait=False)
+        connectivity.probe_nodes(token, wait=False)
         for piece in relayed:
             yield piece
             offset += len(piece)
             if not offset % CHUNK_BYTES and offset - info.offset >= CHUNK_BYTES:
-                reach.is_line_quick |= time.monotonic() - started < QUICK_S
+                connectivity.is_line_quick |= time.monotonic() - started < QUICK_S
                 started = time.monotonic()
-                if reach.is_line_quick and reach.share and end - offset > DIRECT_THRESHOLD_BYTES:
+                if connectivity.is_line_quick and connectivity.share and end - offset > DIRECT_THRESHOLD_BYTES:
                     break
         call.close()
         if offset < end:
             # Imported lazily, because loading the encryption code would slow down every command's startup.
             from cloudgrpc.client.transfers.direct.download import DirectDownload
 
-            reach.probe_nodes(token, wait=True)
+            connectivity.probe_nodes(token, wait=True)
             download = DirectDownload(self._session, self.file_id, info, self._read_via_gateway)
             offset = yield from download.iter_pieces(self._calls, offset, end, piece_bytes)
         if offset < end:

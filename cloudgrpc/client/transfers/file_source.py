@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING
 from blake3 import blake3
 
 from cloudgrpc.client.transfers.attributes import (
+    attributes_from_stat,
     attributes_to_proto,
-    local_attributes,
 )
 from cloudgrpc.client.transfers.local_files import check_local_name, fingerprint, local_fault, mime_type, opened
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
@@ -68,7 +68,7 @@ class Source:
         self.is_new = False
         self._on_grown = on_grown
         self.state = os.fstat(handle)
-        self.attributes = local_attributes(self.state)
+        self.attributes = attributes_from_stat(self.state)
         # The number of bytes hashed so far, from the start of the file.
         self.hashed = 0
         self._handle = handle
@@ -308,12 +308,12 @@ def source_of(path: Path, on_grown: OnGrown | None = None) -> Iterator[Source]:
         if _is_size_accurate(handle, source.state):
             yield source
         else:
-            with spooled(path, pieces_of(path, handle), source.attributes) as copy:
+            with spool_to_file(path, read_pieces(path, handle), source.attributes) as copy:
                 yield copy
 
 
 @contextmanager
-def spooled(path: Path, pieces: Iterable[bytes], attributes: FileAttributes = NO_ATTRIBUTES) -> Iterator[Source]:
+def spool_to_file(path: Path, pieces: Iterable[bytes], attributes: FileAttributes = NO_ATTRIBUTES) -> Iterator[Source]:
     """Write `pieces` to a temporary file, to be uploaded under the name of `path`. Raises: LocalFile."""
     with ExitStack() as stack:
         try:
@@ -330,7 +330,7 @@ def spooled(path: Path, pieces: Iterable[bytes], attributes: FileAttributes = NO
         yield Spool(path, copy.fileno(), attributes)
 
 
-def pieces_of(path: Path, handle: int) -> Iterator[bytes]:
+def read_pieces(path: Path, handle: int) -> Iterator[bytes]:
     """Yield the contents of a file descriptor until EOF. `path` is used in errors. Raises: LocalFile."""
     try:
         while piece := os.read(handle, FIRST_PIECE_BYTES):

@@ -21,7 +21,7 @@ from cloudgrpc.client.transfers.attributes import (
     OUTSIDE_SYMLINK_MESSAGE,
     is_equal,
     is_transferable_link,
-    localised_attributes,
+    localise_attributes,
     restore,
 )
 from cloudgrpc.client.transfers.digest_cache import get_change_token
@@ -30,11 +30,11 @@ from cloudgrpc.client.transfers.excludes import NO_EXCLUDES, ExcludePatterns
 from cloudgrpc.client.transfers.file_download import Downloaded
 from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.parallel import WorkerPool
-from cloudgrpc.client.transfers.partial_file import place_link
+from cloudgrpc.client.transfers.partial_file import create_symlink
 from cloudgrpc.client.transfers.remote_entry import RemoteEntry
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.files.paths import check_name, name_key
-from cloudgrpc.core.units import unix_ms
+from cloudgrpc.core.units import parse_unix_ms
 from cloudgrpc.errors import CloudError, InvalidField, LocalFile, Missing, NameUnfit, UsageWrong
 from cloudgrpc.system.files import HAS_LINKS, SHORT_NAME_REASON, is_link, is_short_name
 
@@ -109,15 +109,15 @@ def tree_into(
     """
     tree = RemoteTree(top=folder)
     names: set[str] = set()
-    wanted: list[RemoteEntry] = []
+    requested: list[RemoteEntry] = []
     for place in found:
         if name_key(place.name) in names:
             raise UsageWrong(reason=f"two items are named {place.name}, so one would overwrite the other")
         names.add(name_key(place.name))
         entry = RemoteEntry(place, folder / check_name(place.name, "name") if place.name else folder)
         is_excluded = not place.is_folder and excludes.matches(TOP / place.name, TOP, is_folder=False)
-        (tree.excluded if is_excluded else wanted).append(entry)
-    for entry in _filter_storable(folder, wanted, tree):
+        (tree.excluded if is_excluded else requested).append(entry)
+    for entry in _filter_storable(folder, requested, tree):
         if entry.place.is_folder:
             walk(places, entry.place, entry.path, tree, excludes, is_new=not os.path.lexists(entry.path))
         else:
@@ -233,7 +233,7 @@ class TreeDownload:
         # Someone else's symlink may only point to something that this download wrote.
         if link.is_foreign and not foreign_links.leads_to_download(link, tree.listed, self._written):
             raise LocalFile(path=link.path, reason=FOREIGN_SYMLINK_MESSAGE)
-        place_link(link.path, self._get_attributes(link))
+        create_symlink(link.path, self._get_attributes(link))
         self._meter.moved(link.size)
         self._meter.file_done()
         return True
@@ -284,10 +284,10 @@ class TreeDownload:
 
 def with_time(file: pb.FileEntry) -> FileAttributes:
     """Return a file's attributes, using its upload time if it has no modification time."""
-    attributes = localised_attributes(file)
+    attributes = localise_attributes(file)
     if attributes.modified_ns is None:
         with suppress(ValueError):
-            return replace(attributes, modified_ns=unix_ms(file.modified_at) * 1_000_000)
+            return replace(attributes, modified_ns=parse_unix_ms(file.modified_at) * 1_000_000)
     return attributes
 
 

@@ -14,8 +14,8 @@ from cloudgrpc.client.transfers.attributes import (
     is_equal,
     update_in_drive,
 )
-from cloudgrpc.client.transfers.file_source import spooled
-from cloudgrpc.client.transfers.local_files import check_local_name, name_fault
+from cloudgrpc.client.transfers.file_source import spool_to_file
+from cloudgrpc.client.transfers.local_files import check_local_name, find_name_error
 from cloudgrpc.client.transfers.parallel import WorkerPool
 from cloudgrpc.client.transfers.sending import Uploaded
 from cloudgrpc.core.files.paths import name_key
@@ -131,7 +131,7 @@ class TreeUpload:
         """
         names: dict[LocalFolder, list[str]] = defaultdict(list)
         for file in files:
-            if file.folder not in self._existing_files and not name_fault(file.path.name):
+            if file.folder not in self._existing_files and not find_name_error(file.path.name):
                 names[file.folder].append(file.path.name)
         for folder, wanted in names.items():
             if self._pool.is_stopped:
@@ -157,7 +157,7 @@ class TreeUpload:
         folder_id = file.folder.folder_id or ""
         if not file.attributes.link_target:
             return self._transfers.upload_file(file.path, folder_id, self._meter, unfinished=self._unfinished)
-        with spooled(file.path, [file.attributes.link_target.encode()], file.attributes) as source:
+        with spool_to_file(file.path, [file.attributes.link_target.encode()], file.attributes) as source:
             return self._transfers.upload_source(source, folder_id, self._meter)
 
     def _upload_batch(self, files: Sequence[LocalEntry]) -> list[bool | CloudError | None]:
@@ -215,5 +215,5 @@ def _resolve(session: Session, folder_id: str, name: str) -> pb.ResolvePathRespo
 
 def _list_remote_files(session: Session, folder_id: str) -> Iterator[pb.FileEntry]:
     request = pb.ListFilesRequest(session_token=session.token, folder_id=folder_id, page_size=PAGE)
-    for page in paging.pages(session, session.gateway.files.ListFiles, request):
+    for page in paging.iter_pages(session, session.gateway.files.ListFiles, request):
         yield from page.files

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from google.protobuf.message import DecodeError
 
-from cloudgrpc.client.places import members_of
+from cloudgrpc.client.places import build_children
 from cloudgrpc.client.transfers.cache_file import CacheFile
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -41,7 +41,7 @@ class ListCache:
         """
         change_token = self._folder.stamp if folder is self._top else (folder.folder or pb.FolderEntry()).stamp
         with suppress(KeyError, DecodeError):
-            entries = members_of(folder, pb.ListFilesResponse.FromString(self._known[change_token]))
+            entries = build_children(folder, pb.ListFilesResponse.FromString(self._known[change_token]))
             self._used[change_token] = self._known[change_token]
             return entries
         self._has_listed = True

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING
 from blake3 import blake3
 
 from cloudgrpc.client.transfers.disk_names import DiskFolder
-from cloudgrpc.core.files.mime_types import type_by_name
+from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import FileInUse, InvalidField, LocalFile, NameUnfit
 from cloudgrpc.system import files
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -62,13 +62,13 @@ def has_content(path: Path, size: int, checksum: str, on_read: Callable[[int], N
     """
     read = 0
 
-    def note(count: int) -> None:
+    def record_read(count: int) -> None:
         nonlocal read
         read += count
         on_read(count)
 
     try:
-        if checksum and path.lstat().st_size == size and checksum_of(path, note) == checksum:
+        if checksum and path.lstat().st_size == size and checksum_of(path, record_read) == checksum:
             return True
     except (OSError, LocalFile):
         # The transfer that follows will report the reason.
@@ -99,7 +99,7 @@ def destination(target: Path, name: str | None) -> Path:
             # A name such as "../x" must not escape the folder that the user chose.
             reason = f"the gateway returned an invalid file name, {name!r}; specify an output name"
             raise InvalidField(field="filename", reason=reason) from error
-        if name_problem := DiskFolder(target).name_error_or_clash(name):
+        if name_problem := DiskFolder(target).find_name_error_or_clash(name):
             raise NameUnfit(path=name, reason=name_problem)
     elif sys.platform == "win32" and path.name:
         name_problem = DiskFolder(path.parent).fault(path.name)
@@ -111,17 +111,17 @@ def destination(target: Path, name: str | None) -> Path:
 
 def mime_type(name: str) -> str:
     """Guess the MIME type from the file name, because older gateways don't detect it themselves."""
-    return type_by_name(name)
+    return guess_type(name)
 
 
 def check_local_name(path: Path, name: str) -> str:
     """Return the name unchanged. Raises: LocalFile if it isn't a valid name on the server."""
-    if reason := name_fault(name):
+    if reason := find_name_error(name):
         raise LocalFile(path=path, reason=f"can't be uploaded; its name {reason}")
     return name
 
 
-def name_fault(name: str) -> str:
+def find_name_error(name: str) -> str:
     """Return the reason the server can't store a name, such as "isn't valid UTF-8", or "" if it can."""
     try:
         name.encode()
@@ -143,7 +143,7 @@ def local_fault(error: OSError | ValueError, path: Path) -> LocalFile:
     """Convert an operating system error to a LocalFile error."""
     if files.is_in_use(error):
         return FileInUse(path=path)
-    return LocalFile(path=path, reason=system_reason(error) if isinstance(error, OSError) else error)
+    return LocalFile(path=path, reason=describe_os_error(error) if isinstance(error, OSError) else error)
 
 
 def _check_replaceable(path: Path) -> None:

@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import (
     OUTSIDE_SYMLINK_MESSAGE,
+    attributes_from_stat,
     is_transferable_link,
-    local_attributes,
 )
 from cloudgrpc.client.transfers.digest_cache import get_change_token
 from cloudgrpc.client.transfers.excludes import NO_EXCLUDES, ExcludePatterns
-from cloudgrpc.client.transfers.local_files import local_fault, name_fault
+from cloudgrpc.client.transfers.local_files import find_name_error, local_fault
 from cloudgrpc.client.transfers.partial_file import is_part
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.files.paths import name_key
@@ -134,7 +134,7 @@ def walk(
     With `with_links`, symlinks that point inside `top` count as files. Other links, special files and partial files
     from unfinished downloads are added to `found.left_out`.
     """
-    top.attributes = local_attributes(_stat(top.path))
+    top.attributes = attributes_from_stat(_stat(top.path))
     pending = [(top, 0)]
     while pending:
         folder, depth = pending.pop()
@@ -150,7 +150,9 @@ def walk(
             is_link = with_links and link_target and is_transferable_link(link_target, depth)
             if stat.S_ISDIR(state.st_mode) and not files.is_link(state):
                 drive_path = f"{folder.drive_path}/{path.name}"
-                subfolders.append(LocalFolder(path, path.name, folder, drive_path, attributes=local_attributes(state)))
+                subfolders.append(
+                    LocalFolder(path, path.name, folder, drive_path, attributes=attributes_from_stat(state))
+                )
             elif (is_link or stat.S_ISREG(state.st_mode)) and not is_part(path.name):
                 found.files.append(_make_entry(path, state, folder, link_target))
             else:
@@ -177,7 +179,7 @@ def _list_folder(folder: LocalFolder, tree: LocalTree, top: Path, excludes: Excl
             tree.excluded.append(path)
         elif tree.takes_any_name:
             by_name[name] = path
-        elif reason := name_fault(name):
+        elif reason := find_name_error(name):
             tree.misnamed[path] = reason
         elif by_name.setdefault(name_key(name), path) is not path:
             tree.misnamed[path] = "matches another file's name in a different Unicode form"
@@ -197,6 +199,6 @@ def _make_entry(path: Path, state: os.stat_result, folder: LocalFolder, link_tar
         state.st_size,
         state.st_mtime_ns,
         folder,
-        local_attributes(state, link_target),
+        attributes_from_stat(state, link_target),
         get_change_token(path, state),
     )

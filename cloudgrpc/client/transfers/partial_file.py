@@ -129,7 +129,7 @@ def part_of(target: Path, file_id: str, version: int, *, is_private: bool = Fals
     Raises: LocalFile.
     """
     try:
-        resumable_path = _part_path(target, _version_label(file_id, version))
+        resumable_path = _make_partial_path(target, _make_version_label(file_id, version))
         path, handle = _open_locked(target, resumable_path, 0o600 if is_private else 0o666)
         is_resumable = path == resumable_path
         try:
@@ -148,7 +148,7 @@ def aside(target: Path) -> Iterator[BinaryIO]:
 
     Raises: LocalFile.
     """
-    path = Path(_part_path(target, _random_label()))
+    path = Path(_make_partial_path(target, _make_random_label()))
     try:
         with path.open("xb") as file:
             yield file
@@ -162,12 +162,12 @@ def aside(target: Path) -> Iterator[BinaryIO]:
         path.unlink(missing_ok=True)
 
 
-def place_link(target: Path, attributes: FileAttributes) -> None:
+def create_symlink(target: Path, attributes: FileAttributes) -> None:
     """Atomically create a symlink at `target`.
 
     The caller must already have checked where it points. Raises: LocalFile.
     """
-    path = Path(_part_path(destination(target, None), _random_label()))
+    path = Path(_make_partial_path(destination(target, None), _make_random_label()))
     try:
         path.symlink_to(attributes.link_target)
         try:
@@ -182,7 +182,7 @@ def place_link(target: Path, attributes: FileAttributes) -> None:
 
 def forget_others(target: Path, file_id: str) -> None:
     """Delete partial files for other versions of the same file, unless another download is using them."""
-    start, end = Path(_part_path(target, _version_label(file_id, "#"))).name.rsplit("#", 1)
+    start, end = Path(_make_partial_path(target, _make_version_label(file_id, "#"))).name.rsplit("#", 1)
     with suppress(OSError):
         names = [path.name for path in target.parent.iterdir()]
         for name in names:
@@ -190,9 +190,9 @@ def forget_others(target: Path, file_id: str) -> None:
                 _delete_unused(target.with_name(name))
 
 
-def part_name(name: str, file_id: str, version: int) -> str:
+def make_partial_name(name: str, file_id: str, version: int) -> str:
     """Return the name of the partial file that `part_of` would resume for a target with this name."""
-    return _part_path(Path(name), _version_label(file_id, version))
+    return _make_partial_path(Path(name), _make_version_label(file_id, version))
 
 
 def is_part(name: str) -> bool:
@@ -207,7 +207,7 @@ def _open_locked(target: Path, resumable_path: str, mode: int) -> tuple[str, int
     """
     if (handle := files.open_locked(resumable_path, mode)) is not None:
         return resumable_path, handle
-    path = _part_path(target, _random_label())
+    path = _make_partial_path(target, _make_random_label())
     return path, files.create(path, mode)
 
 
@@ -220,16 +220,16 @@ def _delete_unused(path: Path) -> None:
             os.close(handle)
 
 
-def _version_label(file_id: str, version: object) -> str:
+def _make_version_label(file_id: str, version: object) -> str:
     # Like the name, the ID comes from the gateway, so it must not be able to escape the folder.
     return f"{''.join(filter(str.isalnum, file_id[:8]))}v{version}"
 
 
-def _random_label() -> str:
+def _make_random_label() -> str:
     return os.urandom(4).hex()
 
 
-def _part_path(target: Path, label: str) -> str:
+def _make_partial_path(target: Path, label: str) -> str:
     name = target.name
     short = os.fsencode(name)[:MAX_BYTES].decode(errors="ignore")
     return f"{str(target).removesuffix(name)}.{short}.{label}.part"

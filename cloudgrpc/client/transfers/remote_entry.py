@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.attributes import localised_attributes
+from cloudgrpc.client.transfers.attributes import localise_attributes
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ class RemoteEntry:
 
     @property
     def attributes(self) -> FileAttributes:
-        return localised_attributes(self.place.file or self.place.folder)
+        return localise_attributes(self.place.file or self.place.folder)
 
     @property
     def file(self) -> pb.FileEntry:

@@ -20,8 +20,8 @@ from cloudgrpc.client.session import CALL_TIMEOUT_S
 from cloudgrpc.client.transfers.file_source import Pieces
 from cloudgrpc.client.transfers.retries import AWAY, AWAY_OR_SLOW
 from cloudgrpc.client.transfers.sending import Uploaded
-from cloudgrpc.core.transfers.chunking import chunk_count
-from cloudgrpc.core.transfers.content import ids_digest
+from cloudgrpc.core.transfers.chunking import count_chunks
+from cloudgrpc.core.transfers.content import hash_chunk_ids
 from cloudgrpc.errors import (
     CloudError,
     FileChanged,
@@ -186,7 +186,7 @@ class ResumableUpload:
             self._status = self._get_status()
         self._is_stale = True
         # Correct the progress bar, because a failed attempt may have reported bytes that were never stored.
-        self._report_sent(self._stored_bytes_before(self._source.hashed) - self._reported_bytes)
+        self._report_sent(self._count_stored_bytes_before(self._source.hashed) - self._reported_bytes)
         for first, count in gaps(self._status):
             if not self._can_upload_directly():
                 self._put(first, count)
@@ -199,9 +199,9 @@ class ResumableUpload:
     def _can_upload_directly(self) -> bool:
         if not self._direct_tries:
             return False
-        reach = self._session.gateway.node_reach
-        reach.probe_nodes(self._session.token, wait=True)
-        return reach.share >= MIN_SHARE
+        connectivity = self._session.gateway.node_reach
+        connectivity.probe_nodes(self._session.token, wait=True)
+        return connectivity.share >= MIN_SHARE
 
     def _put_directly(self, first: int, count: int) -> bool:
         """Send `count` chunks starting at `first` directly to the nodes. Return whether all were recorded.
@@ -215,11 +215,11 @@ class ResumableUpload:
         self._source.hash_until(first * self._status.chunk_bytes, self._report_reused)
         # Only a single pass over the whole file guarantees that the bytes hashed are the bytes stored. Otherwise the
         # gateway has to verify that.
-        is_one_pass = not self._source.hashed and count == chunk_count(self._source.size)
+        is_one_pass = not self._source.hashed and count == count_chunks(self._source.size)
         upload = DirectUpload(self._session, self._source, self._status.upload_id, self._report_sent)
         is_filled = upload.run(self._sender.calls, range(first, first + count))
         if is_filled and is_one_pass:
-            self._chunk_ids_digest = ids_digest(upload.chunk_ids)
+            self._chunk_ids_digest = hash_chunk_ids(upload.chunk_ids)
         return is_filled
 
     def _put(self, first: int, count: int) -> None:
@@ -274,11 +274,11 @@ class ResumableUpload:
         self._reported_bytes += count
         self._meter.kept(count)
 
-    def _stored_bytes_before(self, end: int) -> int:
+    def _count_stored_bytes_before(self, end: int) -> int:
         """Return how many of the first `end` bytes are stored."""
-        return sum(max(0, min(stop, end) - start) for start, stop in self._stored_ranges())
+        return sum(max(0, min(stop, end) - start) for start, stop in self._iter_stored_ranges())
 
-    def _stored_ranges(self) -> Iterator[tuple[int, int]]:
+    def _iter_stored_ranges(self) -> Iterator[tuple[int, int]]:
         """Yield the stored byte ranges as (start, end) pairs, where the end is exclusive."""
         chunk_bytes = self._status.chunk_bytes
         for span in self._status.stored:
@@ -288,7 +288,7 @@ class ResumableUpload:
 def gaps(status: pb.UploadStatus) -> Iterator[tuple[int, int]]:
     """Yield each range of missing chunks as (first chunk, number of chunks)."""
     position = 0
-    end = chunk_count(status.file_size, status.chunk_bytes)
+    end = count_chunks(status.file_size, status.chunk_bytes)
     for span in status.stored:
         if span.first > position:
             yield position, span.first - position

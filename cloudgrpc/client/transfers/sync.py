@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.transfers import sync_names
 from cloudgrpc.client.transfers.attributes import (
     has_attributes,
-    localised_attributes,
+    localise_attributes,
     restore,
     update_in_drive,
 )
@@ -74,7 +74,7 @@ class UploadSync:
         the remaining files are uploaded, including any whose content couldn't be reused (`reuse.to_send`). A fatal
         error, such as an unreachable gateway, ends the run early.
         """
-        preparation = self.transfer_items(_items_with_action(steps, SyncAction.MAKE), meter)
+        preparation = self.transfer_items(_filter_items(steps, SyncAction.MAKE), meter)
         reuse = ContentReuse(self._session, self._transfers, self.local, self.drive)
         reused_counts = Counter[SyncAction]()
         for action in (SyncAction.COPY, SyncAction.MOVE, SyncAction.UPDATE):
@@ -83,7 +83,7 @@ class UploadSync:
             reuse_outcome = reuse.run([step for step in steps if step.action is action])
             reused_counts[action] = reuse_outcome.files
             preparation.failures += reuse_outcome.failures
-        files = [*_items_with_action(steps, SyncAction.SEND), *reuse.to_send]
+        files = [*_filter_items(steps, SyncAction.SEND), *reuse.to_send]
         # A folder that couldn't be created has no ID, so its files have nowhere to go.
         uploadable = [item for item in files if self.local.files[item.key].folder.folder_id is not None]
         outcome = self.transfer_items(uploadable, meter)
@@ -154,10 +154,10 @@ class DownloadSync:
 
     def apply(self, steps: Sequence[SyncStep], meter: Meter) -> tuple[Outcome, Counter[SyncAction]]:
         """Run all steps except deletions. Return the outcome and the number of files updated."""
-        updated = _items_with_action(steps, SyncAction.UPDATE)
+        updated = _filter_items(steps, SyncAction.UPDATE)
         for item in updated:
             restore(self.local.files[item.key].path, item.attributes)
-        outcome = self.transfer_items(_items_with_action(steps, SyncAction.MAKE, SyncAction.SEND), meter)
+        outcome = self.transfer_items(_filter_items(steps, SyncAction.MAKE, SyncAction.SEND), meter)
         return outcome, Counter({SyncAction.UPDATE: len(updated)})
 
     def update_folders(self) -> None:
@@ -169,7 +169,7 @@ class DownloadSync:
         for key, folder in self.local.folders.items():
             remote = self.drive.places.get(key)
             if remote and remote.is_folder:
-                attributes = localised_attributes(remote.folder)
+                attributes = localise_attributes(remote.folder)
                 restore(
                     folder.path,
                     attributes if key and not attributes.is_foreign else FileAttributes(attributes.modified_ns),
@@ -202,7 +202,7 @@ def plan_sync(
     `files_to_read` lists the local files to hash, because only a checksum can show whether the server has their
     content. With `is_deleting`, items that only exist in the target are deleted.
     """
-    checksums = {item.key: sync.local.get_cached_checksum(item.key) for item in _items_needing_checksum(sync)}
+    checksums = {item.key: sync.local.get_cached_checksum(item.key) for item in _find_checksum_candidates(sync)}
     for item in files_to_read:
         checksums[item.key] = sync.local.read_checksum(item.key, meter.moved)
         meter.file_done()
@@ -270,7 +270,7 @@ def list_files_to_read(sync: UploadSync | DownloadSync, *, is_trusting_times: bo
     """
     return [
         item
-        for item in _items_needing_checksum(sync)
+        for item in _find_checksum_candidates(sync)
         if not (is_trusting_times and sync.local.get_cached_checksum(item.key))
     ]
 
@@ -356,11 +356,11 @@ def _is_empty(side: LocalSide | DriveSide) -> bool:
     return not any(item.names and item.kind in {SyncItemKind.FILE, SyncItemKind.FOLDER} for item in side.items)
 
 
-def _items_needing_checksum(sync: UploadSync | DownloadSync) -> list[SyncItem]:
+def _find_checksum_candidates(sync: UploadSync | DownloadSync) -> list[SyncItem]:
     """Return the files that may be unchanged or, in an upload, renamed. Only a checksum can tell."""
     renamed = find_rename_candidates(sync.local.items, sync.drive.items) if isinstance(sync, UploadSync) else []
     return [*find_files_to_hash(sync.source.items, sync.target.items), *renamed]
 
 
-def _items_with_action(steps: Sequence[SyncStep], *actions: SyncAction) -> list[SyncItem]:
+def _filter_items(steps: Sequence[SyncStep], *actions: SyncAction) -> list[SyncItem]:
     return [step.item for step in steps if step.action in actions]

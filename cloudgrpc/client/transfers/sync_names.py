@@ -10,7 +10,7 @@ from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.disk_names import SYMLINKS_UNSUPPORTED, DiskFolder, fold_name, name_clash_reason
+from cloudgrpc.client.transfers.disk_names import SYMLINKS_UNSUPPORTED, DiskFolder, fold_name, format_name_clash_reason
 from cloudgrpc.core.files.sync import SyncAction, SyncItemKind, SyncStep, is_within, sort_steps
 from cloudgrpc.system import files
 
@@ -130,7 +130,7 @@ def _find_clashing_deletions(steps: Sequence[SyncStep], local: LocalSide) -> dic
         depth = next(depth for depth in range(len(item.key)) if item.key[: depth + 1] not in local_keys)
         clashing_name = names_by_folded_path.get((item.key[:depth], fold_name(item.key[depth])))
         if clashing_name and DiskFolder(local.path_of(item.names[:depth])).ignores_case:
-            reasons[item.key] = name_clash_reason(clashing_name)
+            reasons[item.key] = format_name_clash_reason(clashing_name)
     return reasons
 
 

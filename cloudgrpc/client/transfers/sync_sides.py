@@ -52,7 +52,7 @@ class LocalSide:
         elif path.exists() or path.is_symlink():
             raise UsageWrong(reason=f"{path} isn't a folder; sync requires two folders")
         # Each folder comes before its contents. Empty if the folder doesn't exist.
-        self.items = list(self._items())
+        self.items = list(self._scan_items())
         self._items_by_key = sorted(self.items, key=lambda item: item.key)
 
     @property
@@ -103,7 +103,7 @@ class LocalSide:
         Raises: LocalFile, including when a file has changed since it was listed.
         """
         # In key order, a folder is directly followed by its contents. Deleting in reverse empties each folder first.
-        first = bisect_left(self._items_by_key, item.key, key=lambda each: each.key)
+        first = bisect_left(self._items_by_key, item.key, key=lambda item: item.key)
         subtree = takewhile(lambda each: each.key[: len(item.key)] == item.key, self._items_by_key[first:])
         for entry in reversed(list(subtree)):
             self._delete_one(entry)
@@ -123,7 +123,7 @@ class LocalSide:
         except OSError as error:
             raise local_fault(error, path) from error
 
-    def _items(self) -> Iterator[SyncItem]:
+    def _scan_items(self) -> Iterator[SyncItem]:
         """Yield the local tree as comparable items, populating `folders`, `files` and `duplicate_names` along the way.
 
         Anything that can't be transferred gets the kind OTHER or EXCLUDED, so that the sync leaves its path alone.
@@ -188,7 +188,7 @@ class DriveSide:
         # All entries, keyed by their path relative to the folder.
         self.listed = self._tree.index().listed
         # Each folder comes before its contents. Empty if the folder doesn't exist.
-        self.items = list(self._items())
+        self.items = list(self._scan_items())
 
     @property
     def failures(self) -> list[CloudError]:
@@ -234,7 +234,7 @@ class DriveSide:
                 break
         lists.save()
 
-    def _items(self) -> Iterator[SyncItem]:
+    def _scan_items(self) -> Iterator[SyncItem]:
         """Yield the remote tree as comparable items, populating `places` along the way.
 
         If this side is the source, symlinks that are unsafe to create locally get the kind OTHER so that they aren't

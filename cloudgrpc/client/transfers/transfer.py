@@ -248,7 +248,7 @@ class Transfers:
 
     def kept_uploads(self) -> list[UploadProgress]:
         """Return the gateway's progress for each interrupted upload, waiting up to 5 seconds per response."""
-        return [kept for upload in list(self._uploads) if (kept := upload.kept())]
+        return [saved_progress for upload in list(self._uploads) if (saved_progress := upload.kept())]
 
     def kept_parts(self) -> int:
         """Return the number of bytes saved locally from interrupted downloads."""

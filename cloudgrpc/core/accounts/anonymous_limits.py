@@ -11,7 +11,7 @@ import ipaddress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.accounts.mailboxes import canonical_mailbox
+from cloudgrpc.core.accounts.mailboxes import normalize_mailbox
 from cloudgrpc.core.accounts.rate_limit import RateLimit, per_day, per_hour
 from cloudgrpc.core.clock import DAY_US
 
@@ -45,27 +45,27 @@ RESERVE_INTERVAL_US = DAY_US // 12
 RESERVE_PER_PARTY = 5
 
 
-def wrong_guess_limits(what: str, visitor: PeerInfo, count: int) -> list[RateLimit]:
+def build_guess_limits(what: str, peer: PeerInfo, count: int) -> list[RateLimit]:
     """Return the limits that allow `count` wrong guesses per hour.
 
     Callers that can't be told apart count as a single party.
     """
     return [
-        per_hour(f"{what} by {visitor.party or visitor.host}", count),
-        per_hour(f"{what} by {_ip_group(visitor)}", count * GUESSERS_PER_IP),
+        per_hour(f"{what} by {peer.party or peer.host}", count),
+        per_hour(f"{what} by {_ip_group(peer)}", count * GUESSERS_PER_IP),
     ]
 
 
-def subject_key(email: str, visitor: PeerInfo) -> str:
+def make_subject_key(email: str, peer: PeerInfo) -> str:
     """Return the key under which an email address's code and rate limits are stored.
 
     Devices that have verified the address before get a separate key, so other callers can't use up their limits or
     invalidate their code.
     """
-    return known_device_key(email) if visitor.has_verified(email) else email
+    return make_known_device_key(email) if peer.has_verified(email) else email
 
 
-def known_device_key(email: str) -> str:
+def make_known_device_key(email: str) -> str:
     return f"{email} on known devices"
 
 
@@ -77,25 +77,25 @@ class SignInLimit:
     per_email: int
     per_address: int
 
-    def request_limit(self, email: str, visitor: PeerInfo) -> RateLimit:
+    def request_limit(self, email: str, peer: PeerInfo) -> RateLimit:
         """Return the limit that every request counts against."""
-        return per_hour(f"{self.what} {subject_key(email, visitor)}", self.per_email)
+        return per_hour(f"{self.what} {make_subject_key(email, peer)}", self.per_email)
 
-    def failure_limits(self, email: str, visitor: PeerInfo) -> list[RateLimit]:
+    def build_failure_limits(self, email: str, peer: PeerInfo) -> list[RateLimit]:
         """Return the limits that a request counts against until its code proves to be correct.
 
         They apply per mailbox (so that all spellings of an email address share one limit), per IP address and per
         party. There are no such limits for a device that has verified this email address before, or for a caller whose
         IP address is unknown.
         """
-        if visitor.has_verified(email) or not visitor.host:
+        if peer.has_verified(email) or not peer.host:
             return []
-        mailbox_key = f"{self.what} for {canonical_mailbox(email)}"
+        mailbox_key = f"{self.what} for {normalize_mailbox(email)}"
         rules = [
             per_hour(mailbox_key, self.per_email),
-            per_hour(f"{self.what} by {_ip_group(visitor)}", self.per_address),
+            per_hour(f"{self.what} by {_ip_group(peer)}", self.per_address),
         ]
-        if party := visitor.party:
+        if party := peer.party:
             rules.append(per_hour(f"{self.what} by {party}", max(MIN_PER_HOUR, self.per_address // REQUESTERS_PER_IP)))
             # A single party can only use half of the limit, which leaves the other half for the mailbox's owner.
             if self.per_email >= MIN_LIMIT_TO_HALVE:
@@ -124,54 +124,54 @@ class UnusedEmailLimits:
 NO_LIMITS = UnusedEmailLimits([], [], [], [])
 
 
-def unused_email_limits(email: str, visitor: PeerInfo, budget: int) -> UnusedEmailLimits:
+def build_unused_email_limits(email: str, peer: PeerInfo, budget: int) -> UnusedEmailLimits:
     """Return the daily limits on codes that a caller requests but no one uses.
 
     These stop a single caller from wasting the email budget. `budget` is the number of emails per day outside the
     reserve. One IP address can waste half of them, and one party an eighth. There are no limits for a device that has
     verified this email address before, or for a caller whose IP address is unknown.
     """
-    if visitor.has_verified(email) or not visitor.host:
+    if peer.has_verified(email) or not peer.host:
         return NO_LIMITS
     count = max(MIN_EMAILS_PER_DAY, budget // 2)
     return UnusedEmailLimits(
-        party_limits=[per_day(f"mails by {visitor.party}", count // 4)] if visitor.party else [],
-        address_limits=[per_day(f"mails by {_ip_group(visitor)}", count)],
-        from_reserve=[per_day(f"reserve mails at {visitor.host}", count)],
-        before_receipts=[per_day(f"urgent mails at {_network(visitor)}", MAX_UNUSED_PRIORITY_CODES)],
+        party_limits=[per_day(f"mails by {peer.party}", count // 4)] if peer.party else [],
+        address_limits=[per_day(f"mails by {_ip_group(peer)}", count)],
+        from_reserve=[per_day(f"reserve mails at {peer.host}", count)],
+        before_receipts=[per_day(f"urgent mails at {_get_network(peer)}", MAX_UNUSED_PRIORITY_CODES)],
     )
 
 
-def first_email_limit(visitor: PeerInfo) -> RateLimit:
+def build_first_email_limit(peer: PeerInfo) -> RateLimit:
     """Return the daily limit on the codes a network can still get when only the email reserve is left.
 
     These codes can go to any email address, whether or not it has an account.
     """
-    return per_day(f"first mails at {_network(visitor)}", FIRST_EMAILS_PER_NETWORK)
+    return per_day(f"first mails at {_get_network(peer)}", FIRST_EMAILS_PER_NETWORK)
 
 
-def reserve_request_limits(email: str, visitor: PeerInfo) -> list[RateLimit]:
+def reserve_request_limits(email: str, peer: PeerInfo) -> list[RateLimit]:
     """Return the limits on the codes that one mailbox can get from the email budget's reserve.
 
     The reserve is for existing accounts. Without these limits, anyone who knows a customer's email address could use it
     up. Devices that have verified the address are counted separately, so that other callers can't lock the owner out.
     """
-    name = f"reserve {canonical_mailbox(email)}"
-    if visitor.has_verified(email):
+    name = f"reserve {normalize_mailbox(email)}"
+    if peer.has_verified(email):
         name += " on known devices"
     return [
         RateLimit(name, RESERVE_INTERVAL_US, RESERVE_BURST),
-        per_day(f"{name} by {visitor.party or visitor.host}", RESERVE_PER_PARTY),
+        per_day(f"{name} by {peer.party or peer.host}", RESERVE_PER_PARTY),
     ]
 
 
-def _network(visitor: PeerInfo) -> str:
+def _get_network(peer: PeerInfo) -> str:
     """Return the IPv4 address, or the IPv6 /48, since a single home can have all 65,536 /64s in it."""
     try:
-        return str(ipaddress.IPv6Network(visitor.host).supernet(new_prefix=48))
+        return str(ipaddress.IPv6Network(peer.host).supernet(new_prefix=48))
     except ValueError:
-        return visitor.host
+        return peer.host
 
 
-def _ip_group(visitor: PeerInfo) -> str:
-    return f"{'devices' if visitor.device else 'others'} at {visitor.host}"
+def _ip_group(peer: PeerInfo) -> str:
+    return f"{'devices' if peer.device else 'others'} at {peer.host}"

@@ -6,7 +6,7 @@ SHELL_PREFIX = "shell "
 IMPORT_CLIENT = "cloudgrpc admin import"
 
 
-def shell_name(version: str, host: str) -> str:
+def format_shell_name(version: str, host: str) -> str:
     return f"{SHELL_PREFIX}{version} on {host}"
 
 

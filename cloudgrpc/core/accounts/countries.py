@@ -38,14 +38,14 @@ class Country:
 
 
 @functools.cache
-def by_code() -> dict[str, Country]:
+def load_by_code() -> dict[str, Country]:
     """Return the countries that have telephone numbers and a currency."""
     from babel.core import get_global
     from phonenumbers import SUPPORTED_REGIONS
 
     countries = {}
     for code in sorted(SUPPORTED_REGIONS):
-        currencies = _current_currencies(code)
+        currencies = _list_current_currencies(code)
         zones = get_global("territory_zones").get(code, ())
         if currencies:
             countries[code] = Country(code, currencies[0], MAIN_ZONES.get(code) or min(zones, default=""))
@@ -54,21 +54,21 @@ def by_code() -> dict[str, Country]:
 
 def find(query: str) -> Country | None:
     """Find a country by its code or its name in any supported language, such as "ke" or "Senegal"."""
-    if country := by_code().get(query.upper()):
+    if country := load_by_code().get(query.upper()):
         return country
     for language in list_available():
         for code, name in get_babel_locale(language).territories.items():
-            if code in by_code() and _normalise_name(name) == _normalise_name(query):
-                return by_code()[code]
+            if code in load_by_code() and _normalise_name(name) == _normalise_name(query):
+                return load_by_code()[code]
     return None
 
 
 def is_currency(code: str) -> bool:
     """Return whether this ISO 4217 code is a currency that some country currently uses."""
-    return any(code in _current_currencies(country) for country in by_code())
+    return any(code in _list_current_currencies(country) for country in load_by_code())
 
 
-def _current_currencies(country: str) -> list[str]:
+def _list_current_currencies(country: str) -> list[str]:
     """Return a country's legal tender, the preferred currency first. CLDR gives former currencies an end date."""
     from babel.core import get_global
 

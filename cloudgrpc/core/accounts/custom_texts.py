@@ -12,15 +12,15 @@ from cloudgrpc.errors import InvalidField
 FRENCH = "fr"
 
 
-def non_english_languages() -> list[str]:
+def list_non_english_languages() -> list[str]:
     return [code for code in languages.list_available() if code != languages.ENGLISH]
 
 
-def extra_languages() -> list[str]:
-    return [code for code in non_english_languages() if code != FRENCH]
+def list_extra_languages() -> list[str]:
+    return [code for code in list_non_english_languages() if code != FRENCH]
 
 
-def by_language(english: str, french: str, translations: Mapping[str, str]) -> dict[str, str]:
+def index_by_language(english: str, french: str, translations: Mapping[str, str]) -> dict[str, str]:
     """Return the non-empty texts keyed by language code, with English first."""
     texts = {languages.ENGLISH: english, FRENCH: french, **dict(sorted(translations.items()))}
     return {code: text for code, text in texts.items() if text}

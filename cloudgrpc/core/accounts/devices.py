@@ -9,7 +9,7 @@ import hmac
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.nodes.peers import email_mark
+from cloudgrpc.core.nodes.peers import hash_device_email
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
@@ -26,22 +26,22 @@ class DeviceKey:
         text = ".".join([device, *marks])
         return f"{text}.{hmac.digest(self._key, text.encode(), 'sha256')[:12].hex()}"
 
-    def create_token_with_email(self, visitor: PeerInfo, email: str, new_device_id: str) -> str:
+    def create_token_with_email(self, peer: PeerInfo, email: str, new_device_id: str) -> str:
         """Return the token for a visitor who has verified this email address.
 
         `new_device_id` is the device ID to use if the visitor doesn't have one yet.
         """
-        device = visitor.device or new_device_id
+        device = peer.device or new_device_id
         return self.token(
-            device, *list(dict.fromkeys([email_mark(device, email), *visitor.email_marks]))[:MAX_EMAIL_MARKS]
+            device, *list(dict.fromkeys([hash_device_email(device, email), *peer.email_marks]))[:MAX_EMAIL_MARKS]
         )
 
-    def identify(self, visitor: PeerInfo, token: str) -> PeerInfo:
+    def identify(self, peer: PeerInfo, token: str) -> PeerInfo:
         """Return the visitor with the token's device attached. Tokens not signed by this cluster are ignored."""
         if not token or not token.isascii():
-            return visitor
+            return peer
         text = token.rpartition(".")[0]
         if not hmac.compare_digest(token, self.token(text)):
-            return visitor
+            return peer
         device, *marks = text.split(".")
-        return replace(visitor, device=device, email_marks=tuple(marks))
+        return replace(peer, device=device, email_marks=tuple(marks))

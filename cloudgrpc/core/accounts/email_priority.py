@@ -148,22 +148,22 @@ class EmailBudget:
     def open_part(self) -> int:
         return self.per_day - self.reserve
 
-    def total_limit(self, rank: EmailPriority) -> EmailLimit:
+    def get_total_limit(self, priority: EmailPriority) -> EmailLimit:
         """Return the limit on total emails (of all ranks) at which emails of this rank are cut off."""
-        left_to_higher_ranks = self.reserve * RULES[rank].leaves_percent // 100
+        left_to_higher_ranks = self.reserve * RULES[priority].leaves_percent // 100
         return EmailLimit(min(EmailPriority), max(EmailPriority), self.per_day - left_to_higher_ranks)
 
-    def limits(self, rank: EmailPriority) -> list[EmailLimit]:
+    def limits(self, priority: EmailPriority) -> list[EmailLimit]:
         """Return all the limits that apply to an email of this rank."""
-        cap = RULES[rank].cap
+        cap = RULES[priority].cap
         if cap is None:
-            return [self.total_limit(rank)]
+            return [self.get_total_limit(priority)]
         max_mails = cap.max_mails(self.open_part, self.reserve)
-        lowest = max(EmailPriority) if cap.counts_lower_ranks else rank
-        return [self.total_limit(rank), EmailLimit(rank, lowest, max_mails)]
+        lowest = max(EmailPriority) if cap.counts_lower_ranks else priority
+        return [self.get_total_limit(priority), EmailLimit(priority, lowest, max_mails)]
 
-    def allows(self, rank: EmailPriority, sent: SentCounts) -> bool:
-        return not any(limit.is_reached(sent) for limit in self.limits(rank))
+    def allows(self, priority: EmailPriority, sent: SentCounts) -> bool:
+        return not any(limit.is_reached(sent) for limit in self.limits(priority))
 
 
 class CodeRequestRoute(Enum):
@@ -245,21 +245,21 @@ def reserve_limits(request: CodeRequest, budget: EmailBudget) -> list[EmailLimit
     # Cut off a network that leaves its codes unused earlier than others. Otherwise, someone who knows many customers'
     # email addresses could drain the reserve, blocking receipts and everyone else's codes.
     if request.is_wasteful:
-        return [budget.total_limit(EmailPriority.YOUNG)]
+        return [budget.get_total_limit(EmailPriority.YOUNG)]
     return budget.limits(EmailPriority.PAYING)
 
 
-def counted_rank(request: CodeRequest, route: CodeRequestRoute, budget: EmailBudget, sent: SentCounts) -> EmailPriority:
+def choose_rank(request: CodeRequest, route: CodeRequestRoute, budget: EmailBudget, sent: SentCounts) -> EmailPriority:
     """Return the rank to count an emailed code under.
 
-    `own_rank` is the rank that comes from the address's account, or None if it has no account. A lower number means a
-    higher rank, so the values below YOUNG belong to paying and old accounts.
+    `own_priority` is the rank that comes from the address's account, or None if it has no account. A lower number means
+    a higher rank, so the values below YOUNG belong to paying and old accounts.
     """
-    own_rank = request.own_rank
-    if own_rank is not None and route is CodeRequestRoute.RESERVE:
-        return own_rank
+    own_priority = request.own_rank
+    if own_priority is not None and route is CodeRequestRoute.RESERVE:
+        return own_priority
     # The caps on the FIRST and NEWCOMER ranks are meant for people without an established account. Count a paying or
     # old account's code under its own rank, so that it doesn't use up those caps.
-    if own_rank is not None and own_rank < EmailPriority.YOUNG and budget.allows(own_rank, sent):
-        return own_rank
+    if own_priority is not None and own_priority < EmailPriority.YOUNG and budget.allows(own_priority, sent):
+        return own_priority
     return EmailPriority.FIRST if route is CodeRequestRoute.FIRST else EmailPriority.NEWCOMER

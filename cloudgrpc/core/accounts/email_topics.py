@@ -6,7 +6,7 @@ to put in a link.
 
 from dataclasses import dataclass
 
-from cloudgrpc.core.accounts.mailboxes import mailbox_digest
+from cloudgrpc.core.accounts.mailboxes import hash_mailbox
 from cloudgrpc.languages import TranslatableText
 
 UNSUBSCRIBE_PATH = "/unsubscribe"
@@ -21,7 +21,7 @@ class EmailTopic:
     footer: TranslatableText
 
     def subscription_key(self, email: str) -> str:
-        return self.key_prefix + mailbox_digest(email)
+        return self.key_prefix + hash_mailbox(email)
 
 
 # This prefix must stay empty, because the links in emails sent by release 0.4.0 don't have one.

@@ -114,11 +114,11 @@ class Locale:
         else:
             template = translations.text(entry.words)
         suffix = "".join(map(translations.text, entry.more))
-        return entry.fill(self._include_remedies(template + suffix), self._formats(entry))
+        return entry.fill(self._include_remedies(template + suffix), self._build_formatters(entry))
 
     def fill(self, entry: Entry, template: str) -> str:
         """Translate one of an entry's templates and fill it in with the entry's values."""
-        return entry.fill(self._include_remedies(self._translate(template)), self._formats(entry))
+        return entry.fill(self._include_remedies(self._translate(template)), self._build_formatters(entry))
 
     def size(self, size_bytes: int) -> str:
         """Format a size, such as "1.5 GB" or "1,5 Go"."""
@@ -127,13 +127,13 @@ class Locale:
 
     def day(self, at: int) -> str:
         """Format a date, such as "3 Feb 2026". `at` is in microseconds since 1970."""
-        return self._date(self._local_time(at).date())
+        return self._format_calendar_date(self._to_local_time(at).date())
 
     def minute(self, at: int) -> str:
         """Format a date and time, such as "3 Feb 2026, 14:05 WAT"."""
-        return f"{self.day(at)}, {self._local_time(at):%H:%M %Z}"
+        return f"{self.day(at)}, {self._to_local_time(at):%H:%M %Z}"
 
-    def money(self, amount: int, currency: str) -> str:
+    def format_money(self, amount: int, currency: str) -> str:
         """Format an amount of money, such as "1,500 KES" or "1 500 FCFA"."""
         return f"{self.number(amount)}{NO_BREAK_SPACE}{self.currency(currency)}"
 
@@ -163,31 +163,31 @@ class Locale:
     def _fill_placeholders(self, text: str, facts: dict[str, object]) -> str:
         return placeholders.fill(self._include_remedies(text), {name: self.say(fact) for name, fact in facts.items()})
 
-    def _formats(self, entry: Entry) -> dict[str, Callable[[Any], str]]:
+    def _build_formatters(self, entry: Entry) -> dict[str, Callable[[Any], str]]:
         return {
             **entry.formats,
             "": self.say,
             "size": self.size,
             "day": self.day,
             "minute": self.minute,
-            "duration": self._duration,
+            "duration": self._format_duration,
             "number": self.number,
             ",": self.number,
             "currency": self.currency,
-            "totals": lambda totals: " + ".join(self.money(amount, code) for code, amount in totals.items()),
+            "totals": lambda totals: " + ".join(self.format_money(amount, code) for code, amount in totals.items()),
         }
 
-    def _date(self, day: date) -> str:
+    def _format_calendar_date(self, day: date) -> str:
         from babel.dates import format_date
 
         babel_locale = get_babel_locale(self.language)
         pattern = ENGLISH_DATE if babel_locale.language == ENGLISH else "medium"
         return format_date(day, pattern, babel_locale).replace(NARROW_SPACE, NO_BREAK_SPACE)
 
-    def _duration(self, seconds: float) -> str:
+    def _format_duration(self, seconds: float) -> str:
         from babel.dates import format_timedelta
 
         return format_timedelta(round(seconds), threshold=2, locale=get_babel_locale(self.language))
 
-    def _local_time(self, at: int) -> datetime:
+    def _to_local_time(self, at: int) -> datetime:
         return datetime.fromtimestamp(at // 1_000_000, self.zone)

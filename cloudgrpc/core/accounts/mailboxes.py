@@ -10,7 +10,7 @@ DOMAIN_ALIASES = {"googlemail.com": "gmail.com", "protonmail.com": "proton.me", 
 DOMAINS_IGNORING_DOTS = {"gmail.com", "proton.me"}
 
 
-def canonical_mailbox(email: str) -> str:
+def normalize_mailbox(email: str) -> str:
     """Return the canonical form shared by all of a mailbox's addresses, such as those with a +tag."""
     name, _, domain = email.lower().rpartition("@")
     name = name.partition("+")[0]
@@ -18,5 +18,5 @@ def canonical_mailbox(email: str) -> str:
     return f"{name.replace('.', '') if domain in DOMAINS_IGNORING_DOTS else name}@{domain}"
 
 
-def mailbox_digest(email: str) -> str:
-    return hashlib.sha256(canonical_mailbox(email).encode()).hexdigest()
+def hash_mailbox(email: str) -> str:
+    return hashlib.sha256(normalize_mailbox(email).encode()).hexdigest()

@@ -73,14 +73,14 @@ class Notification(Entry):
         return None
 
     def line(self, locale: Locale) -> str:
-        return _one_line(locale.words(self))
+        return _flatten_text(locale.words(self))
 
-    def summary_line(self, locale: Locale) -> str:
+    def format_summary(self, locale: Locale) -> str:
         """Return the line for the notification list in the web app and the sync apps."""
-        return _one_line(locale.fill(self, self.summary)) if self.summary else self.line(locale)
+        return _flatten_text(locale.fill(self, self.summary)) if self.summary else self.line(locale)
 
 
-def _one_line(text: str) -> str:
+def _flatten_text(text: str) -> str:
     """Replace line breaks and invisible characters, which placeholder values may contain, with spaces."""
     return "".join(char if char.isprintable() or char == NO_BREAK_SPACE else " " for char in text)
 
@@ -759,8 +759,8 @@ class Announcement(Notification):
     translations: dict[str, str] | None = None
 
     def line(self, locale: Locale) -> str:
-        texts = custom_texts.by_language(self.text_en, self.text_fr, self.translations or {})
-        return _one_line(locale.pick_custom_text(texts))
+        texts = custom_texts.index_by_language(self.text_en, self.text_fr, self.translations or {})
+        return _flatten_text(locale.pick_custom_text(texts))
 
 
 class EssentialAnnouncement(Announcement):

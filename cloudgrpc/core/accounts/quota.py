@@ -44,7 +44,7 @@ class QuotaBalance:
         """The space that must be freed now. An unfinished upload's shortfall isn't due until it commits."""
         return max(0, -self.left_bytes - self.ended_credit_bytes)
 
-    def shortfall_bytes(self, size_bytes: int) -> int:
+    def compute_shortfall_bytes(self, size_bytes: int) -> int:
         """Return how much `auto_free` must free from the trash and previous versions to fit `size_bytes` more.
 
         Credits are ignored, because the versions they stand for are already part of that amount.
@@ -139,7 +139,7 @@ def nearly_full_bytes(quota_bytes: int) -> int:
     return quota_bytes - quota_bytes // NEARLY_FULL_DIVISOR
 
 
-def credit_for(size_bytes: int, freed_bytes: int, promised_bytes: int) -> int:
+def compute_credit(size_bytes: int, freed_bytes: int, promised_bytes: int) -> int:
     """Return how much of a new version is covered by the versions that it will evict.
 
     `promised_bytes` is the part of those versions already credited to unfinished uploads. Each version only counts

@@ -19,7 +19,7 @@ PAIRING_CODE_LENGTH = 12
 PAIRING_VALID_US = 600 * 1_000_000
 
 
-def renewal_us(email: str, *, gives_codes: bool) -> int:
+def get_renewal_us(email: str, *, gives_codes: bool) -> int:
     """Return how long a persistent session for this account stays valid after its last use.
 
     `gives_codes` is whether the server issues sign-in codes.

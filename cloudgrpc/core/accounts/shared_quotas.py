@@ -68,7 +68,7 @@ def is_measured_capacity(variables: Mapping[str, str]) -> bool:
     return "NODE_IS_LOCAL" in variables and re.fullmatch(r"\d+\.\d", capacity) is not None
 
 
-def next_capacity(capacity_bytes: int, used_bytes: int, free_bytes: int, share: float) -> int:
+def compute_capacity(capacity_bytes: int, used_bytes: int, free_bytes: int, share: float) -> int:
     """Return a node's new capacity, given its current capacity, the size of its chunks and its free space."""
     measured_bytes = max(1, used_bytes, int((used_bytes + free_bytes) * share))
     is_close = abs(measured_bytes - capacity_bytes) <= measured_bytes * TOLERANCE

@@ -87,7 +87,7 @@ class SiteSettings(Site, frozen=True):
 
     @property
     def custom_terms(self) -> dict[str, str]:
-        return custom_texts.by_language(self.terms_en, self.terms_fr, self.terms_translations)
+        return custom_texts.index_by_language(self.terms_en, self.terms_fr, self.terms_translations)
 
     @property
     def is_campay_country(self) -> bool:
@@ -157,7 +157,7 @@ class SiteSettings(Site, frozen=True):
             key = field.rpartition(".")[2]
             raise InvalidField(field=field, reason=BadSetting(setting=key, rule=TIER_RULES.get(key, reason))) from error
 
-    def overridden_by(self, overrides: Mapping[str, object]) -> SiteSettings:
+    def with_overrides(self, overrides: Mapping[str, object]) -> SiteSettings:
         """Return the effective settings: these configured ones with the admins' stored overrides applied.
 
         Prices that were set in another currency are dropped, so that 500 XAF never becomes 500 KES.
@@ -207,13 +207,13 @@ def check_region(values: Mapping[str, Any]) -> None:
 
     The configuration rules only check the format of these codes, because they run at the start of every command.
     """
-    if "country" in values and values["country"] not in countries.by_code():
+    if "country" in values and values["country"] not in countries.load_by_code():
         raise InvalidField(field="country", reason=BadSetting(setting="country", rule=SITE_RULES["country"]))
     if "currency" in values and not countries.is_currency(values["currency"]):
         raise InvalidField(field="currency", reason=BadSetting(setting="currency", rule=SITE_RULES["currency"]))
 
 
-def international_contacts(values: Mapping[str, Any], country: str) -> dict[str, str]:
+def normalize_phone_numbers(values: Mapping[str, Any], country: str) -> dict[str, str]:
     """Return the contact numbers in `values` that need converting, in international format.
 
     Admins enter numbers in their country's local format, such as "0712 345678" or "(020) 222 2222". But WhatsApp needs
@@ -244,5 +244,5 @@ def detect_logo_type(image: bytes) -> str:
     raise InvalidField(field="logo", reason=BadLogo(maximum_kb=MAX_LOGO_BYTES >> 10))
 
 
-def logo_digest(image: bytes) -> str:
+def hash_logo(image: bytes) -> str:
     return hashlib.sha256(image).hexdigest()[:16] if image else ""

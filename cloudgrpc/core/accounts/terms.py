@@ -78,23 +78,25 @@ def get_current(site: SiteSettings, config: Config) -> Terms:
     """Return the current terms."""
     if not site.has_terms:
         return Terms()
-    english = text_for(Locale(ENGLISH), site, config)
-    french = text_for(Locale(FRENCH), site, config)
-    return Terms(_digest(english, french, site), english, french, site.terms_translations)
+    english = render_text(Locale(ENGLISH), site, config)
+    french = render_text(Locale(FRENCH), site, config)
+    return Terms(_hash_texts(english, french, site), english, french, site.terms_translations)
 
 
-def equivalent_versions(site: SiteSettings, config: Config) -> set[str]:
+def list_equivalent_versions(site: SiteSettings, config: Config) -> set[str]:
     """Return the current version, plus the versions of earlier template wordings with the same settings."""
     if not site.has_terms:
         return set()
     versions = {get_current(site, config).version}
     if not site.custom_terms:
-        values = _template_values(site, config)
-        versions |= {_digest(values.fill(english), values.fill(french), site) for english, french in EARLIER_WORDINGS}
+        values = _build_template_values(site, config)
+        versions |= {
+            _hash_texts(values.fill(english), values.fill(french), site) for english, french in EARLIER_WORDINGS
+        }
     return versions
 
 
-def text_for(locale: Locale, site: SiteSettings, config: Config) -> str:
+def render_text(locale: Locale, site: SiteSettings, config: Config) -> str:
     """Return the terms to show a user, or "".
 
     Once the admin has written custom terms in any language, no one sees the template.
@@ -103,25 +105,25 @@ def text_for(locale: Locale, site: SiteSettings, config: Config) -> str:
         return ""
     if site.custom_terms:
         return locale.pick_custom_text(site.custom_terms)
-    values = _template_values(site, config)
+    values = _build_template_values(site, config)
     return "\n\n".join(locale.fill(values, paragraph) for paragraph in PARAGRAPHS)
 
 
 def preview(locale: Locale, site: SiteSettings, config: Config) -> tuple[Terms, str]:
     """Return the current terms and the text to show the admin, or the unversioned template if there are none."""
     if site.has_terms:
-        return get_current(site, config), text_for(locale, site, config)
+        return get_current(site, config), render_text(locale, site, config)
     # The template only takes effect once the server countries are set, so the preview uses a placeholder for them.
     with_countries = site.with_values({"server_countries": "…"})
-    return get_current(with_countries, config)._replace(version=""), text_for(locale, with_countries, config)
+    return get_current(with_countries, config)._replace(version=""), render_text(locale, with_countries, config)
 
 
-def _digest(english: str, french: str, site: SiteSettings) -> str:
+def _hash_texts(english: str, french: str, site: SiteSettings) -> str:
     translations = [f"{code}:{text}" for code, text in sorted(site.terms_translations.items())]
     return hashlib.sha256("\0".join([english, french, *translations]).encode()).hexdigest()[:VERSION_DIGITS]
 
 
-def _template_values(site: SiteSettings, config: Config) -> Entry:
+def _build_template_values(site: SiteSettings, config: Config) -> Entry:
     """Return the values for the template's placeholders, taken from the settings. Days are rounded up."""
     seller_lines = [line for line in site.seller.split("\n") if line]
     return Entry(
@@ -132,17 +134,17 @@ def _template_values(site: SiteSettings, config: Config) -> Entry:
         url=site.terms_url,
         is_encrypted=config.encryption.at_rest,
         countries=site.server_countries,
-        services=_third_party_services(site, config),
+        services=_format_third_party_services(site, config),
         trash_days=math.ceil(config.drive.trash_days),
         closed_days=math.ceil(config.upkeep.closed_account_s / DAY_S),
         event_days=math.ceil(config.upkeep.event_days),
-        backup_days=_days_until_erased(config),
+        backup_days=_count_days_until_erased(config),
         excess_days=math.ceil(config.payments.remove_excess_days) if site.sells else 0,
         idle_days=math.ceil(config.payments.expire_idle_days),
     )
 
 
-def _third_party_services(site: SiteSettings, config: Config) -> str:
+def _format_third_party_services(site: SiteSettings, config: Config) -> str:
     """List the configured third-party services that receive data, such as "Campay (Mobile Money)"."""
     # The purposes are part of the text that customers accepted, so rewording one makes them accept the terms again.
     names_by_purpose = {
@@ -155,7 +157,7 @@ def _third_party_services(site: SiteSettings, config: Config) -> str:
     return ", ".join(f"{name} ({purpose})" for purpose, name in names_by_purpose.items() if name)
 
 
-def _days_until_erased(config: Config) -> int:
+def _count_days_until_erased(config: Config) -> int:
     """Return how many days deleted data remains after deletion.
 
     It remains as chunks during their grace period, or as metadata in the oldest backup.

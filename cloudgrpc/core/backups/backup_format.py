@@ -143,17 +143,17 @@ def read(pieces: Iterable[bytes], *, with_empty: bool = False) -> Iterator[Backu
 
     Raises: BackupUnreadable, possibly after some rows have been yielded.
     """
-    reader = _BackupLineChecker()
+    checker = _BackupLineChecker()
     for lines in _read_lines(pieces):
         for is_rows, group in itertools.groupby(lines, lambda line: isinstance(line, list)):
             if is_rows:
-                yield reader.rows(list(group))
+                yield checker.rows(list(group))
                 continue
             for line in group:
-                part = reader.read_control_line(line)
+                part = checker.read_control_line(line)
                 if part and (with_empty or isinstance(part, BackupHeader)):
                     yield part
-    reader.end()
+    checker.end()
 
 
 class _BackupLineChecker:

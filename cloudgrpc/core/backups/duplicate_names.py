@@ -26,7 +26,7 @@ class DuplicateNames:
         self._taken = set[int]()
         self.entry_ids = set[str]()
         for part in parts:
-            for entry, _ in _live_entries(part):
+            for entry, _ in _iter_live_entries(part):
                 path_hash = hash((entry["parent_id"], entry["name_key"]))
                 if path_hash in self._taken:
                     self.entry_ids.add(entry["entry_id"])
@@ -35,7 +35,7 @@ class DuplicateNames:
     def rename(self, parts: Iterable[BackupHeader | TableRows]) -> Iterator[BackupHeader | TableRows]:
         """Yield the parts of the same backup, with the duplicates renamed."""
         for part in parts:
-            for entry, row in _live_entries(part):
+            for entry, row in _iter_live_entries(part):
                 if entry["entry_id"] in self.entry_ids:
                     name = self._reserve_unique_name(entry["parent_id"], entry["name"])
                     # The restore fills in empty sort keys.
@@ -49,7 +49,7 @@ class DuplicateNames:
         return unique
 
 
-def _live_entries(part: BackupHeader | TableRows) -> Iterator[tuple[dict[str, Any], list[Any]]]:
+def _iter_live_entries(part: BackupHeader | TableRows) -> Iterator[tuple[dict[str, Any], list[Any]]]:
     """Yield each entry that has a parent folder, both as a dict keyed by column name and as the raw row."""
     if isinstance(part, TableRows) and part.heading.table == "entry":
         for row in part.rows:

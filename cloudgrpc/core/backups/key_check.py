@@ -124,7 +124,7 @@ def iter_keys(parts: Iterable[BackupHeader | TableRows]) -> Iterator[StoredKey]:
         if not unseen_tables and part.heading.table not in {ACCOUNT, VERSION}:
             return
         unseen_tables.discard(part.heading.table)
-        yield from (key for key, _ in _keyed_rows(part))
+        yield from (key for key, _ in _iter_keyed_rows(part))
 
 
 def replace_keys(
@@ -133,15 +133,15 @@ def replace_keys(
     """Yield the parts of a backup with the given key replacements applied."""
     for part in parts:
         if isinstance(part, TableRows):
-            for key, row in _keyed_rows(part):
+            for key, row in _iter_keyed_rows(part):
                 if key in replacements:
                     row[part.heading.columns.index("wrapped_key")] = replacements[key]
         yield part
 
 
-def _keyed_rows(part: TableRows) -> Iterator[tuple[StoredKey, list[object]]]:
-    table = part.heading.table
-    columns = part.heading.columns
+def _iter_keyed_rows(batch: TableRows) -> Iterator[tuple[StoredKey, list[object]]]:
+    table = batch.heading.table
+    columns = batch.heading.columns
     if table not in {ACCOUNT, VERSION}:
         return
     # Backups from early releases lack some of these columns, so their keys aren't checked.
@@ -149,7 +149,7 @@ def _keyed_rows(part: TableRows) -> Iterator[tuple[StoredKey, list[object]]]:
     if not set(names) <= set(columns):
         return
     id_index, owner_index, key_index = map(columns.index, names)
-    for row in part.rows:
+    for row in batch.rows:
         if row[key_index]:
             yield StoredKey(table, row[id_index], row[owner_index], str(row[key_index])), row
 

@@ -121,7 +121,7 @@ def exclude_pieces(chunk_ids: Iterable[str]) -> list[str]:
     return [chunk_id for chunk_id in chunk_ids if not is_piece(chunk_id) and chunk_id != DISK_TEST_ID]
 
 
-def next_name(last: str, now_s: int, random_digits: str) -> str:
+def make_next_name(last: str, now_s: int, random_digits: str) -> str:
     """Return a name that sorts after `last`, even if the clock has gone backwards."""
     return f"{max(int(last[:8] or '0', 16) + 1, min(now_s, 0xF000_0000)):08x}{random_digits[:4]}"
 
@@ -131,12 +131,12 @@ def get_serial(name: str) -> str:
     return name[:8]
 
 
-def next_generation(last: int, now_us: int) -> int:
+def compute_next_generation(last: int, now_us: int) -> int:
     """Return a generation (the number that ranks timelines) higher than `last`.
 
     It's based on the clock, so that if the same backup is restored twice, the later restore gets the higher one.
     """
-    return int(next_name(f"{last:08x}", now_us // 1_000_000, ""), 16)
+    return int(make_next_name(f"{last:08x}", now_us // 1_000_000, ""), 16)
 
 
 def mark_id(generation: int, cluster_id: str, key: bytes) -> str:
@@ -144,7 +144,7 @@ def mark_id(generation: int, cluster_id: str, key: bytes) -> str:
     return f"{MARK_PREFIX}{generation:08x}{signature.hex()[:12]}"
 
 
-def latest_generation(chunk_ids: Iterable[str], cluster_id: str, keys: Sequence[bytes]) -> int:
+def find_latest_generation(chunk_ids: Iterable[str], cluster_id: str, keys: Sequence[bytes]) -> int:
     """Return the highest generation that has a validly signed mark, or 0 if there is none."""
     claims = [
         (int(match[1], 16), mark) for mark in chunk_ids if (match := re.match(f"{MARK_PREFIX}([0-9a-f]{{8}})", mark))

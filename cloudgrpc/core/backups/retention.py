@@ -47,7 +47,7 @@ class RestorePointRecord:
     is_expired: bool = False
 
 
-def kept_numbers(current: int) -> set[int]:
+def select_numbers_to_keep(current: int) -> set[int]:
     """Return the intervals whose final states are kept once the interval `current` has ended."""
     numbers = {(current // stride - back) * stride for stride in STRIDES for back in range(KEPT_PER_STRIDE)}
     return {number for number in numbers if number >= 0}
@@ -73,7 +73,7 @@ def find_obsolete(points: Sequence[RestorePointRecord], intervals_since: int) ->
 
     # Keep the last restore point, because the numbering continues from it.
     kept.add(by_number[max(by_number)])
-    for wanted in kept_numbers(max(by_number) + intervals_since):
+    for wanted in select_numbers_to_keep(max(by_number) + intervals_since):
         covering = [number for number in by_number if number >= wanted]
         if not covering:
             continue

@@ -44,7 +44,7 @@ RIGHTS = {
 }
 
 
-def stricter_terms(restored: LinkOptions, later: LinkOptions) -> LinkOptions | None:
+def intersect_link_options(restored: LinkOptions, later: LinkOptions) -> LinkOptions | None:
     """Return link terms that allow only what both sets of terms allow, or None if they have no overlap.
 
     `restored` is from the backup, and `later` is what the owner chose afterwards. A later password replaces the
@@ -56,7 +56,7 @@ def stricter_terms(restored: LinkOptions, later: LinkOptions) -> LinkOptions | N
         return None
 
     # A download limit of 0 means unlimited.
-    download_limits = [terms.max_downloads for terms in (restored, later) if terms.max_downloads]
+    download_limits = [options.max_downloads for options in (restored, later) if options.max_downloads]
     return replace(
         restored,
         access=next(access for access, rights in RIGHTS.items() if rights == common_rights),

@@ -68,7 +68,7 @@ def parse_master_keys(text: str, source: object) -> MasterKeys:
     if not lines:
         raise SettingsWrong(faults=f"{source}: the contents are damaged; no master key was found")
     keys = [decode_master_key(line, source) for line in lines]
-    return MasterKeys({fingerprint(key): key for key in keys}, fingerprint(keys[0]))
+    return MasterKeys({compute_fingerprint(key): key for key in keys}, compute_fingerprint(keys[0]))
 
 
 def decode_master_key(line: str, source: object) -> bytes:
@@ -86,16 +86,16 @@ def decode_master_key(line: str, source: object) -> bytes:
     return key
 
 
-def fingerprint(secret: bytes) -> str:
+def compute_fingerprint(secret: bytes) -> str:
     """Return a prefix of a secret's digest that is safe to display and log. For a master key, this is its ID."""
     return hashlib.sha256(secret).hexdigest()[:FINGERPRINT_DIGITS]
 
 
-def line_fingerprint(line: str, place: object, *, is_key: bool) -> str:
+def compute_line_fingerprint(line: str, place: object, *, is_key: bool) -> str:
     """Return the fingerprint of the secret on a line. Set `is_key` for a master key. Raises: SettingsWrong."""
     if is_key:
-        return fingerprint(decode_master_key(line, place))
-    return fingerprint(parse_secrets(line, place)[0].encode())
+        return compute_fingerprint(decode_master_key(line, place))
+    return compute_fingerprint(parse_secrets(line, place)[0].encode())
 
 
 def find_fingerprint(fingerprints: Sequence[str], wanted: str) -> int:

@@ -80,7 +80,7 @@ class ContentCipher:
         `parts` are the pieces of the chunk, in order. The length of `buffer` must equal the total length of the parts
         plus the tag. Never encrypt twice with the same chunk ID: that reuses the nonce, which breaks AES-GCM.
         """
-        nonce, aad = _nonce_and_aad(chunk_id, position, codec)
+        nonce, aad = _derive_nonce_and_aad(chunk_id, position, codec)
         if len(parts) == 1:
             self._chunk_cipher.encrypt_into(nonce, parts[0], aad, buffer)
             return
@@ -101,7 +101,7 @@ class ContentCipher:
         Raises: ChunkCorrupt if the data wasn't encrypted with this key, chunk ID, position and codec. In that case, the
         contents of the buffers must not be used.
         """
-        nonce, aad = _nonce_and_aad(chunk_id, position, codec)
+        nonce, aad = _derive_nonce_and_aad(chunk_id, position, codec)
         try:
             if len(buffers) == 1:
                 self._chunk_cipher.decrypt_into(nonce, data, aad, buffers[0])
@@ -192,7 +192,7 @@ class AccountKey:
         """Return a separate key for one purpose."""
         return hmac.digest(self._key, purpose, "sha256")
 
-    def keyed_digest(self, text: str) -> str:
+    def compute_digest(self, text: str) -> str:
         """Return a digest for looking up `text`, which can't be computed without this key."""
         return hmac.digest(hmac.digest(self._key, _DIGESTS, "sha256"), text.encode(), "sha256")[:16].hex()
 
@@ -229,7 +229,7 @@ class Keyring:
         return self.make_account_key(self._unwrap(wrapped))
 
     def _unwrap(self, wrapped: str) -> bytes:
-        key_id = master_id(wrapped)
+        key_id = get_master_key_id(wrapped)
         if key_id not in self._keys:
             raise MasterKeyMissing(key_id=key_id)
         return _unwrap_key(self._keys[key_id], wrapped.partition(":")[2], "an account")
@@ -248,12 +248,12 @@ def decrypt_text(secret: bytes, owner_id: str, sealed: str) -> str:
         return ""
 
 
-def master_id(wrapped: str) -> str:
+def get_master_key_id(wrapped: str) -> str:
     """Return the ID of the master key that wraps this account key."""
     return wrapped.partition(":")[0]
 
 
-def _nonce_and_aad(chunk_id: str, position: int, codec: bytes) -> tuple[bytes, bytes]:
+def _derive_nonce_and_aad(chunk_id: str, position: int, codec: bytes) -> tuple[bytes, bytes]:
     """Return a chunk's nonce and the associated data that AES-GCM authenticates with it."""
     id_bytes = bytes.fromhex(chunk_id)
     return id_bytes[:_NONCE_BYTES], id_bytes + _POSITION.pack(position) + codec

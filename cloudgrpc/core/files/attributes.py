@@ -42,7 +42,7 @@ class FileAttributes:
         """Return the attributes if they are valid. Raises: InvalidField."""
         if self.mode is not None and self.mode & ~MODE_BITS:
             raise InvalidField(field="mode", reason=f"must be between 0 and {MODE_BITS:o} in octal")
-        if reason := link_target_error(self.link_target):
+        if reason := find_link_target_error(self.link_target):
             raise InvalidField(field="link_target", reason=reason)
         return self
 
@@ -67,7 +67,7 @@ class FileAttributes:
 NO_ATTRIBUTES = FileAttributes()
 
 
-def link_target_error(target: str) -> str:
+def find_link_target_error(target: str) -> str:
     """Return the reason why a symlink target can't be stored, or "" if it can."""
     if len(target.encode("utf-8", "surrogatepass")) > MAX_LINK_TARGET_BYTES:
         return f"must not be longer than {MAX_LINK_TARGET_BYTES} bytes"

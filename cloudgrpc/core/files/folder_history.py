@@ -49,9 +49,11 @@ class FolderHistoryChange:
     def serialize(self) -> str:
         """Serialise the change for `Event.change`.
 
-        Names are never empty and never contain a slash, so a name can't be mistaken for a `entry_marker`.
+        Names are never empty and never contain a slash, so a name can't be mistaken for a `make_entry_marker`.
         """
-        paths = ("".join(entry_marker(entry_id) + name for entry_id, name in path) for path in (self.path, self.before))
+        paths = (
+            "".join(make_entry_marker(entry_id) + name for entry_id, name in path) for path in (self.path, self.before)
+        )
         return "/".join([self.action, *paths])
 
 
@@ -68,7 +70,7 @@ class VisibleChange:
         return MESSAGES[self.action].format(path=f"{top}/{self.path}", before=f"{top}/{self.before}")
 
 
-def entry_marker(entry_id: str) -> str:
+def make_entry_marker(entry_id: str) -> str:
     """Return the marker that a serialised change contains if it happened at or below the entry.
 
     An `entry_id` of "" means the root folder.
@@ -85,8 +87,8 @@ def view_from_folder(folder_id: str, stored: str) -> VisibleChange | None:
     inside it.
     """
     action, path, *earlier = stored.removesuffix("/").split("//")
-    path = _relative_path(folder_id, path)
-    before = _relative_path(folder_id, "".join(earlier))
+    path = _get_relative_path(folder_id, path)
+    before = _get_relative_path(folder_id, "".join(earlier))
     if path and before:
         if path == before:
             return None
@@ -104,11 +106,11 @@ def view_from_folder(folder_id: str, stored: str) -> VisibleChange | None:
 
 def was_within(outer_id: str, folder_id: str, stored: str) -> bool:
     """Return whether the folder was `outer_id`, or inside it, when the given change happened in the folder."""
-    path = next((f"/{path}" for path in stored.split("//")[1:] if entry_marker(folder_id) in f"/{path}"), "")
-    return outer_id == folder_id or entry_marker(outer_id) in path.partition(entry_marker(folder_id))[0]
+    path = next((f"/{path}" for path in stored.split("//")[1:] if make_entry_marker(folder_id) in f"/{path}"), "")
+    return outer_id == folder_id or make_entry_marker(outer_id) in path.partition(make_entry_marker(folder_id))[0]
 
 
-def _relative_path(folder_id: str, path: str) -> str:
+def _get_relative_path(folder_id: str, path: str) -> str:
     steps = path.split("/")
     if folder_id:
         top = next((index for index, step in enumerate(steps) if step.startswith(folder_id[:ID_DIGITS])), len(steps))

@@ -23,7 +23,7 @@ def is_system_file(name: str) -> bool:
     return SYSTEM_FILES.fullmatch(name) is not None
 
 
-def drive_name(on_disk: bytes) -> str:
+def make_valid_name(on_disk: bytes) -> str:
     """Return the closest name that the drive accepts. Names that aren't UTF-8 are read as Windows-1252."""
     try:
         name = on_disk.decode()

@@ -103,11 +103,11 @@ class LinkPolicy:
 def check_album_name(name: str) -> str:
     """Validate an album name and return it without surrounding spaces. Raises: InvalidField."""
     name = name.strip()
-    paths.check_name(archive_name(name), "name")
+    paths.check_name(make_archive_name(name), "name")
     return name
 
 
-def archive_name(album_name: str) -> str:
+def make_archive_name(album_name: str) -> str:
     return album_name.replace("/", "-")
 
 

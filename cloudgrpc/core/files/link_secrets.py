@@ -44,7 +44,7 @@ class LinkKey:
         return hmac.digest(self._signing, ascii(parts).encode(), "sha256").hex()
 
 
-def token_digest(token: str) -> str:
+def hash_token(token: str) -> str:
     """Return the digest used to look up a link.
 
     The token has 128 random bits, so the hash doesn't need a key, and links keep working when keys change.

@@ -118,18 +118,18 @@ BY_EXTENSION = {ending: mime_type for mime_type, endings in _EXTENSIONS.items() 
 _BY_ALIAS = {alias: mime_type for mime_type, aliases in _ALIASES.items() for alias in aliases.split()}
 
 
-def type_by_name(name: str) -> str:
+def guess_type(name: str) -> str:
     """Return the MIME type for a name's file extension, or `UNKNOWN_TYPE`."""
     _, dot, extension = name.rpartition(".")
     return BY_EXTENSION.get(extension.lower(), UNKNOWN_TYPE) if dot else UNKNOWN_TYPE
 
 
-def type_to_store(name: str, reported: str) -> str:
+def choose_type(name: str, reported: str) -> str:
     """Return the type that the client reported, falling back to the file extension if it didn't know."""
-    return type_by_name(name) if canonical_type(reported) in {"", UNKNOWN_TYPE} else reported
+    return guess_type(name) if normalize_type(reported) in {"", UNKNOWN_TYPE} else reported
 
 
-def canonical_type(mime_type: str) -> str:
+def normalize_type(mime_type: str) -> str:
     """Return the canonical form of a MIME type, in lower case and without parameters."""
     bare = mime_type.partition(";")[0].strip().lower()
     return _BY_ALIAS.get(bare, bare)

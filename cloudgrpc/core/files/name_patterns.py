@@ -6,9 +6,9 @@ import re
 from fnmatch import fnmatchcase
 
 from cloudgrpc.core import field_errors
-from cloudgrpc.core.files.paths import MAX_NAME_BYTES, loose_key
+from cloudgrpc.core.files.paths import MAX_NAME_BYTES, make_loose_key
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.collation import fold, key_parts
+from cloudgrpc.text.collation import fold, split_key_parts
 
 WILDCARDS = frozenset("*?[")
 
@@ -38,7 +38,7 @@ class NamePattern:
         self._wild = "" if WILDCARDS.isdisjoint(pattern) else fold(pattern.translate(_FULL_WIDTH_ESCAPES))
         # Substrings that appear in the sort key of every matching name, so the database can filter out most other
         # names.
-        self.key_parts = key_parts(_CHARACTER_SET.sub("?", self._wild) or self._text)
+        self.key_parts = split_key_parts(_CHARACTER_SET.sub("?", self._wild) or self._text)
 
     def matches(self, name: str) -> bool:
         """Return whether a name matches, ignoring case and accents. Plain text is matched as a substring."""
@@ -49,4 +49,4 @@ class NamePattern:
         if folded == self._text or fnmatchcase(folded, self._wild):
             return True
         # This second comparison lets "c?ur" match "cœur".
-        return "?" in self._wild and fnmatchcase(loose_key(name.casefold()), self._wild)
+        return "?" in self._wild and fnmatchcase(make_loose_key(name.casefold()), self._wild)

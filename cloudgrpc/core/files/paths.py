@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core import field_errors
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.invisible_characters import visible_form
+from cloudgrpc.text.invisible_characters import normalise_invisible
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -35,9 +35,9 @@ def name_key(name: str) -> str:
     return unicodedata.normalize("NFC", name)
 
 
-def loose_key(name: str) -> str:
+def make_loose_key(name: str) -> str:
     """Return a key that ignores the kind of spaces and any direction marks, for matching typed names."""
-    return name_key(visible_form(name))
+    return name_key(normalise_invisible(name))
 
 
 def check_name(name: str, field: str) -> str:
@@ -71,19 +71,19 @@ def find_free_name(name: str, is_taken: Callable[[str], bool]) -> str:
     A binary search finds the number in a few steps. It's usually the lowest unused number, but not always.
     """
     free = 2
-    while is_taken(numbered_name(name, free)):
+    while is_taken(make_numbered_name(name, free)):
         free *= 2
     taken = free // 2
     while free - taken > 1:
         middle = (taken + free) // 2
-        if is_taken(numbered_name(name, middle)):
+        if is_taken(make_numbered_name(name, middle)):
             taken = middle
         else:
             free = middle
-    return numbered_name(name, free)
+    return make_numbered_name(name, free)
 
 
-def numbered_name(name: str, number: int) -> str:
+def make_numbered_name(name: str, number: int) -> str:
     """Insert a number before the file extension, shortening the name if it would be too long.
 
     For example, "a.jpg" becomes "a (2).jpg". A name whose only dot is at the start has no extension.

@@ -47,11 +47,11 @@ def find_over_limit(newest_first: Sequence[StoredVersion], keep: int, holds: Seq
     newest_by_owner = next((version for version in counted if version.is_by_owner), None)
     protected = [newest_by_owner]
     for moment in holds:
-        protected.append(_newest_before(newest_first, moment))
+        protected.append(_find_newest_before(newest_first, moment))
     return [version for version in counted[keep:] if version not in protected]
 
 
-def _newest_before(newest_first: Sequence[StoredVersion], moment: int) -> StoredVersion | None:
+def _find_newest_before(newest_first: Sequence[StoredVersion], moment: int) -> StoredVersion | None:
     return next((version for version in newest_first if version.created_at < moment), None)
 
 
@@ -66,8 +66,8 @@ def plan_pruning(
     """
     history = set()
     if keep > 1:
-        daily = _last_per_period(newest_first, DAY_US, KEPT_DAYS)
-        weekly = _last_per_period(newest_first, 7 * DAY_US, KEPT_WEEKS)
+        daily = _select_last_per_period(newest_first, DAY_US, KEPT_DAYS)
+        weekly = _select_last_per_period(newest_first, 7 * DAY_US, KEPT_WEEKS)
         history = daily | weekly
 
     no_longer_counted = find_over_limit(newest_first, keep, holds)
@@ -77,12 +77,12 @@ def plan_pruning(
     return becoming_extra, to_delete
 
 
-def _last_per_period(newest_first: Sequence[StoredVersion], period_us: int, count: int) -> set[StoredVersion]:
+def _select_last_per_period(newest_first: Sequence[StoredVersion], period_us: int, count: int) -> set[StoredVersion]:
     periods = groupby(newest_first, lambda version: (version.created_at - MONDAY_US) // period_us)
     return {next(versions) for _, versions in islice(periods, count)}
 
 
-def first_current_since(versions: Sequence[tuple[int, int]], moment: int) -> int:
+def find_first_current_since(versions: Sequence[tuple[int, int]], moment: int) -> int:
     """Return the lowest version number from which every version was current at or after `moment`.
 
     `versions` contains each version's number and creation time. The result is normally the last version created by

@@ -58,7 +58,7 @@ def list_changes(simulation: RewindSimulation, unchanged: Mapping[str, RewindAmo
     return sorted(changes, key=lambda change: (change.path, change.action))
 
 
-def affected_states(simulation: RewindSimulation) -> list[tuple[object, ...]]:
+def list_affected_states(simulation: RewindSimulation) -> list[tuple[object, ...]]:
     """Return the current state and the action for each entry that a rewind changes, in a fixed order.
 
     Unaffected entries are left out, so that a phone backing up photos doesn't invalidate the preview.
@@ -95,7 +95,7 @@ def _iter_effects(simulation: RewindSimulation, entry_id: str) -> Iterator[tuple
     if is_live and after.states[entry_id].version_id != before.states[entry_id].version_id:
         yield "reverted", entry_id
 
-    upwards = after.id_path(entry_id)[::-1]
+    upwards = after.get_id_path(entry_id)[::-1]
     if withheld_id := next((path_id for path_id in upwards if simulation.left_out.get(path_id) == "withheld"), None):
         yield "withheld", withheld_id
     if moved_id := next(

@@ -110,7 +110,7 @@ class _Stage(IntEnum):
 
 
 class RewindPlanner:
-    def __init__(self, timeline: DriveTimeline, request: RewindParameters, facts: RewindContext) -> None:
+    def __init__(self, timeline: DriveTimeline, request: RewindParameters, context: RewindContext) -> None:
         """Prepare the trees for a simulation, and choose which entries to rewind.
 
         `_before` is the drive as it is now, `_target` is the drive at the restore point, and `_tree` is the copy that
@@ -119,17 +119,17 @@ class RewindPlanner:
         """
         self._timeline = timeline
         self._request = request
-        self._facts = facts
+        self._context = context
         self._before = DriveTree(timeline.root_id, timeline.present.values())
         self._tree = DriveTree(timeline.root_id, timeline.present.values())
 
         # The folder itself and its ancestors aren't renamed or moved.
-        self._pinned_ids = set(self._before.id_path(request.folder_id))
-        self._target = timeline.tree_at(request.target_at)
+        self._pinned_ids = set(self._before.get_id_path(request.folder_id))
+        self._target = timeline.build_tree_at(request.target_at)
         for entry_id in self._pinned_ids:
             self._target.put(timeline.present[entry_id])
 
-        self._spared_ids = self._find_changed_by_others() | facts.failed_ids | self._find_transferred()
+        self._spared_ids = self._find_changed_by_others() | context.failed_ids | self._find_transferred()
         self._rewound_ids = self._find_rewound() - self._spared_ids
 
         self._goals: dict[str, EntryState] = {}
@@ -182,7 +182,7 @@ class RewindPlanner:
         for folder_id, states in self._timeline.former.items():
             for state in states:
                 if state.is_by_transfer:
-                    after_transfer = self._timeline.tree_at(state.ended_at + 1)
+                    after_transfer = self._timeline.build_tree_at(state.ended_at + 1)
                     transferred_ids |= {folder_id, *after_transfer.iter_descendants(folder_id)}
                     transferred_ids.update(self._before.iter_descendants(folder_id))
                     earlier_ids = self._target.iter_descendants(folder_id)
@@ -198,13 +198,15 @@ class RewindPlanner:
         all_ids = self._target.states.keys() - self._pinned_ids
         if request.folder_id == self._timeline.root_id:
             return all_ids
-        top_ids = {entry_id for entry_id in self._target.states if request.folder_id in self._target.id_path(entry_id)}
+        top_ids = {
+            entry_id for entry_id in self._target.states if request.folder_id in self._target.get_id_path(entry_id)
+        }
         if request.is_undo:
             for entry_id, states in self._timeline.former.items():
                 if any(state.is_by_rewind for state in states):
                     top_ids.add(entry_id)
-        start_tree = self._timeline.tree_at(request.began_at)
-        return {entry_id for entry_id in all_ids if not top_ids.isdisjoint(start_tree.id_path(entry_id))}
+        start_tree = self._timeline.build_tree_at(request.began_at)
+        return {entry_id for entry_id in all_ids if not top_ids.isdisjoint(start_tree.get_id_path(entry_id))}
 
     # Setting goals
 
@@ -217,7 +219,7 @@ class RewindPlanner:
         """
         present = self._before.states.get(entry_id)
         if not self._was_live(entry_id):
-            if entry_id in self._facts.new_photo_ids and not self._request.options.trashes_photos:
+            if entry_id in self._context.new_photo_ids and not self._request.options.trashes_photos:
                 self._left_out[entry_id] = "kept"
             elif present:
                 self._unwanted_ids.add(entry_id)
@@ -237,7 +239,7 @@ class RewindPlanner:
         if former.parent_id and self._will_be_live(former.parent_id):
             return former.parent_id
         if present.parent_id and self._will_be_live(present.parent_id):
-            goes_into_entry = present.entry_id in self._target.id_path(present.parent_id)
+            goes_into_entry = present.entry_id in self._target.get_id_path(present.parent_id)
             if not goes_into_entry:
                 return present.parent_id
         return self._request.folder_id
@@ -305,7 +307,7 @@ class RewindPlanner:
         If these would expose a name or content for the first time, the entry is withheld, except in the REVEAL stage.
         """
         folder_id = goal.parent_id or ""
-        if not self._tree.is_live(folder_id) or goal.entry_id in self._tree.id_path(folder_id):
+        if not self._tree.is_live(folder_id) or goal.entry_id in self._tree.get_id_path(folder_id):
             return
         name = goal.name
         if self._is_taken(goal, name):
@@ -313,7 +315,7 @@ class RewindPlanner:
                 return
             name = paths.find_free_name(name, lambda candidate: self._is_taken(goal, candidate))
 
-        top_ids = self._filter_linked_or_shared((*self._tree.id_path(folder_id), goal.entry_id))
+        top_ids = self._filter_linked_or_shared((*self._tree.get_id_path(folder_id), goal.entry_id))
         reverted_first = [] if stage == _Stage.REVEAL else self._check_audiences(goal, top_ids)
         if reverted_first is None:
             self._withheld_ids.add(goal.entry_id)
@@ -344,7 +346,7 @@ class RewindPlanner:
         # An unchanged file can't have the name that this entry had at the restore point.
         if (folder_id, name) == self._target.states[goal.entry_id].place:
             return False
-        holder_id = self._facts.child_id(folder_id, name)
+        holder_id = self._context.child_id(folder_id, name)
         return holder_id is not None and holder_id not in self._tree.states
 
     # Checking what links and shares expose
@@ -355,18 +357,20 @@ class RewindPlanner:
         Otherwise, return the files in a deleted folder that must be reverted to their earlier content before the folder
         is restored. `top_ids` contains the entries on the goal's path that have a link or share.
         """
-        if not self._facts.audiences:
+        if not self._context.audiences:
             return []
         if not self._was_shown(goal, top_ids):
             return None
 
         is_deleted = not self._tree.is_live(goal.entry_id)
-        current_path = self._tree.id_path(goal.entry_id)
+        current_path = self._tree.get_id_path(goal.entry_id)
         reverted_first = []
         for inner_id in self._tree.iter_descendants(goal.entry_id):
             if is_deleted:
                 # Links and shares inside a deleted folder start working again too.
-                new_top_ids = top_ids | self._filter_linked_or_shared(self._tree.id_path(inner_id)[len(current_path) :])
+                new_top_ids = top_ids | self._filter_linked_or_shared(
+                    self._tree.get_id_path(inner_id)[len(current_path) :]
+                )
             else:
                 new_top_ids = top_ids.difference(current_path)
             inner = self._tree.states[inner_id]
@@ -381,16 +385,20 @@ class RewindPlanner:
         return reverted_first
 
     def _filter_linked_or_shared(self, entry_ids: Iterable[str]) -> set[str]:
-        return {entry_id for entry_id in entry_ids if entry_id in self._facts.audiences}
+        return {entry_id for entry_id in entry_ids if entry_id in self._context.audiences}
 
     def _was_shown(self, state: EntryState, top_ids: Iterable[str]) -> bool:
-        return all(self._timeline.was_visible(state, top_id, self._facts.audiences[top_id]) for top_id in top_ids)
+        return all(self._timeline.was_visible(state, top_id, self._context.audiences[top_id]) for top_id in top_ids)
 
 
 def _sort_top_down(tree: DriveTree, entry_ids: Iterable[str]) -> list[str]:
     """Sort entries by depth, breaking ties by name and ID so that plans are deterministic."""
-    return sorted(entry_ids, key=lambda entry_id: (len(tree.id_path(entry_id)), tree.states[entry_id].name, entry_id))
+    return sorted(
+        entry_ids, key=lambda entry_id: (len(tree.get_id_path(entry_id)), tree.states[entry_id].name, entry_id)
+    )
 
 
 def _is_numbered(name: str, plain_name: str) -> bool:
-    return any(name == paths.numbered_name(plain_name, int(number)) for number in re.findall(r"\(([0-9]+)\)", name))
+    return any(
+        name == paths.make_numbered_name(plain_name, int(number)) for number in re.findall(r"\(([0-9]+)\)", name)
+    )

@@ -87,31 +87,31 @@ def may_carry_content(name: str, new_name: str, age_us: int) -> bool:
     return is_fresh and not is_set_aside
 
 
-def is_same_save(name: str, old_file: ReplacedFile, carrier: ReplacementFile | None) -> bool:
+def is_same_save(name: str, old_file: ReplacedFile, replacement: ReplacementFile | None) -> bool:
     """Return whether a new file is the next version of the file that just freed its name.
 
     When a person deletes or renames a file and then reuses its name, they mean a different file, which must not inherit
     links and shares. So only patterns that programs use count: the old file was set aside as a backup, deleted after a
-    failed upload, or deleted when its replacement was already waiting. `carrier` is None unless the new file was moved
-    to the name.
+    failed upload, or deleted when its replacement was already waiting. `replacement` is None unless the new file was
+    moved to the name.
     """
-    if carrier and not _is_named_by_program(carrier, name):
+    if replacement and not _is_named_by_program(replacement, name):
         return False
     was_set_aside = is_temporary(old_file.name) and name_key(old_file.name) != name_key(name)
     if was_set_aside or old_file.is_retry:
         return True
-    if carrier is None or old_file.trashed_at is None:
+    if replacement is None or old_file.trashed_at is None:
         return False
     # The replacement was already waiting if it was written before the old file was deleted.
-    return carrier.written_at <= old_file.trashed_at
+    return replacement.written_at <= old_file.trashed_at
 
 
-def _is_named_by_program(carrier: ReplacementFile, document_name: str) -> bool:
+def _is_named_by_program(replacement: ReplacementFile, document_name: str) -> bool:
     """Return whether the new file's name was temporary or based on the document's, like ".notes.txt.x7Qa"."""
-    return is_temporary(carrier.name) or carrier.name.lstrip(".").startswith(document_name)
+    return is_temporary(replacement.name) or replacement.name.lstrip(".").startswith(document_name)
 
 
-def freed_name_time_range(end_at: int, now: int, span_us: int = MAX_STEP_GAP_US) -> tuple[int, int]:
+def compute_freed_name_window(end_at: int, now: int, span_us: int = MAX_STEP_GAP_US) -> tuple[int, int]:
     """Return the earliest and latest times at which a name may have been freed for a step at `end_at`."""
     earliest_at = max(end_at - span_us, now - MAX_WAIT_US)
     # Any time further in the future must have come from a wrong clock.

@@ -10,7 +10,7 @@ from cloudgrpc.core.files.paths import MAX_NAME_BYTES
 from cloudgrpc.core.search.query import Term, list_other_forms, parse_query
 from cloudgrpc.core.search.word_lists import WORD
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.collation import fold, key_parts
+from cloudgrpc.text.collation import fold, split_key_parts
 
 # Any further words are ignored, so that a set of words fits in a page token.
 MAX_WORDS = 32
@@ -49,13 +49,13 @@ class SearchWords:
         return wanted
 
     def list_key_parts(self, wanted: int) -> list[list[list[str]]]:
-        """Return the `collation.key_parts` of each wanted word's spellings, one of which a matching name must have.
+        """Return the `collation.split_key_parts` of each wanted word's spellings, one of which a name must have.
 
         The longest words come first, because they tend to be rarer.
         """
         words = [spellings for bit, rule in self._rules if bit & wanted for spellings in rule.spellings]
         words.sort(key=lambda spellings: min(map(len, spellings)), reverse=True)
-        return [[key_parts(spelling) for spelling in spellings] for spellings in words]
+        return [[split_key_parts(spelling) for spelling in spellings] for spellings in words]
 
 
 def _build_rule(term: Term) -> _NameRule:

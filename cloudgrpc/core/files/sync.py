@@ -157,7 +157,7 @@ def protect_links(drive: Iterable[SyncItem], local: Iterable[SyncItem]) -> list[
     """
     remote_attributes = {item.key: item.attributes for item in drive}
 
-    def nearest_folder_in_drive(key: Key) -> FileAttributes:
+    def find_nearest_folder_attributes(key: Key) -> FileAttributes:
         for length in reversed(range(len(key))):
             if key[:length] in remote_attributes:
                 return remote_attributes[key[:length]]
@@ -165,7 +165,7 @@ def protect_links(drive: Iterable[SyncItem], local: Iterable[SyncItem]) -> list[
 
     def may_have_been_skipped(link: SyncItem) -> bool:
         is_link_in_drive = bool(remote_attributes.get(link.key, NO_ATTRIBUTES).link_target)
-        return not is_link_in_drive and nearest_folder_in_drive(link.key).mode is None
+        return not is_link_in_drive and find_nearest_folder_attributes(link.key).mode is None
 
     marked = []
     for item in local:
@@ -197,11 +197,11 @@ def reuse_existing_files(
     steps would otherwise delete it. Files smaller than `min_copy_bytes` are transferred rather than copied.
     """
     # CLEAR runs before all other steps, so the items it deletes can't be moved or copied.
-    cleared = _keys_with_action(SyncAction.CLEAR, steps)
+    cleared = _filter_keys(SyncAction.CLEAR, steps)
     reusable = [item for item in target if _has_content(item) and item.checksum and not is_within(item.key, cleared)]
     reusable_by_checksum = {item.checksum: item for item in reusable}
 
-    deleted = _keys_with_action(SyncAction.DELETE, steps) if may_move else set()
+    deleted = _filter_keys(SyncAction.DELETE, steps) if may_move else set()
     movable = [item for item in reusable if is_within(item.key, deleted)]
     new_files = [step.item for step in steps if step.action is SyncAction.SEND and step.item.key in checksums]
     move_origins = _pair_renamed_files(new_files, movable, checksums)
@@ -224,7 +224,7 @@ def reuse_existing_files(
     return sort_steps(result)
 
 
-def _keys_with_action(action: SyncAction, steps: Iterable[SyncStep]) -> set[Key]:
+def _filter_keys(action: SyncAction, steps: Iterable[SyncStep]) -> set[Key]:
     return {step.item.key for step in steps if step.action is action}
 
 

@@ -97,7 +97,7 @@ class DriveTree:
                 self._ways.pop(state.entry_id, None)
         self.states[state.entry_id] = state
 
-    def id_path(self, entry_id: str) -> tuple[str, ...]:
+    def get_id_path(self, entry_id: str) -> tuple[str, ...]:
         """Return the IDs from the entry's topmost ancestor down to the entry itself.
 
         The first ID may be unknown to the tree if that entry was purged.
@@ -107,19 +107,19 @@ class DriveTree:
             self._ways[entry_id] = (entry_id,)
             state = self.states.get(entry_id)
             if state and state.parent_id:
-                self._ways[entry_id] = (*self.id_path(state.parent_id), entry_id)
+                self._ways[entry_id] = (*self.get_id_path(state.parent_id), entry_id)
         return self._ways[entry_id]
 
     def path(self, entry_id: str) -> str:
-        return "".join(f"/{self.states[path_id].name}" for path_id in self.id_path(entry_id)[1:])
+        return "".join(f"/{self.states[path_id].name}" for path_id in self.get_id_path(entry_id)[1:])
 
     def is_live(self, entry_id: str) -> bool:
         """Return whether the entry is in the drive, rather than in the trash or permanently deleted."""
-        return self.id_path(entry_id)[0] == self.root_id
+        return self.get_id_path(entry_id)[0] == self.root_id
 
     def is_purged(self, entry_id: str) -> bool:
         """Return whether the entry or one of its ancestors was permanently deleted, and so has no state."""
-        return self.id_path(entry_id)[0] not in self.states
+        return self.get_id_path(entry_id)[0] not in self.states
 
     def child_id(self, folder_id: str, name: str) -> str | None:
         return self._by_name.get((folder_id, name_key(name)))
@@ -146,16 +146,16 @@ class DriveTimeline:
         self._start_at = start_at
 
         # The contents of a purged folder keep their rows for a while.
-        rows = DriveTree(root_id, present)
+        tree = DriveTree(root_id, present)
         self.present: Mapping[str, EntryState] = {
-            entry_id: state for entry_id, state in rows.states.items() if not rows.is_purged(entry_id)
+            entry_id: state for entry_id, state in tree.states.items() if not tree.is_purged(entry_id)
         }
 
         self.former: dict[str, list[PreviousEntryState]] = {}
         for state in former:
             self.former.setdefault(state.entry_id, []).append(state)
 
-    def tree_at(self, moment: int) -> DriveTree:
+    def build_tree_at(self, moment: int) -> DriveTree:
         """Return the drive as it was before the changes made at or after the given time.
 
         Each entry gets the first of its previous states that ended at or after that time. An entry that was created

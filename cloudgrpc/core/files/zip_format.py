@@ -113,7 +113,7 @@ class ZipWriter:
         stored_bytes = size_bytes + (-(-size_bytes // BLOCK_BYTES) + 1) * _BLOCK_HEADER.size
         # Readers disagree on whether a stored length of exactly _MAX_32 needs zip64, so add an empty block to get past
         # that length.
-        padding = _block_header(0) if stored_bytes == _MAX_32 else b""
+        padding = _pack_block_header(0) if stored_bytes == _MAX_32 else b""
         self._streamed = _ZipRecord(entry, self._offset, size_bytes, stored_bytes + len(padding), is_streamed=True)
         self._streamed_bytes = 0
         return self._emit(self._build_local_header(self._streamed), padding)
@@ -129,7 +129,7 @@ class ZipWriter:
         while piece:
             filled = self._streamed_bytes % BLOCK_BYTES
             if not filled:
-                parts.append(_block_header(min(BLOCK_BYTES, self._streamed.size_bytes - self._streamed_bytes)))
+                parts.append(_pack_block_header(min(BLOCK_BYTES, self._streamed.size_bytes - self._streamed_bytes)))
             parts.append(piece[: BLOCK_BYTES - filled])
             self._streamed_bytes += len(parts[-1])
             piece = piece[len(parts[-1]) :]
@@ -141,7 +141,7 @@ class ZipWriter:
         lengths = struct.pack(
             "<IQQ" if record.needs_zip64 else "<III", record.crc, record.stored_bytes, record.size_bytes
         )
-        return self._emit(_block_header(0, is_last=True), b"PK\x07\x08", lengths)
+        return self._emit(_pack_block_header(0, is_last=True), b"PK\x07\x08", lengths)
 
     def finish(self, piece_bytes: int) -> Iterator[bytes]:
         """Yield the central directory and the end records, which complete the archive.
@@ -219,7 +219,7 @@ class ZipWriter:
         return fields, name + extra
 
 
-def _block_header(length: int, *, is_last: bool = False) -> bytes:
+def _pack_block_header(length: int, *, is_last: bool = False) -> bytes:
     return _BLOCK_HEADER.pack(is_last, length, length ^ 0xFFFF)
 
 

@@ -49,11 +49,11 @@ class AdminWarning(Entry):
         """The warning whose code is reported to scripts and metrics for this one."""
         return self
 
-    def full_advice(self, locale: Locale) -> str:
+    def format_advice(self, locale: Locale) -> str:
         return f"{locale.advice(self)} {locale.fill(self, self.extra_hint)}".strip()
 
     @classmethod
-    def hints_in(cls, places: Shown) -> list[str]:
+    def list_hints(cls, places: Shown) -> list[str]:
         return [hint for hint in (cls.hint, cls.extra_hint) if hint and places & cls.shown_in]
 
 
@@ -62,8 +62,8 @@ class RootCauseWarning(AdminWarning):
     code.
     """
 
-    def set_symptom(self, symptom: AdminWarning) -> None:
-        self._symptom = symptom
+    def set_symptom(self, warning: AdminWarning) -> None:
+        self._symptom = warning
 
     @property
     def symptom(self) -> AdminWarning:

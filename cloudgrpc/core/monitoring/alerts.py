@@ -70,7 +70,7 @@ class Alert(Struct, frozen=True):
     code: str = ""
     facts: str = ""
 
-    def translated(self, locale: Locale) -> Alert:
+    def translate(self, locale: Locale) -> Alert:
         warning = decode(self.code, self.facts)
         if warning is None:
             return self
@@ -116,8 +116,8 @@ class AlertChanges(Struct, frozen=True):
         return json.encode(self).decode()
 
     def message(self, locale: Locale) -> AlertMessage:
-        active = [alert.translated(locale) for alert in self.lasting]
-        resolved = [replace(alert.translated(locale), advice="") for alert in self.over]
+        active = [alert.translate(locale) for alert in self.lasting]
+        resolved = [replace(alert.translate(locale), advice="") for alert in self.over]
         new = [alert for alert in active if not alert.is_told]
         still_open = [alert for alert in active if alert.is_told]
 
@@ -147,7 +147,7 @@ class WeeklyReport:
 
     def message(self, locale: Locale) -> AlertMessage:
         problems = _format_section(
-            locale.tr("Unresolved:"), [alert.translated(locale) for alert in self.problems], locale
+            locale.tr("Unresolved:"), [alert.translate(locale) for alert in self.problems], locale
         )
         lines = [*map(locale.say, self.figures), "", problems or locale.tr("Nothing needs your attention.")]
         return AlertMessage(locale.tr("Weekly report"), "\n".join(lines), content=self)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.monitoring import admin_warnings, task_errors
 from cloudgrpc.core.nodes import problems
-from cloudgrpc.core.replication.pool import PoolUsage, outgrown_node_ids
+from cloudgrpc.core.replication.pool import PoolUsage, find_outgrown_node_ids
 from cloudgrpc.core.units import format_percent
 from cloudgrpc.languages import TranslatableText
 
@@ -104,7 +104,7 @@ class ClusterHealthInputs:
     restored_at: int | None
     # The master key exists only on this machine, without a backup.
     is_key_unsaved: bool
-    endings: Sequence[ExpiringCertificate]
+    expiring_certificates: Sequence[ExpiringCertificate]
     nodes: Sequence[NodeHealthInputs]
     # Warnings reported by other components.
     others: Sequence[AdminWarning] = ()
@@ -142,34 +142,36 @@ class ClusterHealthInputs:
         return self.writable_node_count >= self.quorum
 
 
-def compute_score(facts: ClusterHealthInputs) -> float:
+def compute_score(inputs: ClusterHealthInputs) -> float:
     """Return the cluster's health score, from 0 to 1.
 
     The score is the fraction of chunks that have all their copies, or the mean node score if that is lower. It's 0 if
     nothing can be written. If there are too few nodes for the promised copies, the fraction is scaled down in
     proportion. A chunk whose copies should be spread further apart counts as half.
     """
-    if not facts.can_write:
+    if not inputs.can_write:
         return 0.0
-    chunks = facts.whole + facts.missing + facts.lost
-    share = (facts.whole - facts.together / 2) / chunks * facts.copies_wanted / facts.copies_promised if chunks else 1.0
-    return min(share, sum(node.score for node in facts.nodes) / len(facts.nodes))
+    chunks = inputs.whole + inputs.missing + inputs.lost
+    share = (
+        (inputs.whole - inputs.together / 2) / chunks * inputs.copies_wanted / inputs.copies_promised if chunks else 1.0
+    )
+    return min(share, sum(node.score for node in inputs.nodes) / len(inputs.nodes))
 
 
-def get_accepted_risk(facts: ClusterHealthInputs) -> AcceptedRisk | None:
+def get_accepted_risk(inputs: ClusterHealthInputs) -> AcceptedRisk | None:
     """Return the risk the admin accepted by setting `accepted_copies`, or None if losing a zone is survivable."""
-    if not facts.copies_accepted or not facts.nodes:
+    if not inputs.copies_accepted or not inputs.nodes:
         return None
-    if facts.copies_wanted == 1:
+    if inputs.copies_wanted == 1:
         return AcceptedRisk.DISK
     # An unsaved master key would be lost with the system disk. That's a warning rather than an accepted risk.
-    return AcceptedRisk.MACHINE if facts.zones <= 1 and not facts.is_key_unsaved else None
+    return AcceptedRisk.MACHINE if inputs.zones <= 1 and not inputs.is_key_unsaved else None
 
 
-def list_warnings(facts: ClusterHealthInputs) -> list[AdminWarning]:
+def list_warnings(inputs: ClusterHealthInputs) -> list[AdminWarning]:
     """Return all warnings about the cluster, most severe first."""
-    warnings = list(_iter_warnings(facts))
-    warnings += task_errors.list_warnings(facts.task_errors, warnings)
+    warnings = list(_iter_warnings(inputs))
+    warnings += task_errors.list_warnings(inputs.task_errors, warnings)
     return sorted(warnings, key=_rank)
 
 
@@ -182,7 +184,7 @@ def _rank(warning: AdminWarning) -> int:
     return 1 if warning.gravity == "critical" else 2
 
 
-def _iter_warnings(facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
+def _iter_warnings(inputs: ClusterHealthInputs) -> Iterator[AdminWarning]:
     """Yield all warnings about the cluster, starting with those about lost or unreadable data.
 
     `copies_promised` is the number of copies in a healthy cluster, and `copies_wanted` is lower while there are too few
@@ -190,72 +192,74 @@ def _iter_warnings(facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
     quotas, and `promisable_bytes` is the limit on that sum. `endings` lists the certificates that expire soon.
     """
     # A full disk comes first: it stops heartbeats from being recorded, so the nodes only appear to be failing.
-    yield from (warning for warning in facts.others if isinstance(warning, admin_warnings.ServerDiskFull))
-    yield from _iter_data_warnings(facts)
-    for node in facts.nodes:
-        yield from _iter_node_warnings(node, facts)
-    if facts.nodes and facts.copies_wanted < facts.copies_promised:
-        yield admin_warnings.TooFewNodes(copies=facts.copies_wanted, promised=facts.copies_promised)
-    yield from _iter_small_node_warnings(facts)
-    if 0 < facts.zones < facts.copies_wanted and not facts.copies_accepted:
-        yield admin_warnings.TooFewZones(zones=facts.zones, copies=facts.copies_wanted)
-    if facts.together:
-        yield admin_warnings.CopiesInSameZone(count=facts.together)
-    if facts.missing:
+    yield from (warning for warning in inputs.others if isinstance(warning, admin_warnings.ServerDiskFull))
+    yield from _iter_data_warnings(inputs)
+    for node in inputs.nodes:
+        yield from _iter_node_warnings(node, inputs)
+    if inputs.nodes and inputs.copies_wanted < inputs.copies_promised:
+        yield admin_warnings.TooFewNodes(copies=inputs.copies_wanted, promised=inputs.copies_promised)
+    yield from _iter_small_node_warnings(inputs)
+    if 0 < inputs.zones < inputs.copies_wanted and not inputs.copies_accepted:
+        yield admin_warnings.TooFewZones(zones=inputs.zones, copies=inputs.copies_wanted)
+    if inputs.together:
+        yield admin_warnings.CopiesInSameZone(count=inputs.together)
+    if inputs.missing:
         yield admin_warnings.CopiesMissingWarning(
-            count=facts.missing, copies=facts.copies_missing, size_bytes=facts.bytes_missing
+            count=inputs.missing, copies=inputs.copies_missing, size_bytes=inputs.bytes_missing
         )
-    yield from (warning for warning in facts.others if not isinstance(warning, admin_warnings.ServerDiskFull))
-    if facts.is_key_unsaved:
+    yield from (warning for warning in inputs.others if not isinstance(warning, admin_warnings.ServerDiskFull))
+    if inputs.is_key_unsaved:
         yield admin_warnings.MasterKeyNotBackedUp()
-    yield from map(admin_warnings.from_certificate_expiry, facts.endings)
-    used = facts.used_bytes
-    capacity = sum(node.capacity_bytes for node in facts.nodes)
+    yield from map(admin_warnings.from_certificate_expiry, inputs.expiring_certificates)
+    used = inputs.used_bytes
+    capacity = sum(node.capacity_bytes for node in inputs.nodes)
     if capacity and used / capacity > NEARLY_FULL_RATIO:
         yield admin_warnings.PoolFullWarning(
-            share=format_percent(used, capacity), deleted_bytes=facts.disk.deleted_bytes
+            share=format_percent(used, capacity), deleted_bytes=inputs.disk.deleted_bytes
         )
-    yield from _iter_quota_warnings(facts)
-    if facts.payments_attention:
-        yield admin_warnings.PaymentsWaiting(count=facts.payments_attention)
+    yield from _iter_quota_warnings(inputs)
+    if inputs.payments_attention:
+        yield admin_warnings.PaymentsWaiting(count=inputs.payments_attention)
 
 
-def _iter_quota_warnings(facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
-    if facts.sells and facts.has_shared_quotas:
+def _iter_quota_warnings(inputs: ClusterHealthInputs) -> Iterator[AdminWarning]:
+    if inputs.sells and inputs.has_shared_quotas:
         yield admin_warnings.SellsSharedQuotas()
     # A server that doesn't sell storage may allocate all of it.
-    promisable_share = NEARLY_FULL_RATIO if facts.sells else 1
-    if not facts.has_shared_quotas and facts.promised_bytes > facts.promisable_bytes * promisable_share:
-        yield admin_warnings.PoolOvercommitted(promised_bytes=facts.promised_bytes, limit_bytes=facts.promisable_bytes)
+    promisable_share = NEARLY_FULL_RATIO if inputs.sells else 1
+    if not inputs.has_shared_quotas and inputs.promised_bytes > inputs.promisable_bytes * promisable_share:
+        yield admin_warnings.PoolOvercommitted(
+            promised_bytes=inputs.promised_bytes, limit_bytes=inputs.promisable_bytes
+        )
 
 
-def _iter_small_node_warnings(facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
+def _iter_small_node_warnings(inputs: ClusterHealthInputs) -> Iterator[AdminWarning]:
     """Yield a warning for each undersized node that has filled up, leaving new chunks with one less copy."""
-    remaining = sorted((node for node in facts.nodes if not node.is_draining), key=lambda node: node.registered_at)
+    remaining = sorted((node for node in inputs.nodes if not node.is_draining), key=lambda node: node.registered_at)
     usage = {node.node_id: (node.used_bytes, node.capacity_bytes) for node in remaining}
-    for node_id in outgrown_node_ids(usage, facts.copies_promised, facts.copies_accepted):
+    for node_id in find_outgrown_node_ids(usage, inputs.copies_promised, inputs.copies_accepted):
         yield admin_warnings.NodeTooSmall(node_id=node_id)
 
 
-def _iter_data_warnings(facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
+def _iter_data_warnings(inputs: ClusterHealthInputs) -> Iterator[AdminWarning]:
     """Yield warnings about lost or unreadable files, and about the cluster not accepting new files.
 
     `lost` and `unreachable` count chunks. `writable_node_count` counts the nodes that accept new chunks.
     `awaits_backup` means that the database is empty although the nodes store files. `restored_at` is set while a
     restored server is still read-only.
     """
-    if facts.lost:
-        yield admin_warnings.DataLostWarning(count=facts.lost)
-    if facts.unreachable:
-        yield admin_warnings.FilesUnreadable(count=facts.unreachable)
-    if not facts.can_write:
-        yield admin_warnings.WriteQuorumLost(takers=facts.writable_node_count, quorum=facts.quorum)
-    if facts.awaits_backup:
+    if inputs.lost:
+        yield admin_warnings.DataLostWarning(count=inputs.lost)
+    if inputs.unreachable:
+        yield admin_warnings.FilesUnreadable(count=inputs.unreachable)
+    if not inputs.can_write:
+        yield admin_warnings.WriteQuorumLost(takers=inputs.writable_node_count, quorum=inputs.quorum)
+    if inputs.awaits_backup:
         yield admin_warnings.DatabaseEmpty()
-    elif facts.restored_at is not None and not any(
-        isinstance(warning, admin_warnings.DatabaseBehind) for warning in facts.others
+    elif inputs.restored_at is not None and not any(
+        isinstance(warning, admin_warnings.DatabaseBehind) for warning in inputs.others
     ):
-        yield admin_warnings.ReadOnlyAfterRestore(restored_at=facts.restored_at)
+        yield admin_warnings.ReadOnlyAfterRestore(restored_at=inputs.restored_at)
 
 
 def _diagnose_local_disk(node: NodeHealthInputs) -> admin_warnings.RootCauseWarning | None:
@@ -271,12 +275,12 @@ def _diagnose_local_disk(node: NodeHealthInputs) -> admin_warnings.RootCauseWarn
     return None
 
 
-def _iter_node_warnings(node: NodeHealthInputs, facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
+def _iter_node_warnings(node: NodeHealthInputs, inputs: ClusterHealthInputs) -> Iterator[AdminWarning]:
     """Yield a node's most severe warning, plus another if garbage collection has stopped on the node.
 
     Garbage collection stops when a node has too many files that aren't in the database.
     """
-    symptom = next(_iter_node_symptoms(node, facts), None)
+    symptom = next(_iter_node_symptoms(node, inputs), None)
     diagnosis = _diagnose_local_disk(node)
     if diagnosis and symptom:
         diagnosis.set_symptom(symptom)
@@ -286,7 +290,7 @@ def _iter_node_warnings(node: NodeHealthInputs, facts: ClusterHealthInputs) -> I
         yield admin_warnings.TooManyStrayFiles(node_id=node.node_id)
 
 
-def _iter_node_symptoms(node: NodeHealthInputs, facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
+def _iter_node_symptoms(node: NodeHealthInputs, inputs: ClusterHealthInputs) -> Iterator[AdminWarning]:
     """Yield the most severe warning about a node's observed behaviour, if there is one.
 
     `is_unreachable` means that the node is sending heartbeats, but this gateway can't read from it. The node still
@@ -294,14 +298,14 @@ def _iter_node_symptoms(node: NodeHealthInputs, facts: ClusterHealthInputs) -> I
     days.
     """
     if node.is_unreachable:
-        may_be_read_elsewhere = node.is_online and facts.has_other_gateways
+        may_be_read_elsewhere = node.is_online and inputs.has_other_gateways
         yield (admin_warnings.NodeCutOff if may_be_read_elsewhere else admin_warnings.NodeUnreachableWarning)(
             node_id=node.node_id
         )
     elif not node.is_online:
         # `lost_id` adds the advice to remove the node as lost. Omit it if no node is online, because the nodes may all
         # be working for a server that has replaced this one.
-        is_any_online = any(other.is_online for other in facts.nodes)
+        is_any_online = any(other.is_online for other in inputs.nodes)
         lost_id = node.node_id if node.is_long_gone and is_any_online else ""
         yield admin_warnings.NodeOfflineWarning(node_id=node.node_id, lost_id=lost_id)
     elif node.is_distrusted:

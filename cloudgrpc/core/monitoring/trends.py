@@ -33,7 +33,7 @@ def add_sample(samples: Sequence[ProgressSample], latest: ProgressSample) -> lis
     return [*kept, latest] if latest.left > 0 else [latest]
 
 
-def rate(samples: Sequence[ProgressSample]) -> float:
+def compute_rate(samples: Sequence[ProgressSample]) -> float:
     """Return the work done per second since progress began, or 0 if there has been no progress.
 
     An interval in which the remaining work grew counts as no progress.
@@ -47,9 +47,9 @@ def rate(samples: Sequence[ProgressSample]) -> float:
     return done / (steps[-1][1].at_s - steps[0][0].at_s)
 
 
-def seconds_left(samples: Sequence[ProgressSample]) -> float:
+def estimate_seconds_left(samples: Sequence[ProgressSample]) -> float:
     """Estimate the seconds until the work is done. Return `UNKNOWN` if there has been no progress yet."""
     if not samples or samples[-1].left <= 0:
         return 0.0
-    speed = rate(samples)
+    speed = compute_rate(samples)
     return samples[-1].left / speed if speed > 0 else UNKNOWN

@@ -82,36 +82,41 @@ def evaluate(vitals: NodeVitals, settings: Cluster, barred: NodeProblem | None =
     # Heartbeats are still arriving, but all of this gateway's probes have failed for at least the offline timeout.
     if vitals.failing_s >= settings.offline_after_s > vitals.heartbeat_age_s:
         return replace(
-            offline(vitals), problem=barred or problems.CutOffProblem(), is_faulty=not barred, is_unreachable=True
+            assess_offline(vitals),
+            problem=barred or problems.CutOffProblem(),
+            is_faulty=not barred,
+            is_unreachable=True,
         )
-    space = problems.CapacityNearlyReached(free_bytes=max(0, vitals.free_bytes), capacity_bytes=vitals.capacity_bytes)
+    capacity_problem = problems.CapacityNearlyReached(
+        free_bytes=max(0, vitals.free_bytes), capacity_bytes=vitals.capacity_bytes
+    )
     factors = {
         problems.FailingRequests(percent=round(vitals.error_rate * 100)): 1 - vitals.error_rate,
-        problems.HighLatency(latency_s=round(vitals.latency_s or 0.0, 1)): _latency_factor(
+        problems.HighLatency(latency_s=round(vitals.latency_s or 0.0, 1)): _score_latency(
             vitals.latency_s, settings.node_timeout_s
         ),
-        space: _space_factor(vitals),
-        problems.LateHeartbeat(age_s=vitals.heartbeat_age_s): _heartbeat_factor(vitals.silence_s, settings),
+        capacity_problem: _score_space(vitals),
+        problems.LateHeartbeat(age_s=vitals.heartbeat_age_s): _score_heartbeat(vitals.silence_s, settings),
     }
     score = math.prod(factors.values())
     worst = None if barred or score >= settings.least_health else min(factors, key=factors.__getitem__)
     # A full disk doesn't mean that the node is faulty.
-    is_faulty = worst is not None and worst is not space
+    is_faulty = worst is not None and worst is not capacity_problem
     return NodeHealth(score, vitals.latency_s, vitals.error_rate, vitals.heartbeat_age_s, worst or barred, is_faulty)
 
 
-def offline(vitals: NodeVitals) -> NodeHealth:
+def assess_offline(vitals: NodeVitals) -> NodeHealth:
     """Return the health of an offline node."""
     problem = problems.OfflineProblem(age_s=vitals.heartbeat_age_s)
     return NodeHealth(0.0, vitals.latency_s, vitals.error_rate, vitals.heartbeat_age_s, problem)
 
 
-def unreachable(vitals: NodeVitals) -> NodeHealth:
+def assess_unreachable(vitals: NodeVitals) -> NodeHealth:
     """Return the health of a node that is marked offline even though it's sending heartbeats."""
-    return replace(offline(vitals), problem=problems.UnreachableProblem(), is_unreachable=True)
+    return replace(assess_offline(vitals), problem=problems.UnreachableProblem(), is_unreachable=True)
 
 
-def _heartbeat_factor(silence_s: float, settings: Cluster) -> float:
+def _score_heartbeat(silence_s: float, settings: Cluster) -> float:
     end = settings.offline_after_s
     start = min(HEARTBEAT_GRACE_INTERVALS * settings.heartbeat_s, end)
     if silence_s <= start:
@@ -119,11 +124,11 @@ def _heartbeat_factor(silence_s: float, settings: Cluster) -> float:
     return max(0.0, (end - silence_s) / (end - start)) if end > start else 0.0
 
 
-def _space_factor(vitals: NodeVitals) -> float:
+def _score_space(vitals: NodeVitals) -> float:
     return min(1.0, max(0, vitals.free_bytes) / (LOW_SPACE_FRACTION * vitals.capacity_bytes))
 
 
-def _latency_factor(latency_s: float | None, timeout_s: float) -> float:
+def _score_latency(latency_s: float | None, timeout_s: float) -> float:
     if latency_s is None or latency_s <= GOOD_LATENCY_S:
         return 1.0
     if latency_s >= timeout_s:

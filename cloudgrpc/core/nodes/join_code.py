@@ -49,7 +49,7 @@ class JoinCode(Struct, frozen=True, array_like=True):
 
 def encode(code: JoinCode) -> str:
     packed = msgspec.msgpack.encode(code)
-    return PREFIX + base64.urlsafe_b64encode(_checksum(packed) + packed).decode().rstrip("=")
+    return PREFIX + base64.urlsafe_b64encode(_compute_checksum(packed) + packed).decode().rstrip("=")
 
 
 def decode(raw_code: str) -> JoinCode:
@@ -66,12 +66,12 @@ def decode(raw_code: str) -> JoinCode:
     rest = text.removeprefix(PREFIX)
     try:
         packed = base64.b64decode(rest + "=" * (-len(rest) % 4), altchars="-_", validate=True)
-        if _checksum(packed[CHECKSUM_BYTES:]) != packed[:CHECKSUM_BYTES]:
+        if _compute_checksum(packed[CHECKSUM_BYTES:]) != packed[:CHECKSUM_BYTES]:
             raise JoinCodeUnreadable(reason=TranslatableText("part of it is missing or mistyped"))
         return msgspec.msgpack.decode(packed[CHECKSUM_BYTES:], type=JoinCode)
     except (binascii.Error, ValueError, msgspec.MsgspecError) as error:
         raise JoinCodeUnreadable(reason=TranslatableText("part of it is missing or mistyped")) from error
 
 
-def _checksum(packed: bytes) -> bytes:
+def _compute_checksum(packed: bytes) -> bytes:
     return hashlib.sha256(packed).digest()[:CHECKSUM_BYTES]

@@ -45,10 +45,10 @@ class PeerInfo:
         return self.device or self.connection
 
     def has_verified(self, email: str) -> bool:
-        return email_mark(self.device, email) in self.email_marks
+        return hash_device_email(self.device, email) in self.email_marks
 
 
-def email_mark(device: str, email: str) -> str:
+def hash_device_email(device: str, email: str) -> str:
     return hashlib.sha256(f"{device} {email}".encode()).hexdigest()[:16]
 
 
@@ -104,9 +104,9 @@ def identify_visitor(
     host = (rest.rpartition(":")[0] if kind in {"ipv4", "ipv6"} else rest).strip("[]")
     # A listed network may also contain clients that connect directly, and they need an address for rate limits.
     if proxies.trusts_any_sender or (forwarded and proxies.is_listed(host)):
-        return PeerInfo("", _rate_limit_address(proxies.find_client(forwarded)), program)
+        return PeerInfo("", _get_rate_limit_address(proxies.find_client(forwarded)), program)
     # Don't identify a forwarded request by its connection. Even an untrusted proxy shares one between many people.
-    return PeerInfo("" if forwarded else peer, _rate_limit_address(host), program)
+    return PeerInfo("" if forwarded else peer, _get_rate_limit_address(host), program)
 
 
 def _parse_hop(hop: str) -> str:
@@ -129,7 +129,7 @@ def _parse_address(host: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address |
 
 
 @lru_cache(1024)
-def _rate_limit_address(host: str) -> str:
+def _get_rate_limit_address(host: str) -> str:
     """Return the address to use for rate limiting.
 
     For IPv6 this is the /64 network, which usually belongs to one customer. Anything else, such as the path of a Unix

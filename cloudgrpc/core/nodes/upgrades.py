@@ -73,14 +73,14 @@ class Upgrader(Protocol):
 
     report: UpgradeReport
 
-    def receive_order(self, order: UpgradeInstruction) -> None:
+    def receive_order(self, instruction: UpgradeInstruction) -> None:
         """Accept the instruction from a heartbeat response."""
 
     async def run(self) -> None:
         """Carry out the gateway's instructions, and return when the node needs to stop."""
 
 
-def next_state(state: str, report: UpgradeReport, wanted: str) -> str:
+def decide_next_state(state: str, report: UpgradeReport, wanted: str) -> str:
     """Return the upgrade state that the gateway should record after a heartbeat with this report.
 
     `state` is the currently recorded state, and `wanted` is the offered version, or "" if there is none. `ALLOWED`
@@ -99,10 +99,10 @@ def next_state(state: str, report: UpgradeReport, wanted: str) -> str:
     has_finished = runs_wanted_version and report.stage == ALLOWED
     if state not in RUNNING or not wanted or has_finished:
         return ALLOWED
-    return _next_running_state(state, report.stage, runs_wanted_version=runs_wanted_version)
+    return _decide_running_state(state, report.stage, runs_wanted_version=runs_wanted_version)
 
 
-def _next_running_state(state: str, stage: str, *, runs_wanted_version: bool) -> str:
+def _decide_running_state(state: str, stage: str, *, runs_wanted_version: bool) -> str:
     # If a node was told to switch but still reports `READY`, it missed the instruction and must wait for its turn
     # again.
     if stage == READY:

@@ -19,7 +19,7 @@ __all__ = ["DEFAULT_CURRENCY", "TotalsFact", "check_client_currency", "decimal_p
 def format_money(amount: float, currency: str) -> str:
     """Format an amount, such as "1,500 KES", or a fee, such as "0.20 XAF".
 
-    Use `Locale.money` for text shown to customers.
+    Use `Locale.format_money` for text shown to customers.
     """
     digits = f"{amount:,.2f}".removesuffix(".00")
     return f"{digits} {currency or DEFAULT_CURRENCY}"

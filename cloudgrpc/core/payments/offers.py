@@ -33,7 +33,7 @@ class StorageOffer:
     description: str
     storage_bytes: int
     price_xaf: int
-    # The amount actually charged, as calculated by `charged_xaf`.
+    # The amount actually charged, as calculated by `compute_charge_xaf`.
     amount_xaf: int
     # How many days the purchase lasts, or 0 if it never expires.
     days: int = 0
@@ -64,7 +64,7 @@ def build_offer(tier: Tier, quantity: int, amount_xaf: int, currency: str) -> St
     )
 
 
-def charged_xaf(price_xaf: int, mode: str, demo_max_xaf: int) -> int:
+def compute_charge_xaf(price_xaf: int, mode: str, demo_max_xaf: int) -> int:
     """Return the amount to charge: the price, capped at `demo_max_xaf` in demo and sandbox mode.
 
     `mode` is config.Campay.mode.

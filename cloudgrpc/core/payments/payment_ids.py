@@ -41,7 +41,7 @@ def generate(random_digits: str, cluster_id: str, email: str, offer: StorageOffe
     """Return the ID for a new payment in which the account with this email address buys this offer."""
     while True:
         salt = random_digits[:VERSION_INDEX] + VERSION_DIGIT + random_digits[VERSION_INDEX + 1 : SALT_DIGITS]
-        payment_id = salt + _customer_hash(salt, cluster_id, email) + _offer_hash(salt, offer)
+        payment_id = salt + _hash_customer(salt, cluster_id, email) + _hash_offer(salt, offer)
         # The variant digit is part of the customer hash, which older releases must still be able to match. One salt in
         # four gives a valid digit.
         if payment_id[VARIANT_INDEX] in VARIANT_DIGITS:
@@ -64,21 +64,21 @@ def matches_customer(payment_id: str, cluster_id: str, email: str) -> bool:
     """Return whether the ID was generated for the account with this email address in this cluster."""
     salt = payment_id[:SALT_DIGITS]
     digest = payment_id[SALT_DIGITS : SALT_DIGITS + CUSTOMER_DIGITS]
-    return digest == _customer_hash(salt, cluster_id, email)
+    return digest == _hash_customer(salt, cluster_id, email)
 
 
 def matches_offer(payment_id: str, offer: StorageOffer) -> bool:
     """Return whether the ID was generated for this tier, with the same storage, duration and price."""
     salt = payment_id[:SALT_DIGITS]
     digest = payment_id[SALT_DIGITS + CUSTOMER_DIGITS :]
-    return digest == _offer_hash(salt, offer)
+    return digest == _hash_offer(salt, offer)
 
 
-def _customer_hash(salt: str, cluster_id: str, email: str) -> str:
+def _hash_customer(salt: str, cluster_id: str, email: str) -> str:
     return _hash(f"{salt} {cluster_id} {email}")[:CUSTOMER_DIGITS]
 
 
-def _offer_hash(salt: str, offer: StorageOffer) -> str:
+def _hash_offer(salt: str, offer: StorageOffer) -> str:
     terms = f"{salt} {offer.tier_id} {offer.storage_bytes} {offer.days} {offer.amount_xaf}"
     # Purchases other than gifts keep the same hash as in 0.4.0, because payments from that release may still need to be
     # rebuilt.

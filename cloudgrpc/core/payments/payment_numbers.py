@@ -39,15 +39,15 @@ class PaymentNumber(Struct, frozen=True):
         return hashlib.sha256(f"{self.name}\n{self.number}".encode()).hexdigest()[:ID_DIGITS]
 
 
-def check(places: Sequence[PaymentNumber]) -> None:
+def check(numbers: Sequence[PaymentNumber]) -> None:
     """Validate a new list of payment numbers. Raises: InvalidField."""
-    if len(places) > MAX_PAYMENT_NUMBERS:
+    if len(numbers) > MAX_PAYMENT_NUMBERS:
         raise InvalidField(field="places", reason=field_errors.NotInRange(minimum=0, maximum=MAX_PAYMENT_NUMBERS))
-    for payment_number in places:
+    for payment_number in numbers:
         for field, maximum in MAX_LENGTHS.items():
             _check_text(field, getattr(payment_number, field), maximum)
-    names = {payment_number.name.casefold() for payment_number in places}
-    if len(names) < len(places):
+    names = {payment_number.name.casefold() for payment_number in numbers}
+    if len(names) < len(numbers):
         raise InvalidField(field="name", reason=field_errors.PaymentNumberNameTaken())
 
 

@@ -61,7 +61,9 @@ def normalise(typed: str, country: str = DEFAULT_COUNTRY) -> str:
     mobile_types = (phonenumbers.PhoneNumberType.MOBILE, phonenumbers.PhoneNumberType.FIXED_LINE_OR_MOBILE)
     is_mobile = number is not None and phonenumbers.number_type(number) in mobile_types
     if number is None or not is_mobile or number.country_code != phonenumbers.country_code_for_region(country):
-        raise PhoneWrong(reason="isn't a mobile number in this server's country", example=_example_number(country))
+        raise PhoneWrong(
+            reason="isn't a mobile number in this server's country", example=_format_example_number(country)
+        )
     return phonenumbers.format_number(number, phonenumbers.PhoneNumberFormat.E164).removeprefix("+")
 
 
@@ -114,7 +116,7 @@ def _parse(typed: str, country: str) -> PhoneNumber | None:
     return None
 
 
-def _example_number(country: str) -> str:
+def _format_example_number(country: str) -> str:
     import phonenumbers
 
     number = phonenumbers.example_number_for_type(country, phonenumbers.PhoneNumberType.MOBILE)

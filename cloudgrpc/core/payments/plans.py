@@ -90,7 +90,7 @@ def build_timeline(purchases: Iterable[PlanPurchase]) -> list[PlanPeriod]:
     return timeline
 
 
-def current_period(timeline: Sequence[PlanPeriod], at: int) -> PlanPeriod | None:
+def find_current_period(timeline: Sequence[PlanPeriod], at: int) -> PlanPeriod | None:
     """Return the last unexpired period with the most storage. The quota next drops when that period ends."""
     unexpired = [period for period in timeline if period.until_at > at]
     return max(unexpired, key=lambda period: (period.storage_bytes, period.until_at), default=None)
@@ -112,7 +112,7 @@ def find_extension(timeline: Sequence[PlanPeriod], renewals: Sequence[ClaimedRen
     return max(candidates, key=lambda candidate: (candidate.storage_bytes, candidate.until_at), default=None)
 
 
-def reminder_times(period: PlanPeriod) -> list[int]:
+def list_reminder_times(period: PlanPeriod) -> list[int]:
     """Return the times to send expiry reminders. A short period gets no reminders in its first half."""
     return [period.until_at - days * DAY_US for days in REMINDER_DAYS if 2 * days <= period.purchase.days]
 

@@ -82,7 +82,7 @@ def separate_labels(message: str) -> str:
     return _JOINED_LABEL.sub(" ", message)
 
 
-def key(text: str) -> str:
+def make_key(text: str) -> str:
     """Normalise an ID to the key used for comparisons.
 
     The key ignores case, spaces, punctuation, lookalike characters and leading zeros (which spreadsheets drop).
@@ -105,12 +105,12 @@ def find_overlaps(claimed_keys: Collection[str], used_keys: Collection[str]) -> 
         if position >= 0:
             start = all_used.rfind(" ", 0, position) + 1
             overlapping[claimed_key] = all_used[start : all_used.find(" ", position)]
-        elif used_parts := [part for part in _substrings(claimed_key) if part in used_keys]:
+        elif used_parts := [part for part in _iter_substrings(claimed_key) if part in used_keys]:
             overlapping[claimed_key] = used_parts[0]
     return overlapping
 
 
-def _substrings(whole_key: str) -> Iterator[str]:
+def _iter_substrings(whole_key: str) -> Iterator[str]:
     """Yield every substring of a key that is long enough to be a key itself."""
     for start in range(len(whole_key)):
         for end in range(start + MIN_KEY_LENGTH, len(whole_key) + 1):
@@ -118,10 +118,10 @@ def _substrings(whole_key: str) -> Iterator[str]:
 
 
 def has_usable_length(transaction_id: str) -> bool:
-    return len(transaction_id) <= MAX_ID_LENGTH and len(key(transaction_id)) >= MIN_KEY_LENGTH
+    return len(transaction_id) <= MAX_ID_LENGTH and len(make_key(transaction_id)) >= MIN_KEY_LENGTH
 
 
-def possible_ids(text: str) -> list[str]:
+def find_possible_ids(text: str) -> list[str]:
     """Return the words in the text that look like IDs, excluding ordinary words and one-time codes."""
     words = re.findall(ID_IN_SENTENCE, _normalise(text))
     return [word for word in words if len(word) >= MIN_KNOWN_ID_LENGTH and _is_plausible(word, text)]
@@ -139,9 +139,9 @@ def extract_all(text: str) -> list[str]:
     plain = _normalise(separate_labels(text))
     payee_ids = [candidate for candidate in PAYEE_ID.findall(plain) if _is_plausible(candidate, text)]
     rest = PAYEE_ID.sub("", plain).strip()
-    payer_ids = _labelled_ids(rest, text) or _typed_id(rest) or _unlabelled_ids(rest, text)
+    payer_ids = _find_ids_with_label(rest, text) or _parse_typed_id(rest) or _find_ids_without_label(rest, text)
     sides = [candidates for candidates in (payee_ids, payer_ids) if candidates]
-    if not sides or any(len(set(map(key, candidates))) > 1 for candidates in sides):
+    if not sides or any(len(set(map(make_key, candidates))) > 1 for candidates in sides):
         raise TransactionIdUnclear
     return [candidates[0] for candidates in sides]
 
@@ -154,7 +154,7 @@ def _normalise(text: str) -> str:
     return "".join(letter for letter in decomposed if unicodedata.category(letter) not in {"Mn", "Cf"})
 
 
-def _labelled_ids(plain: str, text: str) -> list[str]:
+def _find_ids_with_label(plain: str, text: str) -> list[str]:
     """Return the IDs found by the most reliable pattern that matches."""
     for pattern in LABELLED_IDS:
         ids = [candidate for candidate in pattern.findall(plain) if _is_plausible(candidate, text)]
@@ -163,7 +163,7 @@ def _labelled_ids(plain: str, text: str) -> list[str]:
     return []
 
 
-def _typed_id(plain: str) -> list[str]:
+def _parse_typed_id(plain: str) -> list[str]:
     """Return the whole text as a single ID, if it's an ID typed with or without spaces."""
     groups = plain.strip().rstrip(".").split()
     # Drop a word attached by a full stop, because a phone selects "17650000321.Nouveau" as one word when the customer
@@ -181,7 +181,7 @@ def _typed_id(plain: str) -> list[str]:
     return [joined]
 
 
-def _unlabelled_ids(plain: str, text: str) -> list[str]:
+def _find_ids_without_label(plain: str, text: str) -> list[str]:
     """Return the words that look like IDs. Bare numbers are skipped: they could be phone numbers or balances."""
     words = [word for word in re.findall(ID_IN_SENTENCE, plain) if _is_plausible(word, text)]
     if text.isupper() or re.search("[0-9]", plain):

@@ -30,7 +30,7 @@ def derive_gift_code(key: bytes, purchase_id: str) -> str:
     return from_bytes(hmac.digest(key, f"gift:{purchase_id}".encode(), "sha256"))
 
 
-def digest(typed: str) -> str:
+def hash_code(typed: str) -> str:
     """Return the digest that a code is stored under, ignoring case, spaces and dashes."""
     # People sometimes paste the whole gift link.
     code = typed.rpartition(GIFT_PATH)[2]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from cloudgrpc.core.photos.search import search_key
-from cloudgrpc.text.invisible_characters import clean_text, is_displayable, visible_form
+from cloudgrpc.text.invisible_characters import clean_text, is_displayable, normalise_invisible
 
 # Captions don't count towards the quota, so these limits cap how much one photo adds to the database.
 MAX_TEXT_BYTES = 2000
@@ -21,13 +21,13 @@ class Caption:
     text: str = ""
     people: tuple[str, ...] = ()
 
-    def cleaned(self) -> Caption:
+    def clean(self) -> Caption:
         """Truncate the caption and strip control characters, so that an unusual caption can't stop an import."""
         names = "\n".join(" ".join(name.split()) for name in self.people)
         people = filter(None, _clean(names, MAX_PEOPLE_BYTES).splitlines())
         return Caption(_clean(self.text, MAX_TEXT_BYTES), tuple(dict.fromkeys(people)))
 
-    def joined(self, other: Caption) -> Caption:
+    def merge(self, other: Caption) -> Caption:
         """Return a caption that combines the text and people from both captions."""
         people = (*self.people, *other.people)
         if other.text in self.text:
@@ -43,7 +43,7 @@ class Caption:
 
 def _clean(text: str, max_bytes: int) -> str:
     plain = clean_text(_truncate(text, max_bytes)).replace("\t", " ")
-    return "".join(char for char in plain if char == "\n" or is_displayable(visible_form(char))).strip()
+    return "".join(char for char in plain if char == "\n" or is_displayable(normalise_invisible(char))).strip()
 
 
 def _truncate(text: str, max_bytes: int) -> str:

@@ -78,7 +78,7 @@ def to_local(utc_at: int | None, stored_at: int, zone: tzinfo) -> int | None:
     return None if (at := _keep_if_plausible(utc_at, stored_at)) is None else _add_utc_offset(at, zone)
 
 
-def text(at: int) -> str:
+def format_iso(at: int) -> str:
     """Format a date as ISO 8601 without a time zone."""
     return (datetime.fromtimestamp(0, UTC) + timedelta(microseconds=at)).strftime("%Y-%m-%dT%H:%M:%S")
 

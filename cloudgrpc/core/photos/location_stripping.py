@@ -196,7 +196,7 @@ class _MediaFile:
             raise LocationNotRemovable
         return await self.read_at(offset, length)
 
-    def blank(self, start: int, stop: int, head: bytes = b"") -> None:
+    def blank_range(self, start: int, stop: int, head: bytes = b"") -> None:
         if len(self.copy.blanks) >= MAX_BLANKS:
             raise LocationNotRemovable
         self.copy.blanks.append(BlankedRange(start, stop, head))
@@ -228,10 +228,10 @@ async def _strip_jpeg(file: _MediaFile) -> None:
         stop = at + 2 + max(2, int.from_bytes(head[2:4]))
         label = head[1:2] + head[4:]
         if label.startswith(b"\xe1" + _EXIF) and stop > at + 10:
-            file.blank(at + 10, stop, _minimal_exif(await file.read(at + 10, stop - at - 10)))
+            file.blank_range(at + 10, stop, _build_minimal_exif(await file.read(at + 10, stop - at - 10)))
         elif head[1] not in _JPEG_IMAGE and not label.startswith(_JPEG_KEPT):
             # Turn the segment into an empty comment.
-            file.blank(at, stop, b"\xff\xfe" + head[2:4])
+            file.blank_range(at, stop, b"\xff\xfe" + head[2:4])
         at = await _find_next_marker(file, stop) if head[1] == _START_OF_SCAN else stop
 
 
@@ -243,7 +243,7 @@ async def _find_next_marker(file: _MediaFile, at: int) -> int:
     return at
 
 
-def _minimal_exif(tiff: bytes) -> bytes:
+def _build_minimal_exif(tiff: bytes) -> bytes:
     """Build new EXIF data with only the orientation and the date taken, dropping the GPS location.
 
     `tiff` is the original EXIF data, which is structured like a TIFF file. The result overwrites it in place, so return
@@ -251,7 +251,7 @@ def _minimal_exif(tiff: bytes) -> bytes:
     """
     order = "<" if tiff.startswith(b"II") else ">"
 
-    def values(pointer: bytes) -> dict[int, bytes]:
+    def read_values(pointer: bytes) -> dict[int, bytes]:
         """Return the four value bytes of each tag in the directory that `pointer` points to."""
         (at,) = struct.unpack(f"{order}I", pointer)
         (count,) = struct.unpack_from(f"{order}H", tiff, at)
@@ -260,9 +260,9 @@ def _minimal_exif(tiff: bytes) -> bytes:
     orientation = 1
     taken = b""
     try:
-        first = values(tiff[4:8])
+        first = read_values(tiff[4:8])
         (orientation,) = struct.unpack(f"{order}H2x", first.get(_ORIENTATION, struct.pack(f"{order}H2x", 1)))
-        (at,) = struct.unpack(f"{order}I", values(first[_EXIF_DIRECTORY])[_DATE_TAKEN])
+        (at,) = struct.unpack(f"{order}I", read_values(first[_EXIF_DIRECTORY])[_DATE_TAKEN])
         taken = tiff[at : at + 19]
     except (struct.error, KeyError):
         # Keep the tags that were read before the error.
@@ -291,9 +291,9 @@ async def _strip_png(file: _MediaFile) -> None:
         if kind not in _PNG_KEPT:
             data = await file.read(at + 8, length)
             # Give blanked chunks a private chunk type, which readers skip.
-            head = kind + _minimal_exif(data) if kind == b"eXIf" else b"blNk"
-            file.blank(at + 4, stop, head)
-            file.blank(stop, stop + 4, zlib.crc32(head.ljust(length + 4, b"\0")).to_bytes(4))
+            head = kind + _build_minimal_exif(data) if kind == b"eXIf" else b"blNk"
+            file.blank_range(at + 4, stop, head)
+            file.blank_range(stop, stop + 4, zlib.crc32(head.ljust(length + 4, b"\0")).to_bytes(4))
         at = stop + 4
     file.truncate(at)
 
@@ -310,9 +310,11 @@ async def _strip_webp(file: _MediaFile) -> None:
     while at < file.copy.size_bytes:
         kind, length = struct.unpack("<4sI", await file.read(at, 8))
         if kind == b"EXIF":
-            file.blank(at + 8, at + 8 + length, _minimal_exif((await file.read(at + 8, length)).removeprefix(_EXIF)))
+            file.blank_range(
+                at + 8, at + 8 + length, _build_minimal_exif((await file.read(at + 8, length)).removeprefix(_EXIF))
+            )
         elif kind not in _WEBP_KEPT:
-            file.blank(at + 8, at + 8 + length)
+            file.blank_range(at + 8, at + 8 + length)
         at += 8 + length + length % 2
 
 
@@ -357,7 +359,7 @@ async def _iter_boxes(file: _MediaFile, at: int, end: int) -> AsyncIterator[tupl
         yield kind, at, content, stop
         at = stop
     if at < end:
-        file.blank(at, end)
+        file.blank_range(at, end)
 
 
 async def _strip_boxes(file: _MediaFile, parent: bytes, start: int, end: int) -> None:
@@ -381,8 +383,8 @@ async def _strip_boxes(file: _MediaFile, parent: bytes, start: int, end: int) ->
         elif (parent, kind) == (b"", b"meta") and b"pict" in await file.read(content, 24):
             await _strip_heif(file, content + 4, stop)
         elif kind not in _BOXES_KEPT[parent]:
-            file.blank(at + 4, at + 8, b"free")
-            file.blank(content, stop)
+            file.blank_range(at + 4, at + 8, b"free")
+            file.blank_range(content, stop)
 
 
 async def _read_box(file: _MediaFile, start: int, end: int, kind: bytes, *inner: bytes) -> bytes:
@@ -425,7 +427,7 @@ async def _strip_heif(file: _MediaFile, start: int, end: int) -> None:
     table = await _read_box(file, start, end, b"iloc")
     at = 6
 
-    def number(length: int) -> int:
+    def read_number(length: int) -> int:
         """Read the next number from the "iloc" table. Each call counts as a read, to limit the total work."""
         nonlocal at
         at += length
@@ -437,17 +439,17 @@ async def _strip_heif(file: _MediaFile, start: int, end: int) -> None:
     version = table[0]
     (offset_bytes, length_bytes), (base_bytes, index_bytes) = (divmod(n, 16) for n in table[4:6])
     id_bytes = 4 if version > 1 else 2
-    for _ in range(number(id_bytes)):
-        kind = kinds.get(number(id_bytes))
-        is_indirect = number(2 if version else 0) + number(2)
-        base = number(base_bytes)
+    for _ in range(read_number(id_bytes)):
+        kind = kinds.get(read_number(id_bytes))
+        is_indirect = read_number(2 if version else 0) + read_number(2)
+        base = read_number(base_bytes)
         # Replace EXIF with an empty directory.
         head = bytes(4) + b"MM\0*\0\0\0\x08" if kind == b"Exif" else b""
-        for _ in range(number(2)):
-            number(index_bytes if version else 0)
-            offset = base + number(offset_bytes)
-            length = number(length_bytes)
+        for _ in range(read_number(2)):
+            read_number(index_bytes if version else 0)
+            offset = base + read_number(offset_bytes)
+            length = read_number(length_bytes)
             if kind and (is_indirect or not length):
                 raise LocationNotRemovable
             if kind:
-                file.blank(offset, offset + length, head)
+                file.blank_range(offset, offset + length, head)

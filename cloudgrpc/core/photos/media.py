@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
-from cloudgrpc.core.files.mime_types import BY_EXTENSION, canonical_type
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.files.mime_types import BY_EXTENSION, normalize_type
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 
 Size = Literal["thumbnail", "preview"]
 
@@ -75,12 +75,12 @@ def detect_kind(name: str, mime_type: str) -> str:
     if name.startswith("._") or name.endswith(".d.mts"):
         return ""
     _, dot, extension = name.rpartition(".")
-    return KINDS_BY_MIME_TYPE.get(canonical_type(mime_type)) or (
+    return KINDS_BY_MIME_TYPE.get(normalize_type(mime_type)) or (
         KINDS_BY_EXTENSION.get(extension.lower(), "") if dot else ""
     )
 
 
-def size_budgets(size_bytes: int) -> tuple[int, int]:
+def compute_size_budgets(size_bytes: int) -> tuple[int, int]:
     """Return the maximum thumbnail and preview sizes in bytes.
 
     They don't count towards any quota, so the size of the original file limits them instead.
@@ -90,10 +90,10 @@ def size_budgets(size_bytes: int) -> tuple[int, int]:
     return thumbnail, min(PREVIEW_BYTES, total - thumbnail)
 
 
-def ranges_to_decode(kind: str, size_bytes: int) -> list[tuple[int, int]]:
+def list_ranges_to_decode(kind: str, size_bytes: int) -> list[tuple[int, int]]:
     """Return the offset and length of each part of a file that's passed to the decoder."""
     first, last = CHUNKS_READ[kind]
-    tail = (chunk_count(size_bytes) - last) * CHUNK_BYTES
+    tail = (count_chunks(size_bytes) - last) * CHUNK_BYTES
     if tail <= first * CHUNK_BYTES:
         return [(0, size_bytes)]
     return [(0, first * CHUNK_BYTES), (tail, size_bytes - tail)]

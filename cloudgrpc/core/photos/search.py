@@ -47,7 +47,7 @@ class PhotoSearch:
             raise InvalidField(field="search", reason="must specify a year, a month, or a month and day")
         return self
 
-    def span_in(self, year: int) -> tuple[int, int] | None:
+    def get_period_in_year(self, year: int) -> tuple[int, int] | None:
         """Return the start and end of the searched period in `year`, or None if that year has no such day."""
         last_month = self.month or MONTHS
         _, day_count = calendar.monthrange(year, last_month)
@@ -70,7 +70,7 @@ def search_key(text: str) -> str:
     return "".join(f" {word}" for word in _split_words(text))
 
 
-def key_parts(words: str) -> list[str]:
+def build_key_parts(words: str) -> list[str]:
     """Return the substrings that a matching `search_key` must contain. They never include SQL wildcards.
 
     Search words match the start of a word, so "Ada" finds "Adama" but not "Canada".
@@ -80,7 +80,7 @@ def key_parts(words: str) -> list[str]:
 
 def matches(words: str, text: str) -> bool:
     """Return whether `text` contains all the words, in any order. Punctuation alone matches nothing."""
-    parts = key_parts(words)
+    parts = build_key_parts(words)
     key = search_key(text)
     return bool(parts) and all(part in key for part in parts)
 

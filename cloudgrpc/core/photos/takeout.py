@@ -79,14 +79,14 @@ def is_sidecar(name: str, size_bytes: int) -> bool:
     return detect_kind(photo_name, "") in {"picture", "video"}
 
 
-def sidecar_names(name: str, *, is_motion: bool = False) -> dict[str, bool]:
+def guess_sidecar_names(name: str, *, is_motion: bool = False) -> dict[str, bool]:
     """Return the possible names of a photo's sidecar file, most likely first.
 
     Each value says whether that name truncates the photo's name, in which case it may match other photos too.
     `is_motion` means that the file is a Live Photo's video.
     """
     names: dict[str, bool] = {}
-    for original, number in _candidate_names(name, is_motion=is_motion):
+    for original, number in _list_candidate_names(name, is_motion=is_motion):
         full_stem = original + _SUFFIX
         for length in range(len(full_stem), len(original) - 1, -1):
             names.setdefault(f"{full_stem[:length]}{number}.json", False)
@@ -97,13 +97,13 @@ def sidecar_names(name: str, *, is_motion: bool = False) -> dict[str, bool]:
     return names
 
 
-def photo_ranges(sidecar_name: str) -> list[tuple[str, str]]:
+def list_photo_ranges(sidecar_name: str) -> list[tuple[str, str]]:
     """Return name ranges that cover every photo a sidecar file matches. Each range excludes its end."""
     match = _SIDECAR_NAME.fullmatch(sidecar_name)
     if match is None:
         return []
     stem, number = match.groups("")
-    ranges = [truncated_range(sidecar_name)] if _may_be_truncated(stem) else []
+    ranges = [get_truncated_range(sidecar_name)] if _may_be_truncated(stem) else []
     # Strip Google's suffix and the file extension to get the photo's stem. Either may be missing.
     before_last_part, _, last_part = stem.rpartition(".")
     photo_stems = [stem, before_last_part]
@@ -120,7 +120,7 @@ def photo_ranges(sidecar_name: str) -> list[tuple[str, str]]:
     return ranges
 
 
-def truncated_range(sidecar_name: str) -> tuple[str, str]:
+def get_truncated_range(sidecar_name: str) -> tuple[str, str]:
     """Return the range of the names that Google would have truncated to this sidecar file's name."""
     match = _SIDECAR_NAME.fullmatch(sidecar_name)
     stem = match["stem"] if match else sidecar_name
@@ -129,7 +129,7 @@ def truncated_range(sidecar_name: str) -> tuple[str, str]:
 
 def is_same_shot(name: str, other_name: str) -> bool:
     """Return whether two names belong to the same shot: a photo, its edited copies or its Live Photo video."""
-    stems = {_name_parts(_unedited_names(one)[-1])[0] for one in (name, other_name)}
+    stems = {_split_name(_list_unedited_names(one)[-1])[0] for one in (name, other_name)}
     return len(stems) == 1
 
 
@@ -146,15 +146,15 @@ def parse_sidecar(content: bytes) -> SidecarMetadata:
     return SidecarMetadata(seconds * 1_000_000, hides_photo)
 
 
-def _candidate_names(name: str, *, is_motion: bool) -> list[tuple[str, str]]:
+def _list_candidate_names(name: str, *, is_motion: bool) -> list[tuple[str, str]]:
     """Return the (name, number) pairs that a photo's sidecar file may be named after, most likely first.
 
     The number is a duplicate marker such as "(1)", or "". `is_motion` means that the file is a Live Photo's video, so
     the possible names of its still image are included.
     """
     originals = []
-    for unedited in _unedited_names(name):
-        stem, number, extension = _name_parts(unedited)
+    for unedited in _list_unedited_names(name):
+        stem, number, extension = _split_name(unedited)
         originals += [(unedited, ""), (stem + extension, number)]
         # An edited copy may be in a different format from the original, such as a GIF made from a JPEG.
         if is_motion or unedited != name:
@@ -163,7 +163,7 @@ def _candidate_names(name: str, *, is_motion: bool) -> list[tuple[str, str]]:
     return list(dict.fromkeys(originals))
 
 
-def _name_parts(name: str) -> tuple[str, ...]:
+def _split_name(name: str) -> tuple[str, ...]:
     """Split "a(1).jpg" into "a", "(1)" and ".jpg"."""
     photo = _PHOTO_NAME.fullmatch(name)
     return photo.groups("") if photo else (name, "", "")
@@ -173,7 +173,7 @@ def _may_be_truncated(stem: str) -> bool:
     return len(stem.encode()) >= MIN_TRUNCATED_BYTES
 
 
-def _unedited_names(name: str) -> list[str]:
+def _list_unedited_names(name: str) -> list[str]:
     """Return the name, followed by the names of any originals that it could be an edited copy of."""
     names = [name]
     for _ in range(_MAX_EDITS):

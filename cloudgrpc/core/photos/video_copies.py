@@ -28,7 +28,7 @@ MAX_QUOTA_FRACTION = 0.2
 SHORT_MS = 60_000
 SHORT_BYTES = 128 << 20
 
-# Extra duration that `max_bytes` allows for, because the encoder's buffer lets it briefly exceed its bit rate.
+# Extra duration that `estimate_max_bytes` allows for, because the encoder's buffer lets it briefly exceed its bit rate.
 BUFFER_MS = 3000
 
 BASE_CPU_S = 60
@@ -37,7 +37,7 @@ MAX_CPU_S = 1800
 CPU_S_PER_VIDEO_S = 10
 
 
-def max_bytes(duration_ms: int) -> int:
+def estimate_max_bytes(duration_ms: int) -> int:
     """Return an upper bound on the size of a copy with this duration."""
     bits = (duration_ms + BUFFER_MS) * (VIDEO_BITS_S + AUDIO_BITS_S) // 1000
     # Dividing by seven instead of eight leaves an eighth of the size for the MP4 container.

@@ -43,7 +43,7 @@ def zone_key(node_id: str, zone: str) -> str:
     return zone or f"node:{node_id}"
 
 
-def wanted_copies(factor: int, staying: int) -> int:
+def count_target_copies(factor: int, staying: int) -> int:
     """Return how many copies a chunk should have. `factor` is the configured replication factor.
 
     `staying` is the number of nodes that aren't draining, whether or not they're online. The result is at least 1 even
@@ -52,12 +52,12 @@ def wanted_copies(factor: int, staying: int) -> int:
     return max(1, min(factor, staying))
 
 
-def promised_copies(factor: int, staying: int, accepted: int) -> int:
+def count_expected_copies(factor: int, staying: int, accepted: int) -> int:
     """Return how many copies a chunk has in a healthy cluster.
 
-    See `wanted_copies` for `factor` and `staying`. `accepted` is the lower number of copies that the admin has agreed
-    to, or 0 if there is none. If it's set, the result is one copy per staying node, but at least `accepted` and at most
-    `factor`.
+    See `count_target_copies` for `factor` and `staying`. `accepted` is the lower number of copies that the admin has
+    agreed to, or 0 if there is none. If it's set, the result is one copy per staying node, but at least `accepted` and
+    at most `factor`.
     """
     return min(factor, max(staying, accepted)) if accepted else factor
 
@@ -67,7 +67,7 @@ def write_quorum(setting: int, wanted: int) -> int:
     return max(1, min(setting, wanted))
 
 
-def accepted_quorum(quorum: int, node_count: int) -> int:
+def lower_quorum(quorum: int, node_count: int) -> int:
     """Lower the write quorum for a cluster whose admin has accepted fewer copies.
 
     This keeps uploads working when one disk is dead and a remote node is asleep at the same time. Uploads still write
@@ -78,7 +78,7 @@ def accepted_quorum(quorum: int, node_count: int) -> int:
     return max(1, min(quorum, node_count - tolerated_offline_count))
 
 
-def order(
+def rank_candidates(
     candidates: Sequence[PlacementCandidate], length: int, draws: Sequence[float], taken: Collection[str] = ()
 ) -> list[PlacementCandidate]:
     """Return the nodes with at least `length` bytes free, in the order they should be tried.

@@ -6,7 +6,7 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.replication.placement import promised_copies
+from cloudgrpc.core.replication.placement import count_expected_copies
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -29,8 +29,8 @@ MIN_UNUSED_BYTES = 32 << 20
 # The minimum size that an unused chunk counts as, because even a tiny chunk takes up a disk block and database rows.
 MIN_COUNTED_CHUNK_BYTES = 4 << 10
 
-# A gateway recounts an account's unused chunks each time the account has uploaded `unused_limit_bytes` divided by this
-# number.
+# A gateway recounts an account's unused chunks each time the account has uploaded `compute_unused_limit_bytes` divided
+# by this number.
 CHECKS_PER_LIMIT = 8
 
 
@@ -52,37 +52,37 @@ class PoolUsage:
         return self.live_bytes + self.history_bytes + self.deleted_bytes + self.replica_bytes
 
 
-def storable_bytes(capacities: Sequence[int], copies: int, accepted: int = 0) -> int:
+def compute_storable_bytes(capacities: Sequence[int], copies: int, accepted: int = 0) -> int:
     """Return how much content fits on nodes with these capacities, listed in the order the nodes joined.
 
     Each copy of a chunk goes to a different node. Zones don't limit the result, because copies can share a zone when
     the other zones are full. With fewer nodes than copies, space is still reserved for the missing copies, unless the
-    admin has `accepted` fewer. Adding a node never lowers the result: see `_required_count`.
+    admin has `accepted` fewer. Adding a node never lowers the result: see `_count_required_nodes`.
     """
-    return _storable_on_all(capacities[: _required_count(capacities, copies, accepted)], copies, accepted)
+    return _compute_storable_on_all(capacities[: _count_required_nodes(capacities, copies, accepted)], copies, accepted)
 
 
-def uploadable_bytes(usage: Collection[tuple[int, int]], copies: int) -> int:
+def compute_uploadable_bytes(usage: Collection[tuple[int, int]], copies: int) -> int:
     """Return how much more content the nodes can accept.
 
     `usage` lists each node's used bytes and capacity, in the order the nodes joined.
     """
-    required_count = _required_count([capacity for _, capacity in usage], copies, accepted=0)
+    required_count = _count_required_nodes([capacity for _, capacity in usage], copies, accepted=0)
     free = [max(0, capacity - used) for used, capacity in usage]
-    return _storable_separately(free[:required_count], min(copies, required_count))
+    return _compute_storable_separately(free[:required_count], min(copies, required_count))
 
 
-def outgrown_node_ids(usage: Mapping[str, tuple[int, int]], copies: int, accepted: int = 0) -> list[str]:
+def find_outgrown_node_ids(usage: Mapping[str, tuple[int, int]], copies: int, accepted: int = 0) -> list[str]:
     """Return the nodes that uploads skip because they're nearly full and would reduce the cluster's capacity.
 
     `usage` contains the used bytes and capacity of each node that isn't draining, in the order the nodes joined.
     """
-    required_count = _required_count([capacity for _, capacity in usage.values()], copies, accepted)
+    required_count = _count_required_nodes([capacity for _, capacity in usage.values()], copies, accepted)
     later_ids = list(usage)[required_count:]
-    return [node_id for node_id in later_ids if excess_bytes(*usage[node_id], is_read_only=False)]
+    return [node_id for node_id in later_ids if compute_excess_bytes(*usage[node_id], is_read_only=False)]
 
 
-def _required_count(capacities: Sequence[int], copies: int, accepted: int) -> int:
+def _count_required_nodes(capacities: Sequence[int], copies: int, accepted: int) -> int:
     """Return how many nodes, counting from the first to join, give the cluster the largest capacity.
 
     With only a few nodes, each one must store a copy of everything, so a small node would limit the whole cluster. A
@@ -96,21 +96,21 @@ def _required_count(capacities: Sequence[int], copies: int, accepted: int) -> in
     # sets smaller than `copies`.
     counts = [len(capacities), *reversed(range(1, min(copies, len(capacities))))]
     # On a tie, `max` returns the first result, which has the most nodes.
-    return max(counts, key=lambda count: _storable_on_all(capacities[:count], copies, accepted))
+    return max(counts, key=lambda count: _compute_storable_on_all(capacities[:count], copies, accepted))
 
 
-def _storable_on_all(capacities: Collection[int], copies: int, accepted: int) -> int:
+def _compute_storable_on_all(capacities: Collection[int], copies: int, accepted: int) -> int:
     """Return how much content fits if all these nodes are used.
 
     Unless there are more nodes than `copies`, each node must store a copy of everything, so the smallest limits the
     result.
     """
     distinct_copies = min(copies, len(capacities))
-    promised = promised_copies(copies, len(capacities), accepted)
-    return min(sum(capacities) // promised, _storable_separately(capacities, distinct_copies))
+    promised = count_expected_copies(copies, len(capacities), accepted)
+    return min(sum(capacities) // promised, _compute_storable_separately(capacities, distinct_copies))
 
 
-def zone_safe_bytes(nodes: Iterable[tuple[str, int]], copies: int) -> int:
+def compute_zone_safe_bytes(nodes: Iterable[tuple[str, int]], copies: int) -> int:
     """Return how much content fits if every copy of a chunk is in a different zone.
 
     `nodes` lists each node's `zone_key` and capacity.
@@ -118,10 +118,10 @@ def zone_safe_bytes(nodes: Iterable[tuple[str, int]], copies: int) -> int:
     capacity_by_zone: Counter[str] = Counter()
     for zone, capacity in nodes:
         capacity_by_zone[zone] += capacity
-    return _storable_separately(capacity_by_zone.values(), copies)
+    return _compute_storable_separately(capacity_by_zone.values(), copies)
 
 
-def _storable_separately(capacities: Iterable[int], copies: int) -> int:
+def _compute_storable_separately(capacities: Iterable[int], copies: int) -> int:
     """Return how much content fits if each node or zone stores at most one copy of a chunk.
 
     However big the n largest are, they can only store n copies. The remaining copies must fit in the rest.
@@ -130,7 +130,7 @@ def _storable_separately(capacities: Iterable[int], copies: int) -> int:
     return min((sum(largest_first[n:]) // (copies - n) for n in range(copies)), default=0)
 
 
-def excess_bytes(used_bytes: int, capacity_bytes: int, *, is_read_only: bool) -> int:
+def compute_excess_bytes(used_bytes: int, capacity_bytes: int, *, is_read_only: bool) -> int:
     """Return how many bytes a node should free now.
 
     A read-only node counts as full, because its disk may be smaller than it reports.
@@ -141,16 +141,16 @@ def excess_bytes(used_bytes: int, capacity_bytes: int, *, is_read_only: bool) ->
     return used_bytes - max(0, min(int(limit * LOW_WATERMARK), limit - HEADROOM_BYTES))
 
 
-def pool_excess_bytes(nodes: Iterable[tuple[int, int]], copies: int) -> int:
+def compute_pool_excess_bytes(nodes: Iterable[tuple[int, int]], copies: int) -> int:
     """Return how many bytes must be freed before enough nodes have space for new copies.
 
     `nodes` lists each node's used bytes and capacity.
     """
-    excesses = sorted(excess_bytes(used, capacity, is_read_only=False) for used, capacity in nodes)
+    excesses = sorted(compute_excess_bytes(used, capacity, is_read_only=False) for used, capacity in nodes)
     return max(excesses[:copies], default=0)
 
 
-def unused_limit_bytes(quota_bytes: int) -> int:
+def compute_unused_limit_bytes(quota_bytes: int) -> int:
     """Return how much space an account's deleted and discarded chunks may use when it uploads more.
 
     Each chunk is counted once.
@@ -159,5 +159,5 @@ def unused_limit_bytes(quota_bytes: int) -> int:
 
 
 def check_interval_bytes(quota_bytes: int) -> int:
-    """Return how many bytes an account can upload before a gateway rechecks `unused_limit_bytes`."""
-    return unused_limit_bytes(quota_bytes) // CHECKS_PER_LIMIT
+    """Return how many bytes an account can upload before a gateway rechecks `compute_unused_limit_bytes`."""
+    return compute_unused_limit_bytes(quota_bytes) // CHECKS_PER_LIMIT

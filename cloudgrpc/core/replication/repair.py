@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.backoff import Backoff
-from cloudgrpc.core.replication.placement import PlacementCandidate, order, zone_key
+from cloudgrpc.core.replication.placement import PlacementCandidate, rank_candidates, zone_key
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -50,8 +50,8 @@ class CopyOrder:
     is_urgent: bool = True
 
 
-def plan(
-    shortages: Sequence[UnderReplicatedChunk],
+def plan_copies(
+    under_replicated: Sequence[UnderReplicatedChunk],
     nodes: Mapping[str, PlacementCandidate],
     online: frozenset[str],
     draw_random: Callable[[], float],
@@ -65,26 +65,26 @@ def plan(
     """
     orders = []
     planned_bytes: dict[str, int] = {}
-    for shortage in sorted(shortages, key=lambda item: (not item.is_urgent, len(item.holders))):
-        sources = tuple(node for node in shortage.holders if node in online)
+    for chunk in sorted(under_replicated, key=lambda item: (not item.is_urgent, len(item.holders))):
+        sources = tuple(node for node in chunk.holders if node in online)
         if not sources:
             continue
         candidates = [
             replace(node, free_bytes=node.free_bytes - planned_bytes.get(node.node_id, 0))
             for node in nodes.values()
-            if node.node_id not in shortage.excluded_ids and node.node_id not in shortage.holders
+            if node.node_id not in chunk.excluded_ids and node.node_id not in chunk.holders
         ]
-        taken_zones = [zone_key(node_id, (zones or {}).get(node_id, "")) for node_id in shortage.counted]
-        for target in _choose_targets(shortage, candidates, taken_zones, draw_random):
-            planned_bytes[target.node_id] = planned_bytes.get(target.node_id, 0) + shortage.length
+        taken_zones = [zone_key(node_id, (zones or {}).get(node_id, "")) for node_id in chunk.counted]
+        for target in _choose_targets(chunk, candidates, taken_zones, draw_random):
+            planned_bytes[target.node_id] = planned_bytes.get(target.node_id, 0) + chunk.length
             orders.append(
                 CopyOrder(
-                    shortage.chunk_id,
-                    shortage.length,
-                    shortage.checksum,
+                    chunk.chunk_id,
+                    chunk.length,
+                    chunk.checksum,
                     sources,
                     target.node_id,
-                    shortage.is_urgent,
+                    chunk.is_urgent,
                 )
             )
     return orders
@@ -105,22 +105,22 @@ def audit_pause_s(elapsed_s: float) -> float:
 
 
 def _choose_targets(
-    shortage: UnderReplicatedChunk,
+    chunk: UnderReplicatedChunk,
     candidates: Sequence[PlacementCandidate],
     taken_zones: Collection[str],
     draw_random: Callable[[], float],
 ) -> list[PlacementCandidate]:
     """Choose the target nodes for the missing copies.
 
-    `order` puts zones without a copy first, except for suspect nodes. Some copies are only needed because the existing
-    ones are in too few zones, and these are never created in a zone that already has a copy.
+    `rank_candidates` puts zones without a copy first, except for suspect nodes. Some copies are only needed because the
+    existing ones are in too few zones, and these are never created in a zone that already has a copy.
     """
     zones = list(taken_zones)
     targets: list[PlacementCandidate] = []
-    for target in order(candidates, shortage.length, [draw_random() for _ in candidates], zones):
+    for target in rank_candidates(candidates, chunk.length, [draw_random() for _ in candidates], zones):
         is_new_zone = target.zone_key not in zones
-        accepts_any_zone = len(targets) < shortage.missing - shortage.spread
-        if accepts_any_zone or (len(targets) < shortage.missing and is_new_zone):
+        accepts_any_zone = len(targets) < chunk.missing - chunk.spread
+        if accepts_any_zone or (len(targets) < chunk.missing and is_new_zone):
             targets.append(target)
             zones.append(target.zone_key)
     return targets

@@ -107,7 +107,7 @@ class VerificationResult:
     bytes_read: int
 
 
-def pass_progress(after: str) -> float:
+def estimate_pass_progress(after: str) -> float:
     """Return a pass's progress from 0 to 1. `after` is the last chunk ID read, or ""."""
     return int(after[:8], 16) / 2**32 if after else 0.0
 
@@ -117,19 +117,19 @@ def wait_us(began_at: int, after: str, moment: int, span_us: float) -> float:
 
     `span_us` is the period within which each chunk is read once.
     """
-    return began_at + pass_progress(after) * span_us * PASS_FRACTION - moment
+    return began_at + estimate_pass_progress(after) * span_us * PASS_FRACTION - moment
 
 
-def next_pass_at(ended_at: int, span_us: float) -> float:
+def compute_next_pass_at(ended_at: int, span_us: float) -> float:
     """Return when the next pass starts, early enough to read each chunk again within the period."""
     return ended_at + span_us * (1 - PASS_FRACTION)
 
 
-def take_batch(claims: Sequence[ExpectedChunk], max_bytes: int = BATCH_BYTES) -> Sequence[ExpectedChunk]:
+def take_batch(expected_chunks: Sequence[ExpectedChunk], max_bytes: int = BATCH_BYTES) -> Sequence[ExpectedChunk]:
     """Return the leading chunks that fit in `max_bytes`, and always at least one."""
     total = 0
-    for index, claim in enumerate(claims):
-        total += claim.length
+    for index, expected_chunk in enumerate(expected_chunks):
+        total += expected_chunk.length
         if index and total > max_bytes:
-            return claims[:index]
-    return claims
+            return expected_chunks[:index]
+    return expected_chunks

@@ -141,38 +141,38 @@ def find_shortfall(holders: Collection[str], members: Mapping[str, ReplicaNode],
     are the members that accept new copies (`takes`). The result is urgent if fewer than `wanted` copies are readable.
     """
     holder_nodes = [members[node_id] for node_id in holders if node_id in members]
-    if not any(member.is_online for member in holder_nodes):
+    if not any(node.is_online for node in holder_nodes):
         return None
 
-    counted = [member for member in holder_nodes if member.counts]
-    covered_zones = {member.zone for member in counted}
+    counted = [node for node in holder_nodes if node.counts]
+    covered_zones = {node.zone for node in counted}
     missing_copies = max(0, wanted - len(counted))
 
-    targets = [member for member in members.values() if member.takes and member.node_id not in holders]
+    targets = [node for node in members.values() if node.takes and node.node_id not in holders]
     too_full: frozenset[str] = frozenset()
     if _is_replicated_after_return(holder_nodes, wanted):
         # The copy would only cover routine downtime, so it must not use storage that customers may need.
-        too_full = frozenset(member.node_id for member in targets if member.fullness >= MAKE_EXTRAS_BELOW)
-        targets = [member for member in targets if member.node_id not in too_full]
+        too_full = frozenset(node.node_id for node in targets if node.fullness >= MAKE_EXTRAS_BELOW)
+        targets = [node for node in targets if node.node_id not in too_full]
     if not missing_copies:
         # The chunk already has enough copies, so another is only useful in a different zone.
-        targets = [member for member in targets if member.zone not in covered_zones]
+        targets = [node for node in targets if node.zone not in covered_zones]
     if not targets:
         return None
 
-    possible_zones = covered_zones | {member.zone for member in targets}
+    possible_zones = covered_zones | {node.zone for node in targets}
     wanted_zones = min(wanted, len(possible_zones))
     missing_zones = max(0, wanted_zones - len(covered_zones))
     if not missing_copies and not missing_zones:
         return None
 
     # A copy on a draining node doesn't count as a replica, but it's still readable.
-    readable = [member for member in holder_nodes if member.counts or (member.is_online and member.is_trusted)]
+    readable = [node for node in holder_nodes if node.counts or (node.is_online and node.is_trusted)]
     return CopyDeficit(
         counted=len(counted),
         copies=missing_copies,
         zones=missing_zones,
-        max_free_bytes=max(member.free_bytes for member in targets),
+        max_free_bytes=max(node.free_bytes for node in targets),
         is_urgent=len(readable) < wanted,
         too_full=too_full,
     )
@@ -180,8 +180,8 @@ def find_shortfall(holders: Collection[str], members: Mapping[str, ReplicaNode],
 
 def _is_replicated_after_return(holders: Sequence[ReplicaNode], wanted: int) -> bool:
     """Return whether a holder is expected back online and the chunk will then have all its copies."""
-    expected_back = [member for member in holders if member.is_expected_back]
-    present = [member for member in holders if member.counts and not member.is_expected_back]
+    expected_back = [node for node in holders if node.is_expected_back]
+    present = [node for node in holders if node.counts and not node.is_expected_back]
     return bool(expected_back) and len(present) + len(expected_back) >= wanted
 
 
@@ -197,43 +197,43 @@ def find_surplus(holders: Iterable[str], members: Mapping[str, ReplicaNode], wan
     copies are only deleted from nodes that are low on space.
     """
     online = [members[node_id] for node_id in sorted(holders) if node_id in members and members[node_id].is_online]
-    keepers = [member for member in online if member.is_staying and member.is_trusted]
-    if len(keepers) < wanted:
+    retained = [node for node in online if node.is_staying and node.is_trusted]
+    if len(retained) < wanted:
         return []
-    removable = [member for member in online if not member.is_staying]
-    while len(keepers) > wanted:
-        candidates = _find_removable(keepers, wanted)
+    removable = [node for node in online if not node.is_staying]
+    while len(retained) > wanted:
+        candidates = _find_removable(retained, wanted)
         if not candidates:
             break
-        copies_by_zone = Counter(member.zone for member in keepers)
-        chosen = max(candidates, key=lambda member: (copies_by_zone[member.zone] > 1, member.fullness))
-        keepers.remove(chosen)
+        copies_by_zone = Counter(node.zone for node in retained)
+        chosen = max(candidates, key=lambda node: (copies_by_zone[node.zone] > 1, node.fullness))
+        retained.remove(chosen)
         removable.append(chosen)
-    return [member.node_id for member in removable]
+    return [node.node_id for node in removable]
 
 
-def _find_removable(keepers: Sequence[ReplicaNode], wanted: int) -> list[ReplicaNode]:
-    """Return the nodes that could give up their copy of a chunk. There must be more `keepers` than `wanted`.
+def _find_removable(retained: Sequence[ReplicaNode], wanted: int) -> list[ReplicaNode]:
+    """Return the nodes that could give up their copy of a chunk. There must be more `retained` than `wanted`.
 
     Unless the reliable nodes alone have too many copies, the extra ones cover for a frequently offline node. Those are
     only deleted from nodes that are low on space.
     """
-    reliable = [member for member in keepers if not member.is_often_away]
+    reliable = [node for node in retained if not node.is_often_away]
     if len(reliable) > wanted:
-        return [member for member in reliable if _keeps_zones_without(member, reliable, wanted)]
-    low_on_space = [member for member in keepers if member.is_short_of_space]
-    return [member for member in low_on_space if _keeps_zones_without(member, keepers, wanted)]
+        return [node for node in reliable if _keeps_zones_without(node, reliable, wanted)]
+    low_on_space = [node for node in retained if node.is_short_of_space]
+    return [node for node in low_on_space if _keeps_zones_without(node, retained, wanted)]
 
 
 def _keeps_zones_without(leaving: ReplicaNode, holders: Sequence[ReplicaNode], wanted: int) -> bool:
     """Return whether a chunk spans enough zones without this copy, so that repair won't recreate it."""
-    zones_before = {member.zone for member in holders}
-    zones_after = {member.zone for member in holders if member is not leaving}
+    zones_before = {node.zone for node in holders}
+    zones_after = {node.zone for node in holders if node is not leaving}
     return len(zones_after) >= min(wanted, len(zones_before))
 
 
 def plan_next_move(
-    survey: CopyDistribution, gap: float, earned: Mapping[str, float] | None = None
+    distribution: CopyDistribution, gap: float, earned: Mapping[str, float] | None = None
 ) -> RebalanceMove | None:
     """Plan the next move from a fuller node to an emptier one, or return None if the nodes are balanced.
 
@@ -248,15 +248,13 @@ def plan_next_move(
     A frequently offline node only receives copies from a reliable node if the reliable node is low on space,
     because repair would recreate those copies the next time the target goes offline.
     """
-    members = _recalculate_usage(survey)
-    eligible_nodes = [
-        member for member in members.values() if member.is_online and member.is_staying and member.is_trusted
-    ]
-    total_used_bytes = sum(member.used_bytes for member in eligible_nodes)
-    total_capacity_bytes = sum(member.capacity_bytes for member in eligible_nodes)
+    members = _recalculate_usage(distribution)
+    eligible_nodes = [node for node in members.values() if node.is_online and node.is_staying and node.is_trusted]
+    total_used_bytes = sum(node.used_bytes for node in eligible_nodes)
+    total_capacity_bytes = sum(node.capacity_bytes for node in eligible_nodes)
     mean_fullness = total_used_bytes / max(total_capacity_bytes, 1)
-    by_fullness = sorted(eligible_nodes, key=lambda member: (member.fullness, member.node_id))
-    for target in (member for member in by_fullness if member.takes):
+    by_fullness = sorted(eligible_nodes, key=lambda node: (node.fullness, node.node_id))
+    for target in (node for node in by_fullness if node.takes):
         for source in reversed(by_fullness):
             if source.fullness - target.fullness <= gap:
                 break
@@ -266,23 +264,23 @@ def plan_next_move(
             share = max(NEW_NODE_SHARE, (earned or {}).get(target.node_id, 1.0))
             deficit_bytes = share * mean_fullness * target.capacity_bytes - target.used_bytes
             max_bytes = int(min(excess_bytes, deficit_bytes, target.free_bytes))
-            groups = _find_movable_groups(survey, members, source.node_id, target.node_id)
+            groups = _find_movable_groups(distribution, members, source.node_id, target.node_id)
             if groups and max_bytes > 0:
                 return RebalanceMove(source.node_id, target.node_id, max_bytes, groups)
     return None
 
 
-def _recalculate_usage(survey: CopyDistribution) -> dict[str, ReplicaNode]:
+def _recalculate_usage(distribution: CopyDistribution) -> dict[str, ReplicaNode]:
     """Return the nodes with `used_bytes` calculated from their good copies."""
     used_by_node: Counter[str] = Counter()
-    for group in survey.groups:
+    for group in distribution.groups:
         for node_id in group.holders:
             used_by_node[node_id] += group.size_bytes
-    return {node_id: replace(member, used_bytes=used_by_node[node_id]) for node_id, member in survey.members.items()}
+    return {node_id: replace(node, used_bytes=used_by_node[node_id]) for node_id, node in distribution.members.items()}
 
 
 def _find_movable_groups(
-    survey: CopyDistribution, members: Mapping[str, ReplicaNode], source: str, target: str
+    distribution: CopyDistribution, members: Mapping[str, ReplicaNode], source: str, target: str
 ) -> list[ChunkGroup]:
     """Return the groups of chunks that can be moved from `source` to `target`.
 
@@ -290,11 +288,11 @@ def _find_movable_groups(
     become the only surplus copy.
     """
     # A move doesn't change the number of copies, so the rule for extra copies doesn't apply.
-    members = {node_id: replace(member, is_often_away=False) for node_id, member in members.items()}
+    members = {node_id: replace(node, is_often_away=False) for node_id, node in members.items()}
     return [
         group
-        for group in survey.groups
+        for group in distribution.groups
         if source in group.holders
         and target not in group.holders
-        and find_surplus(group.holders | {target}, members, survey.wanted) == [source]
+        and find_surplus(group.holders | {target}, members, distribution.wanted) == [source]
     ]

@@ -71,7 +71,7 @@ class Redundancy:
     saved_bytes: int = 0
 
 
-def total(tallies: Iterable[ChunkTally]) -> ChunkTally:
+def sum_tallies(tallies: Iterable[ChunkTally]) -> ChunkTally:
     return sum(tallies, EMPTY_TALLY)
 
 
@@ -88,16 +88,16 @@ def compute_redundancy(
     regenerated.
     """
     result = Redundancy()
-    zones = min(wanted, len({member.zone for member in members.values() if member.is_staying}))
+    zones = min(wanted, len({node.zone for node in members.values() if node.is_staying}))
     for holders, tally in tallies.items():
         holder_nodes = [members[node_id] for node_id in holders.split(",") if node_id in members]
-        healthy_zones = [member.zone for member in holder_nodes if member.is_online and member.is_trusted]
+        healthy_zones = [node.zone for node in holder_nodes if node.is_online and node.is_trusted]
         content_chunks = tally.chunks - tally.previews
         shortfall = max(0, wanted - len(healthy_zones))
         if not holder_nodes:
             result.lost += content_chunks
             continue
-        if not any(member.is_online for member in holder_nodes):
+        if not any(node.is_online for node in holder_nodes):
             result.unreachable += content_chunks
             result.missing += content_chunks
         elif shortfall:

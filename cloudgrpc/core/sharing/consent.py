@@ -14,7 +14,7 @@ WAITING = "waiting"
 BLOCKED = "blocked"
 
 
-def consent_after_transfer(before: str, to_new_owner: str) -> str:
+def decide_consent_after_transfer(before: str, to_new_owner: str) -> str:
     """Return a share's consent once its folder has a new owner, given the member's response to that owner's shares.
 
     A folder that the member had accepted stays on their devices, unless they've blocked the new owner. A transfer never

@@ -78,7 +78,7 @@ def parse(text: str, field: str, max_addresses: int = MAX_ADDRESSES) -> EmailLis
     unclear = dict[str, None]()
     is_numbered = len(_NUMBERED.findall(visible)) > 1
     lines = visible.splitlines()
-    table = _table_shape(lines)
+    table = _detect_table_shape(lines)
     for line in lines:
         if is_numbered and _NUMBERED.match(line):
             unclear[" ".join(line.split())] = None
@@ -111,27 +111,27 @@ def _normalise(text: str) -> str:
     return _MULTILINE_CELL.sub(lambda cell: " ".join(cell[0].split()), visible)
 
 
-def _row_shape(line: str) -> tuple[str, int]:
+def _detect_row_shape(line: str) -> tuple[str, int]:
     """Return the line's cell separator, and how many times it appears outside quotes."""
     bare = _QUOTED.sub("", line)
     separator = next((char for char in "\t;" if char in bare), ",")
     return separator, bare.count(separator)
 
 
-def _table_shape(lines: list[str]) -> tuple[str, int] | None:
+def _detect_table_shape(lines: list[str]) -> tuple[str, int] | None:
     """Return the usual separator and separator count if the lines form a table, or None otherwise."""
     rows = [line for line in lines if line.strip()]
-    shapes = Counter(map(_row_shape, rows))
+    shapes = Counter(map(_detect_row_shape, rows))
     # A list in which every address has the same typo, such as a comma for a dot, looks like a two-column table. So a
     # table must also have a row without an address, a row that doesn't start in lower case, or a third column.
-    has_names = any("@" not in row or not row[0].islower() or _row_shape(row)[1] > 1 for row in rows)
+    has_names = any("@" not in row or not row[0].islower() or _detect_row_shape(row)[1] > 1 for row in rows)
     usual = [shape for shape, count in shapes.items() if count > 1 and 2 * count >= len(rows)]
     return min(usual) if usual and has_names else None
 
 
 def _extract_split_addresses(line: str, table: tuple[str, int] | None) -> tuple[str, list[str]]:
     """Remove addresses that a typo may have split. Return the rest of the line, and the removed text."""
-    separator = table[0] if table and _row_shape(line) == table else "\t"
+    separator = table[0] if table and _detect_row_shape(line) == table else "\t"
     matches = [match for match in _SPLIT.finditer(line) if _is_split(match, separator)]
     rest = line
     for match in reversed(matches):
@@ -151,13 +151,13 @@ def _is_split(match: re.Match[str], separator: str) -> bool:
     is_quoted = before.count('"') % 2 == 1
     if separator in match["gap"] and not is_quoted:
         return False
-    letters = _letters(word)
+    letters = _fold_letters(word)
     if not letters or word in _CONJUNCTIONS or _MISTYPED_ADDRESS.search(word):
         return False
-    mailbox = _letters(match["mailbox"])
+    mailbox = _fold_letters(match["mailbox"])
     if mailbox.startswith(letters) or (len(letters) > 2 and letters in mailbox):
         return False
-    is_repeated = "@" not in before and letters in map(_letters, _WORD.findall(before))
+    is_repeated = "@" not in before and letters in map(_fold_letters, _WORD.findall(before))
     if word[0].islower() or is_repeated:
         return True
     is_list_item = "@" in before and match["gap"] in {", ", "; "}
@@ -165,7 +165,7 @@ def _is_split(match: re.Match[str], separator: str) -> bool:
     return not (is_list_item or _NAME.search(cell[-80:]))
 
 
-def _letters(word: str) -> str:
+def _fold_letters(word: str) -> str:
     """Return the letters of a word in lower case and without accents."""
     return "".join(filter(str.isalpha, unicodedata.normalize("NFKD", word.lower())))
 

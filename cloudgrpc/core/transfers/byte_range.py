@@ -8,7 +8,7 @@ import re
 SINGLE_RANGE = re.compile(r"\s*bytes\s*=\s*([0-9]{0,19})\s*-\s*([0-9]{0,19})\s*\Z", re.IGNORECASE)
 
 
-def requested_range(header: str, size: int) -> range | None:
+def parse_range(header: str, size: int) -> range | None:
     """Return the requested byte range for a file of this size, or an empty range if it's unsatisfiable.
 
     Return None if the whole file should be sent: when the header is missing or malformed, or when it has multiple

@@ -83,7 +83,7 @@ def for_upload(size_bytes: int, stated: DeclaredChecksums | None) -> Checksums |
     return Checksums(stated or ()) if stated is not None or size_bytes <= MAX_EAGER_BYTES else None
 
 
-def placeholder_checksums(version_id: str) -> str:
+def make_placeholder_checksums(version_id: str) -> str:
     """Return placeholder checksums that match no file, for content that can't be read at the moment.
 
     rclone treats a file without checksums as identical to any other file of the same size, and then overwrites that

@@ -11,6 +11,6 @@ CHUNK_BYTES = 4 << 20
 DIRECT_THRESHOLD_BYTES = 8 << 20
 
 
-def chunk_count(size: int, chunk_bytes: int = CHUNK_BYTES) -> int:
+def count_chunks(size: int, chunk_bytes: int = CHUNK_BYTES) -> int:
     """Return the number of chunks in a file. An empty file has none."""
     return -(-size // chunk_bytes)

@@ -35,7 +35,7 @@ def compress_if_worthwhile(parts: Sequence[bytes | memoryview]) -> bytes | None:
     length = sum(map(len, parts))
     if length < MIN_BYTES:
         return None
-    if length > SAMPLES * SAMPLE_BYTES and _compress_if_smaller(b"".join(_samples(parts, length))) is None:
+    if length > SAMPLES * SAMPLE_BYTES and _compress_if_smaller(b"".join(_iter_samples(parts, length))) is None:
         return None
     return _compress_if_smaller(b"".join(parts))
 
@@ -65,7 +65,7 @@ def _compress_if_smaller(data: bytes) -> bytes | None:
     return frame if len(frame) <= MAX_RATIO * len(data) else None
 
 
-def _samples(parts: Sequence[bytes | memoryview], length: int) -> Iterator[bytes | memoryview]:
+def _iter_samples(parts: Sequence[bytes | memoryview], length: int) -> Iterator[bytes | memoryview]:
     """Yield a sample from the middle of each of `SAMPLES` equal sections, without joining the parts.
 
     Compressing these samples is a quick way to tell whether the whole chunk is worth compressing. `start` is the

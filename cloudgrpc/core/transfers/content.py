@@ -61,7 +61,7 @@ class ContentDigest:
 
     def covers_chunks(self, chunk_ids: Iterable[str]) -> bool:
         """Return whether the digest covers exactly these chunks in this order."""
-        return ids_digest(chunk_ids) == self._ids.digest()
+        return hash_chunk_ids(chunk_ids) == self._ids.digest()
 
 
 @dataclass(frozen=True)
@@ -72,8 +72,8 @@ class ReportedContent:
     chunk_ids_digest: bytes
 
     def covers_chunks(self, chunk_ids: Iterable[str]) -> bool:
-        return ids_digest(chunk_ids) == self.chunk_ids_digest
+        return hash_chunk_ids(chunk_ids) == self.chunk_ids_digest
 
 
-def ids_digest(chunk_ids: Iterable[str]) -> bytes:
+def hash_chunk_ids(chunk_ids: Iterable[str]) -> bytes:
     return blake3("".join(chunk_ids).encode()).digest()

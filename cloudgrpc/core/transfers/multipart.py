@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from itertools import accumulate
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -52,7 +52,7 @@ class PartAttempt:
     def positions(self) -> range:
         """The file positions that the part's chunks are encrypted for."""
         first = self.start_bytes // CHUNK_BYTES
-        return range(first, chunk_count(self.end_bytes) if self.size_bytes else first)
+        return range(first, count_chunks(self.end_bytes) if self.size_bytes else first)
 
     @property
     def slots(self) -> range:
@@ -84,7 +84,7 @@ def guess_start(number: int, size_bytes: int, others: Iterable[PartAttempt]) -> 
     return (previous.end_bytes if previous else 0) + (missing * part_bytes if 0 < missing < MAX_GAP else 0)
 
 
-def lead_slot(start_bytes: int, size_bytes: int, others: Iterable[PartAttempt]) -> int | None:
+def find_lead_slot(start_bytes: int, size_bytes: int, others: Iterable[PartAttempt]) -> int | None:
     """Return the slot of the chunk that a new part should use as its lead, or None if it has no lead.
 
     A slot is the number of a chunk that the upload has stored. The lead is the last chunk of a fully received part
@@ -100,7 +100,7 @@ def lead_slot(start_bytes: int, size_bytes: int, others: Iterable[PartAttempt]) 
     return None
 
 
-def required_bytes(parts: Iterable[PartAttempt]) -> int:
+def compute_required_bytes(parts: Iterable[PartAttempt]) -> int:
     """Return the quota that these parts need. A part that's being resent only counts once."""
     sizes: dict[int, int] = {}
     for part in parts:
@@ -125,28 +125,28 @@ def arrange_chunks(parts: Sequence[PartAttempt], chunk_ids: dict[int, str]) -> l
 
     `parts` must be in file order. A slot is the number of a chunk that the upload has stored, and `chunk_ids` maps
     slots to chunk IDs. A final chunk has a `ready_slot` if a single stored chunk contains exactly its bytes and was
-    encrypted for its position. The caller must assemble the other chunks from their `cuts`.
+    encrypted for its position. The caller must assemble the other chunks from their `slices`.
     """
     chunks: list[ChunkAssembly] = []
     # `holder_id` is the stored chunk that contains exactly the bytes from the last chunk boundary up to `offset`.
     offset = 0
     holder_id = None
-    for cut, position, lead_id in _ranges_without_lead(parts):
+    for chunk_slice, position, lead_id in _iter_ranges_without_lead(parts):
         before_id = holder_id if offset % CHUNK_BYTES else ""
-        start = cut.start
-        while start < cut.stop:
-            own = ChunkSlice(cut.slot, start, min(cut.stop, start + CHUNK_BYTES - offset % CHUNK_BYTES))
-            holder_id = chunk_ids[cut.slot] if own == cut and lead_id == before_id else None
+        start = chunk_slice.start
+        while start < chunk_slice.stop:
+            own = ChunkSlice(chunk_slice.slot, start, min(chunk_slice.stop, start + CHUNK_BYTES - offset % CHUNK_BYTES))
+            holder_id = chunk_ids[chunk_slice.slot] if own == chunk_slice and lead_id == before_id else None
             is_ready = holder_id is not None and position == offset // CHUNK_BYTES
-            cuts = chunks.pop().cuts if offset % CHUNK_BYTES else []
-            cuts.append(own)
-            chunks.append(ChunkAssembly(cuts, cut.slot if is_ready else None))
+            slices = chunks.pop().cuts if offset % CHUNK_BYTES else []
+            slices.append(own)
+            chunks.append(ChunkAssembly(slices, chunk_slice.slot if is_ready else None))
             offset = offset + own.stop - own.start
             start = own.stop
     return chunks
 
 
-def _ranges_without_lead(parts: Sequence[PartAttempt]) -> Iterator[tuple[ChunkSlice, int, str]]:
+def _iter_ranges_without_lead(parts: Sequence[PartAttempt]) -> Iterator[tuple[ChunkSlice, int, str]]:
     """Yield the byte range (excluding any lead), position and lead ID of each chunk in the parts."""
     for part in parts:
         for slot, position in zip(part.slots, part.positions, strict=True):

@@ -115,15 +115,15 @@ class Preconditions:
 NO_PRECONDITIONS = Preconditions()
 
 
-def file_etags(digest: str, version_id: str, digits: int | None = None) -> tuple[str, ...]:
+def make_file_etags(digest: str, version_id: str, digits: int | None = None) -> tuple[str, ...]:
     """Return a version's entity tags.
 
     Pass "" as `digest` if the digest isn't trusted. `digits` is how many of its digits to use. The version ID serves as
     the tag until the digest is verified, and stays valid afterwards so that downloads can resume.
     """
     by_version = f'"{version_id}"'
-    return (digest_etag(digest, digits), by_version) if digest else (by_version,)
+    return (format_etag(digest, digits), by_version) if digest else (by_version,)
 
 
-def digest_etag(digest: str, digits: int | None = None) -> str:
+def format_etag(digest: str, digits: int | None = None) -> str:
     return f'"{digest.removeprefix("blake3:")[:digits]}"'

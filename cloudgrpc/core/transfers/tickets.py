@@ -73,7 +73,7 @@ class Ticket:
 
     def sign(self, key: bytes) -> str:
         payload = f"{self.length}.{self.expires_ms}.{self.holder}"
-        return f"{payload}.{_mac(key, 'ticket', self.method, self.chunk_id, payload)}"
+        return f"{payload}.{_compute_mac(key, 'ticket', self.method, self.chunk_id, payload)}"
 
 
 @dataclass(frozen=True)
@@ -89,18 +89,18 @@ class ForwardingHop:
     def sign(self, key: bytes, chunk_id: str) -> str:
         """Sign the hop with the forwarding node's key, so that clients can't redirect it to another address."""
         payload = f"{self.node_id} {self.host} {self.port} {self.ticket} {self.onward}".strip()
-        return f"{_mac(key, 'onward', chunk_id, payload)} {payload}"
+        return f"{_compute_mac(key, 'onward', chunk_id, payload)} {payload}"
 
 
 def parse_hop(text: str, key: bytes, chunk_id: str) -> ForwardingHop | None:
     """Parse a hop, or return None if `text` wasn't signed for this node and chunk."""
     match = _HOP.fullmatch(text)
-    if match is None or not hmac.compare_digest(match[1], _mac(key, "onward", chunk_id, match[2])):
+    if match is None or not hmac.compare_digest(match[1], _compute_mac(key, "onward", chunk_id, match[2])):
         return None
     return ForwardingHop(match[3], match[4], int(match[5]), match[6], match[7])
 
 
-def reading_order(chunk_id: str, node_ids: Sequence[str]) -> list[str]:
+def order_nodes_for_read(chunk_id: str, node_ids: Sequence[str]) -> list[str]:
     """Return the nodes that store a chunk, in the order that every client should try them.
 
     With a fixed order, only one node needs to cache the chunk. The end of the chunk ID is random, which spreads a
@@ -112,17 +112,17 @@ def reading_order(chunk_id: str, node_ids: Sequence[str]) -> list[str]:
 
 
 def sign_acknowledgement(key: bytes, chunk_id: str, length: int, checksum: str) -> str:
-    return _mac(key, "receipt", chunk_id, length, checksum)
+    return _compute_mac(key, "receipt", chunk_id, length, checksum)
 
 
-def keys_at(secret: bytes, clock_ms: int) -> list[bytes]:
+def derive_current_keys(secret: bytes, clock_ms: int) -> list[bytes]:
     """Return a node's keys for today and yesterday."""
     return [bytes.fromhex(_cached_mac(secret, clock_ms // KEY_ROTATION_MS - age)) for age in (0, 1)]
 
 
-def _mac(key: bytes, *words: object) -> str:
+def _compute_mac(key: bytes, *words: object) -> str:
     return hmac.digest(key, " ".join(map(str, words)).encode(), "sha256").hex()
 
 
 # Cached, for values that are the same for every chunk in a transfer.
-_cached_mac = lru_cache(256)(_mac)
+_cached_mac = lru_cache(256)(_compute_mac)

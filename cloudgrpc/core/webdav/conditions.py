@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.transfers.preconditions import NO_PRECONDITIONS, WEAK, Preconditions, Validators, digest_etag
+from cloudgrpc.core.transfers.preconditions import NO_PRECONDITIONS, WEAK, Preconditions, Validators, format_etag
 from cloudgrpc.errors import InvalidField
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ class DavConditionClause:
 
     # None for a URL outside /dav.
     names: Names | None
-    tests: tuple[DavCondition, ...]
+    conditions: tuple[DavCondition, ...]
 
 
 @dataclass(frozen=True)
@@ -67,12 +67,12 @@ class DavRequestConditions:
 
     @property
     def tokens(self) -> set[str]:
-        return {test.token for clause in self.clauses for test in clause.tests if test.token}
+        return {condition.token for clause in self.clauses for condition in clause.conditions if condition.token}
 
     @property
     def pins_content(self) -> bool:
         """Return whether the client expects specific content, or expects there to be none."""
-        has_etag = any(test.etag for clause in self.clauses for test in clause.tests)
+        has_etag = any(condition.etag for clause in self.clauses for condition in clause.conditions)
         return bool(has_etag or self.http.match or self.http.none_match or self.http.unmodified_since_s is not None)
 
     def are_satisfied(self, own_state: DavResourceState, get_state: Callable[[Names | None], DavResourceState]) -> bool:
@@ -80,7 +80,8 @@ class DavRequestConditions:
         if self.http.evaluate(own_state.validators, is_read=False):
             return False
         return not self.clauses or any(
-            all(test.is_satisfied(get_state(clause.names)) for test in clause.tests) for clause in self.clauses
+            all(condition.is_satisfied(get_state(clause.names)) for condition in clause.conditions)
+            for clause in self.clauses
         )
 
 
@@ -88,7 +89,7 @@ NO_CONDITIONS = DavRequestConditions()
 
 
 def make_etag(digest: str) -> str:
-    return digest_etag(digest, ETAG_DIGITS)
+    return format_etag(digest, ETAG_DIGITS)
 
 
 def parse_if_header(

@@ -60,12 +60,12 @@ def sanitise(fact: Fact) -> Fact:
     return fact if isinstance(fact, int | None) else UNLISTED
 
 
-def json_shape(value: Any, depth: int = 0) -> Fact:
+def describe_json_shape(value: Any, depth: int = 0) -> Fact:
     """Return the field names and types of parsed JSON, without values. A list is described by its last item."""
     if isinstance(value, dict) and depth < MAX_DEPTH:
-        return {name: json_shape(value[name], depth + 1) for name in list(value)[:MAX_FIELDS]}
+        return {name: describe_json_shape(value[name], depth + 1) for name in list(value)[:MAX_FIELDS]}
     if isinstance(value, list) and depth < MAX_DEPTH:
-        return [json_shape(item, depth + 1) for item in value[-1:]]
+        return [describe_json_shape(item, depth + 1) for item in value[-1:]]
     if value == "":
         return "empty_string"
     names = {bool: "boolean", int: "integer", float: "decimal", str: "string", dict: "object", list: "list"}

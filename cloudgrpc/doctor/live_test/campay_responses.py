@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.payments.payment_states import ExpectedCampayRecord, PaymentState, PaymentVerdict, evaluate_record
-from cloudgrpc.doctor.live_test.allow_list import json_shape
+from cloudgrpc.doctor.live_test.allow_list import describe_json_shape
 from cloudgrpc.errors import CampayDown
 from cloudgrpc.integrations.campay.client import CampayClient
 from cloudgrpc.terminal.language import tr
@@ -34,13 +34,13 @@ def check(dialogue: LiveTestDialogue, payment: pb.PaymentRecord) -> None:
     """
     shapes: dict[str, Fact] = {}
 
-    def keep_shape(path: str, answer: CampayResponse) -> None:
+    def keep_shape(path: str, response: CampayResponse) -> None:
         endpoint = path.split("/")[1]
         is_unknown_record = endpoint == "transaction" and payment.transaction_ref not in path
         name = "error" if is_unknown_record else endpoint
         # The history is requested one day at a time, and a day with no entries doesn't reveal an entry's fields.
-        if name not in shapes or payment.transaction_ref in answer.text:
-            shapes[name] = {"status": answer.status, "response": json_shape(answer.body)}
+        if name not in shapes or payment.transaction_ref in response.text:
+            shapes[name] = {"status": response.status, "response": describe_json_shape(response.body)}
 
     campay = CampayClient(dialogue.config.campay, keep_shape)
     try:

@@ -11,7 +11,7 @@ from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.core.accounts.sign_in_links import parse_address
 from cloudgrpc.doctor.checks_ports import connect_to_gateway
-from cloudgrpc.doctor.findings import note, ok
+from cloudgrpc.doctor.findings import make_note, make_ok
 from cloudgrpc.errors import InvalidField, PhoneWrong, UserUnknown
 from cloudgrpc.terminal import terminal, yes_no
 from cloudgrpc.terminal.language import tr
@@ -69,7 +69,7 @@ class LiveTestDialogue:
         self.show = show
         self._report = report
         self._connections = connections
-        self._user = terminal.StdinPrompts()
+        self._prompts = terminal.StdinPrompts()
         self._account = ""
 
     @cached_property
@@ -87,13 +87,13 @@ class LiveTestDialogue:
         self._report.save()
 
     def show_success(self, words: str) -> None:
-        self.show([ok(self.step_name, words)])
+        self.show([make_ok(self.step_name, words)])
 
     def report_difference(self, code: LiteralString, words: str, to_do: str = "") -> None:
         """Show and record a result that differs from what the program expects."""
         self._step.differences.append(code)
         self._report.save()
-        self.show([note(self.step_name, tr("unexpected result: {words}", words=words), to_do)])
+        self.show([make_note(self.step_name, tr("unexpected result: {words}", words=words), to_do)])
 
     @property
     def _step(self) -> StepRecord:
@@ -102,16 +102,16 @@ class LiveTestDialogue:
     # Questions
 
     def show_message(self, words: str) -> None:
-        self._user.tell(words)
+        self._prompts.tell(words)
 
     def confirm(self, question: str) -> bool:
         _check_terminal()
-        return self._user.confirm(question)
+        return self._prompts.confirm(question)
 
     def ask_consent(self, question: str) -> None:
         """Ask for confirmation, and return only if the admin says yes. Raises: StepSkipped."""
         if not self.confirm(question):
-            raise _declined_error()
+            raise _make_declined_error()
 
     def ask_yes_no(self, question: str) -> bool:
         """Ask what the admin sees. Require yes or no, so that a stray Enter isn't reported as a difference."""
@@ -123,7 +123,7 @@ class LiveTestDialogue:
 
     def ask(self, prompt: str) -> str:
         _check_terminal()
-        return self._user.ask(prompt)
+        return self._prompts.ask(prompt)
 
     def ask_valid(self, subject: str, check: Callable[[str], T]) -> T:
         """Prompt until `check` accepts the input, and return its result.
@@ -140,7 +140,7 @@ class LiveTestDialogue:
                 self.show_message(
                     tr("That number isn't valid on this server. Check the digits and the mobile network.")
                 )
-        raise _declined_error()
+        raise _make_declined_error()
 
     def wait_for(self, waiting_message: str, poll: Callable[[], T | None]) -> T | None:
         """Poll until there's a result and return it, or return None if the admin stops waiting.
@@ -197,5 +197,5 @@ def _check_terminal() -> None:
         raise StepSkipped("no_terminal", tr("this step needs an interactive terminal"))
 
 
-def _declined_error() -> StepSkipped:
+def _make_declined_error() -> StepSkipped:
     return StepSkipped("declined", tr("you chose not to run this test"))

@@ -18,12 +18,12 @@ if TYPE_CHECKING:
 
 
 def try_forwarder(dialogue: LiveTestDialogue) -> None:
-    if not dialogue.admin.forwarder().has_key:
+    if not dialogue.admin.get_forwarder().has_key:
         raise StepSkipped("no_forwarder", tr("no phone is set up to forward SMS messages to this server"))
     dialogue.ask_consent(
         tr("Test the SMS forwarder? You'll need a second phone to send yourself a small amount of money.")
     )
-    before = dialogue.admin.forwarder()
+    before = dialogue.admin.get_forwarder()
     known_ids = {transaction.transaction_id for transaction in dialogue.admin.transactions().transactions}
     # Test with the phone locked: Android stops background apps while the screen is off, as it will be overnight.
     dialogue.ask(tr("Lock your phone, then send the money to your payment number. Press Enter once you've sent it: "))
@@ -64,7 +64,7 @@ def _find_new_payment_sms(dialogue: LiveTestDialogue, before: pb.Forwarder) -> p
 
 
 def _list_new_deliveries(dialogue: LiveTestDialogue, before: pb.Forwarder) -> list[pb.ForwarderDelivery]:
-    return [delivery for delivery in dialogue.admin.forwarder().deliveries if delivery not in before.deliveries]
+    return [delivery for delivery in dialogue.admin.get_forwarder().deliveries if delivery not in before.deliveries]
 
 
 def _report_missing_sms(dialogue: LiveTestDialogue, before: pb.Forwarder) -> None:

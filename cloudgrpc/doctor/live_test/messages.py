@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.accounts.otp import VALID_US, check_email
 from cloudgrpc.core.payments import phone
 from cloudgrpc.doctor import checks_integrations, sms_test
-from cloudgrpc.doctor.findings import CheckStatus, wrong
-from cloudgrpc.doctor.live_test.allow_list import json_shape
+from cloudgrpc.doctor.findings import CheckStatus, make_problem
+from cloudgrpc.doctor.live_test.allow_list import describe_json_shape
 from cloudgrpc.doctor.live_test.dialogue import StepFailed, StepSkipped
 from cloudgrpc.integrations import email_sender
 from cloudgrpc.terminal import yes_no
@@ -48,7 +48,7 @@ def try_email(dialogue: LiveTestDialogue) -> None:
         status = SMTP_STATUS.search(error)
         dialogue.record(smtp_status=int(status[1]) if status else None)
         message = tr("couldn't send the email: {reason}", reason=error)
-        dialogue.show([wrong("mail", message, checks_integrations.email_advice(error))])
+        dialogue.show([make_problem("mail", message, checks_integrations.format_email_advice(error))])
         raise StepFailed("not_sent")
     _check_email_arrival(dialogue, code)
 
@@ -108,7 +108,7 @@ def try_sms(dialogue: LiveTestDialogue) -> None:
         raise StepFailed("no_answer")
     dialogue.record(http_status=responses[0].status)
     with suppress(ValueError, RecursionError):
-        dialogue.record(answer=json_shape(json.loads(responses[0].text)))
+        dialogue.record(answer=describe_json_shape(json.loads(responses[0].text)))
     _check_sms_arrival(dialogue, is_accepted=is_accepted)
 
 

@@ -18,7 +18,7 @@ from cloudgrpc.client.session import Session
 from cloudgrpc.core.event_kinds import WebhookCalled
 from cloudgrpc.core.payments import phone
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
-from cloudgrpc.doctor.findings import note, wrong
+from cloudgrpc.doctor.findings import make_note, make_problem
 from cloudgrpc.doctor.live_test import campay_responses
 from cloudgrpc.doctor.live_test.dialogue import StepFailed, StepSkipped
 from cloudgrpc.errors import CloudError
@@ -41,7 +41,7 @@ def try_payment(dialogue: LiveTestDialogue) -> None:
     if not dialogue.config.campay.mode:
         raise no_campay
     dialogue.ask_consent(tr("Make a test payment? You'll see the price before you confirm."))
-    with _signed_in(dialogue) as session:
+    with _open_session(dialogue) as session:
         catalogue = payments.tiers(dialogue.gateway, session.token)
         if not (catalogue.has_campay and catalogue.tiers):
             raise no_campay
@@ -58,7 +58,7 @@ def try_payment(dialogue: LiveTestDialogue) -> None:
 
 
 @contextmanager
-def _signed_in(dialogue: LiveTestDialogue) -> Iterator[Session]:
+def _open_session(dialogue: LiveTestDialogue) -> Iterator[Session]:
     gateway = dialogue.gateway
     link = dialogue.create_sign_in_link()
     proof = gateway.call(gateway.auth.VerifyOTP, pb.VerifyOTPRequest(email=link.email, otp=link.code))
@@ -135,7 +135,7 @@ def _wait_for_outcome(
     Return the admin view of the payment.
     """
 
-    def ended() -> pb.PaymentRecord | None:
+    def poll_outcome() -> pb.PaymentRecord | None:
         # This makes the gateway check the status with Campay.
         user_payments.check(payment.payment_id)
         current = dialogue.admin.payment(payment.payment_id)
@@ -147,7 +147,7 @@ def _wait_for_outcome(
             tr("Confirm the payment on your phone. If you don't see a prompt, dial {code}", code=code)
         )
     waiting_message = tr("The payment is still pending.")
-    return dialogue.wait_for(waiting_message, ended) or dialogue.admin.payment(payment.payment_id)
+    return dialogue.wait_for(waiting_message, poll_outcome) or dialogue.admin.payment(payment.payment_id)
 
 
 def _show_result(dialogue: LiveTestDialogue, payment: pb.PaymentRecord) -> None:
@@ -169,7 +169,7 @@ def _show_result(dialogue: LiveTestDialogue, payment: pb.PaymentRecord) -> None:
         "If the money arrives later, it will be credited or reported to you. To check, run: "
         "{cloudgrpc:admin --payments}"
     )
-    dialogue.show([wrong("payment", message, advice)])
+    dialogue.show([make_problem("payment", message, advice)])
 
 
 def _check_webhook(dialogue: LiveTestDialogue, payment: pb.PaymentRecord) -> None:
@@ -177,7 +177,7 @@ def _check_webhook(dialogue: LiveTestDialogue, payment: pb.PaymentRecord) -> Non
     has_webhook = bool(config.campay.webhook_key and config.http.port)
     dialogue.record(has_webhook=has_webhook)
     if not has_webhook:
-        dialogue.show([note("webhook", tr("turned off, so it wasn't tested"))])
+        dialogue.show([make_note("webhook", tr("turned off, so it wasn't tested"))])
         return
     waiting_message = tr("Campay hasn't called the webhook yet.")
     event = dialogue.wait_for(waiting_message, partial(_find_webhook_event, dialogue, payment))

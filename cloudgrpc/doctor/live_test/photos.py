@@ -58,7 +58,7 @@ def try_app(dialogue: LiveTestDialogue) -> None:
         )
     )
     upload = _wait_for_photo(dialogue, start, is_from_app=True)
-    devices = [key for key in dialogue.admin.user_keys(dialogue.account()) if key.for_device and key.last_used_at]
+    devices = [key for key in dialogue.admin.list_user_keys(dialogue.account()) if key.for_device and key.last_used_at]
     dialogue.record(has_signed_in_device=bool(devices))
     if upload is None:
         return
@@ -124,7 +124,7 @@ def _wait_for_photo(dialogue: LiveTestDialogue, start: EventStreamStart, *, is_f
     """Wait for an upload and return its event details, or None if nothing arrived."""
     dialogue.ask(tr("Press Enter when you're done: "))
     waiting_message = tr("No photo has arrived yet.")
-    upload = dialogue.wait_for(waiting_message, partial(_newest_upload, dialogue, start, is_from_app=is_from_app))
+    upload = dialogue.wait_for(waiting_message, partial(_find_newest_upload, dialogue, start, is_from_app=is_from_app))
     dialogue.record(has_arrived=upload is not None)
     if upload is None:
         if not dialogue.ask_yes_no(tr("Did you try to upload a photo?")):
@@ -140,7 +140,9 @@ def _wait_for_photo(dialogue: LiveTestDialogue, start: EventStreamStart, *, is_f
     return upload
 
 
-def _newest_upload(dialogue: LiveTestDialogue, start: EventStreamStart, *, is_from_app: bool) -> dict[str, Any] | None:
+def _find_newest_upload(
+    dialogue: LiveTestDialogue, start: EventStreamStart, *, is_from_app: bool
+) -> dict[str, Any] | None:
     uploads = _list_uploads(dialogue, start, is_from_app=is_from_app)
     return uploads[-1] if uploads else None
 

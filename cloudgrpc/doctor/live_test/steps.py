@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import deployment
-from cloudgrpc.doctor.findings import check_label, failed, has_only_nodes, note
+from cloudgrpc.doctor.findings import check_label, from_error, has_only_nodes, make_note
 from cloudgrpc.doctor.live_test import certificate, forwarding, messages, payment, photos
 from cloudgrpc.doctor.live_test.dialogue import LiveTestDialogue, StepFailed, StepSkipped
 from cloudgrpc.doctor.live_test.report import LiveTestReport, StepOutcome
@@ -71,7 +71,7 @@ def _run_step(dialogue: LiveTestDialogue, report: LiveTestReport, name: str) -> 
     except StepSkipped as skipped:
         step.outcome = StepOutcome.DIFFERS if step.differences else StepOutcome.SKIPPED
         step.reason = skipped.reason
-        dialogue.show([note(name, tr("skipped: {skipped}", skipped=skipped))])
+        dialogue.show([make_note(name, tr("skipped: {skipped}", skipped=skipped))])
     except StepFailed as failure:
         step.outcome = StepOutcome.FAILED
         step.reason = failure.reason
@@ -79,7 +79,7 @@ def _run_step(dialogue: LiveTestDialogue, report: LiveTestReport, name: str) -> 
         step.outcome = StepOutcome.FAILED
         step.reason = "error"
         step.facts["error"] = error.code
-        dialogue.show([failed(name, error)])
+        dialogue.show([from_error(name, error)])
     else:
         step.outcome = StepOutcome.DIFFERS if step.differences else StepOutcome.AS_ASSUMED
     finally:

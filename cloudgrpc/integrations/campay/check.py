@@ -35,18 +35,18 @@ def probe(settings: Settings) -> CampayCheckResult:
 
     This blocks for up to `timeout_s`. Raises: SettingsWrong, in the same cases as `CampayTransport`.
     """
-    http = CampayTransport(settings)
+    transport = CampayTransport(settings)
     error_message = ""
     try:
-        CampayToken(http, settings.username, settings.password).get()
+        CampayToken(transport, settings.username, settings.password).get()
     except NoCampayResponse as error:
         error_message = str(error)
     finally:
-        http.close()
-    return CampayCheckResult(error_message, _clock_offset_s(http.date))
+        transport.close()
+    return CampayCheckResult(error_message, _compute_clock_offset_s(transport.date))
 
 
-def _clock_offset_s(date: str) -> float | None:
+def _compute_clock_offset_s(date: str) -> float | None:
     with contextlib.suppress(ValueError):
         return time.time() - parsedate_to_datetime(date).timestamp()
     return None

@@ -26,7 +26,7 @@ from cloudgrpc.core.payments.phone import mask
 from cloudgrpc.errors import CampayDown, MobileMoneyDown
 from cloudgrpc.integrations.campay import responses
 from cloudgrpc.integrations.campay.responses import CampayResponse, NoCampayResponse
-from cloudgrpc.system.shielding import shielded
+from cloudgrpc.system.shielding import run_shielded
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -96,11 +96,11 @@ class CampayClient:
         self.mode = settings.mode
         self._needs_plain_ids = needs_plain_ids
         self._secrets = (settings.password, settings.username)
-        self._http = CampayTransport(settings, on_answer)
-        self._token = CampayToken(self._http, settings.username, settings.password)
+        self._transport = CampayTransport(settings, on_answer)
+        self._token = CampayToken(self._transport, settings.username, settings.password)
         # Separate thread pools, so that customers never have to wait behind queries.
-        self._collecting = RequestThreadPool("campay-collect", settings.timeout_s)
-        self._looking = RequestThreadPool("campay-look", settings.timeout_s)
+        self._collect_pool = RequestThreadPool("campay-collect", settings.timeout_s)
+        self._lookup_pool = RequestThreadPool("campay-look", settings.timeout_s)
 
     async def collect(self, payment_id: str, amount_xaf: int, phone: str, description: str) -> CollectResult:
         """Request a payment from a phone's owner. The request is only made once.
@@ -120,7 +120,7 @@ class CampayClient:
             "external_reference": external_reference,
         }
         try:
-            response = await self._collecting.run(lambda: self._send_request("POST", "/collect/", request))
+            response = await self._collect_pool.run(lambda: self._send_request("POST", "/collect/", request))
         except NoCampayResponse as error:
             log.warning(
                 "no usable response to the collect request for payment %s from %s: %s", payment_id, mask(phone), error
@@ -160,13 +160,15 @@ class CampayClient:
     async def get_balance(self) -> int:
         """Return our Campay account balance in XAF. Raises: CampayDown."""
         body = self._require_body(await self._query("GET", "/balance/"))
-        return _require_parsed(responses.floor_xaf(body.get("total_balance")) if isinstance(body, dict) else None)
+        return _require_parsed(
+            responses.parse_rounded_down(body.get("total_balance")) if isinstance(body, dict) else None
+        )
 
     def close(self) -> None:
         """Abort all requests in progress, so that the process doesn't wait for them on exit."""
-        self._http.close()
-        self._collecting.close()
-        self._looking.close()
+        self._transport.close()
+        self._collect_pool.close()
+        self._lookup_pool.close()
 
     async def _fetch_history(self, since: datetime, until: datetime) -> list[dict[str, Any]]:
         """Return the transactions in this date range, without duplicates.
@@ -191,7 +193,7 @@ class CampayClient:
     async def _query(self, method: str, path: str, body: dict[str, str] | None = None) -> CampayResponse:
         """Send a read-only request, using the thread pool for lookups. Raises: CampayDown."""
         try:
-            return await self._looking.run(lambda: self._send_request(method, path, body))
+            return await self._lookup_pool.run(lambda: self._send_request(method, path, body))
         except NoCampayResponse as error:
             raise CampayDown(reason=error) from None
 
@@ -202,9 +204,9 @@ class CampayClient:
         request.
         """
         token = self._token.get()
-        response = self._http.exchange(method, path, token, body)
+        response = self._transport.exchange(method, path, token, body)
         if response.status == 401:
-            response = self._http.exchange(method, path, self._token.get(rejected_token=token), body)
+            response = self._transport.exchange(method, path, self._token.get(rejected_token=token), body)
         return response
 
     def _parse_collect_response(self, response: CampayResponse) -> CollectResult:
@@ -218,23 +220,23 @@ class CampayClient:
             return CollectResult(reference, responses.get_text(response.body, "ussd_code"))
         code = responses.find_error_code(response.body, response.text)
         if code:
-            raise responses.to_error(code, self._error_message(response))
+            raise responses.to_error(code, self._format_error_message(response))
         if response.status in NON_CUSTOMER_ERROR_STATUSES:
-            raise MobileMoneyDown(reason=self._error_message(response))
+            raise MobileMoneyDown(reason=self._format_error_message(response))
         # A 408 may come from a proxy that gave up waiting for Campay, so it doesn't prove that the request was
         # rejected.
         if 400 <= response.status < 500 and response.status != 408:
-            raise responses.to_error("", self._error_message(response))
+            raise responses.to_error("", self._format_error_message(response))
         raise CollectOutcomeUnknown(
-            f"HTTP {response.status} response has no reference: {self._error_message(response)}"
+            f"HTTP {response.status} response has no reference: {self._format_error_message(response)}"
         )
 
     def _require_body(self, response: CampayResponse) -> Any:
         if response.status == 200 and response.body is not None:
             return response.body
-        raise CampayDown(reason=f"HTTP {response.status}: {self._error_message(response)}")
+        raise CampayDown(reason=f"HTTP {response.status}: {self._format_error_message(response)}")
 
-    def _error_message(self, response: CampayResponse) -> str:
+    def _format_error_message(self, response: CampayResponse) -> str:
         return responses.extract_message(response.body, response.text, (*self._secrets, self._token.current))
 
 
@@ -264,7 +266,7 @@ class RequestThreadPool:
             self._slots.release()
             raise NoCampayResponse("the gateway is shutting down", was_sent=False) from None
         task.add_done_callback(lambda _: self._slots.release())
-        return await shielded(asyncio.wrap_future(task))
+        return await run_shielded(asyncio.wrap_future(task))
 
     def close(self) -> None:
         self._threads.shutdown(wait=False, cancel_futures=True)
@@ -285,9 +287,9 @@ class CampayToken:
     Thread-safe: one thread renews the token for all of them.
     """
 
-    def __init__(self, http: CampayTransport, username: str, password: str) -> None:
+    def __init__(self, transport: CampayTransport, username: str, password: str) -> None:
         self.current = ""
-        self._http = http
+        self._transport = transport
         self._credentials = {"username": username, "password": password}
         self._lock = threading.Lock()
         self._renew_at = 0.0
@@ -320,19 +322,19 @@ class CampayToken:
         Raises: NoCampayResponse.
         """
         started = time.monotonic()
-        response = self._http.exchange("POST", "/token/", body=self._credentials)
+        response = self._transport.exchange("POST", "/token/", body=self._credentials)
         body = response.body if isinstance(response.body, dict) else {}
         token = body.get("token")
         if response.status != 200:
-            raise NoCampayResponse(self._error_message(response), was_sent=True)
+            raise NoCampayResponse(self._format_error_message(response), was_sent=True)
         if not isinstance(token, str) or not TOKEN_PATTERN.fullmatch(token):
             # Don't include the response in the error, because it may contain a token.
             raise NoCampayResponse("the response has no valid token", was_sent=True)
-        expires_in_s = responses.floor_xaf(body.get("expires_in"))
+        expires_in_s = responses.parse_rounded_down(body.get("expires_in"))
         lifetime_s = min(float(expires_in_s or DEFAULT_TOKEN_LIFETIME_S), MAX_TOKEN_LIFETIME_S)
         return token, started + lifetime_s - min(RENEWAL_MARGIN_S, lifetime_s / 10)
 
-    def _error_message(self, response: CampayResponse) -> str:
+    def _format_error_message(self, response: CampayResponse) -> str:
         message = responses.extract_message(response.body, response.text, self._credentials.values())
         return f"HTTP {response.status}: {message}"
 

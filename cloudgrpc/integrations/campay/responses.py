@@ -72,7 +72,7 @@ def parse_whole_xaf(value: object) -> int | None:
     return int(match[1]) if match else None
 
 
-def floor_xaf(value: object) -> int | None:
+def parse_rounded_down(value: object) -> int | None:
     """Parse a number and round it down, or return None if it's invalid. Fees can leave a fraction in a balance."""
     try:
         amount = Decimal(str(value))

@@ -114,7 +114,11 @@ class CampaySandbox:
 
         `changes`: parameters to override.
         """
-        fields = {**_webhook_parameters(self.transactions[reference]), "signature": self._create_signature(), **changes}
+        fields = {
+            **_build_webhook_parameters(self.transactions[reference]),
+            "signature": self._create_signature(),
+            **changes,
+        }
         query, form = (fields, None) if self.webhook_method == "GET" else (None, fields)
         transport = HttpTransport(
             timeout_s=WEBHOOK_TIMEOUT_S, max_response_bytes=MAX_WEBHOOK_RESPONSE_BYTES, use_proxy=False
@@ -226,7 +230,7 @@ class CampaySandbox:
         if scenario.reply is SandboxReply.REFUSED:
             return self._reject("ER301", "Insufficient balance")
         if not scenario.is_made:
-            return _throttled_response() if scenario.reply is SandboxReply.THROTTLED else _server_error()
+            return _make_throttled_response() if scenario.reply is SandboxReply.THROTTLED else _make_server_error()
         transaction = SandboxTransaction(
             external_reference=str(fields.get("external_reference", "")),
             phone=phone,
@@ -251,7 +255,7 @@ class CampaySandbox:
         if scenario.reply is SandboxReply.CUT:
             return await _drop_connection(request)
         if scenario.reply is SandboxReply.ERROR:
-            return _server_error()
+            return _make_server_error()
         return JSONResponse(
             {"reference": transaction.reference, "ussd_code": ussd_code, "operator": transaction.operator.lower()}
         )
@@ -301,7 +305,7 @@ def _detect_network(phone: str) -> str | None:
         return ""
 
 
-def _webhook_parameters(transaction: SandboxTransaction) -> dict[str, str]:
+def _build_webhook_parameters(transaction: SandboxTransaction) -> dict[str, str]:
     names = ("status", "reference", "currency", "operator", "code", "operator_reference", "external_reference")
     record = transaction.record()
     return {**{name: str(record[name]) for name in names}, "amount": str(transaction.amount), "external_user": ""}
@@ -333,9 +337,9 @@ async def _drop_connection(request: Request) -> Response:
     return Response()
 
 
-def _throttled_response() -> Response:
+def _make_throttled_response() -> Response:
     return JSONResponse({"message": "Rate limit per phone number exceeded"}, 400)
 
 
-def _server_error() -> Response:
+def _make_server_error() -> Response:
     return JSONResponse({"message": "Something went wrong"}, 500)

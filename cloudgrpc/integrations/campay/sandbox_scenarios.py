@@ -106,7 +106,7 @@ def get_scenario(phone: str) -> SandboxScenario:
     )
 
 
-def table() -> list[str]:
+def format_table() -> list[str]:
     """Return the lines of a readable table of the test numbers and their scenarios.
 
     The first few numbers all succeed immediately, so they share a line.

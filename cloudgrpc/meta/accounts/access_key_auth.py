@@ -42,23 +42,23 @@ def find(digest: str) -> Caller:
 
     Raises: AccessKeyWrong, AccessKeyExpired, AccountDisabled, AccountClosed, AccessKeyFolderGone, DatabaseUnavailable.
     """
-    return _authenticate(_by_digest(digest))
+    return _authenticate(_find_by_digest(digest))
 
 
 def find_by_id(key_id: str) -> Caller:
     """Recheck a key during a long-running request. Raises: same as `find`."""
-    return _authenticate(_by_id(key_id))
+    return _authenticate(_find_by_id(key_id))
 
 
-def touch(digest: str, visitor: PeerInfo) -> None:
+def touch(digest: str, peer: PeerInfo) -> None:
     """Record a use of the key. On a device's first use, clear the key's expiry and notify the owner."""
-    usage: Columns = {AccessKey.last_used_at: now(), AccessKey.peer: visitor.host, AccessKey.client: visitor.client}
+    usage: Columns = {AccessKey.last_used_at: now(), AccessKey.peer: peer.host, AccessKey.client: peer.client}
     is_this_key = AccessKey.digest == digest
     # A device key only has an expiry until its first use.
     is_new = AccessKey.is_for_device & AccessKey.until_at.is_null(False)
     if AccessKey.update(usage).where(is_this_key, ~is_new).execute():
         return
-    if key := _by_digest(digest):
+    if key := _find_by_digest(digest):
         # Lock the account before the key's row, in the same order as when a key is revoked.
         tree.lock([key.account_id])
         if AccessKey.update(usage | {AccessKey.until_at: None}).where(is_this_key, is_new).execute():
@@ -81,7 +81,7 @@ def _authenticate(row: _KeyRow | None) -> Caller:
     check_enabled(row.disabled_at, row.disabled_reason)
     if row.closes_at is not None:
         raise AccountClosed(closes_at=format_day(row.closes_at))
-    if row.folder_id and not tree.is_within(row.root_id, row.folder_id):
+    if row.folder_id and not tree.is_ancestor_or_self(row.root_id, row.folder_id):
         raise AccessKeyFolderGone(name=row.name)
     return Caller(
         account_id=row.account_id,
@@ -120,10 +120,10 @@ def _keys_query() -> Any:
 
 
 @prepared.row(_KeyRow)
-def _by_digest(digest: str) -> Any:
+def _find_by_digest(digest: str) -> Any:
     return _keys_query().where(AccessKey.digest == digest)
 
 
 @prepared.row(_KeyRow)
-def _by_id(key_id: str) -> Any:
+def _find_by_id(key_id: str) -> Any:
     return _keys_query().where(AccessKey.key_id == key_id)

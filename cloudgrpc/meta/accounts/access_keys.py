@@ -14,7 +14,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.access_keys import FIRST_USE_TIMEOUT_US
 from cloudgrpc.core.backups.revocations import RevocationKind
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import (
     AccessKeyTaken,
     AccessKeyUnknown,
@@ -68,7 +68,7 @@ class ListedKey:
     link_count: int
 
 
-def create(user: str, terms: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any) -> ListedKey:
+def create(user: str, options: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any) -> ListedKey:
     """Create a key. If the key can write and its folder doesn't exist, create the folder too.
 
     `digest` is the key's keyed digest; the key itself is never stored. `limits` restricts the depth and path length of
@@ -84,57 +84,59 @@ def create(user: str, terms: AccessKeyOptions, digest: str, limits: DriveLimits,
     # An admin key must not give access to a real person's files.
     if is_by_admin and account.last_login_at is not None:
         raise NoServiceAccount(email=account.email)
-    if terms.until_at is not None and terms.until_at <= now():
+    if options.until_at is not None and options.until_at <= now():
         raise InvalidField(field="until", reason=field_errors.NotInFuture())
     AccessKey.delete().where(AccessKey.account == account_id, _is_expired_unused()).execute()
     names = [key.name for key in _list_keys(account_id)]
     # Two phones of the same model report the same name, so add a number to a device name that's already taken.
-    if terms.is_for_device:
-        numbered = (f"{terms.name} ({number})" for number in itertools.count(2))
-        terms = replace(
-            terms,
-            name=next(candidate for candidate in itertools.chain([terms.name], numbered) if candidate not in names),
+    if options.is_for_device:
+        numbered = (f"{options.name} ({number})" for number in itertools.count(2))
+        options = replace(
+            options,
+            name=next(candidate for candidate in itertools.chain([options.name], numbered) if candidate not in names),
         )
-    if terms.name in names:
-        raise AccessKeyTaken(name=terms.name)
+    if options.name in names:
+        raise AccessKeyTaken(name=options.name)
     if len(names) >= MAX_KEYS:
         raise TooManyAccessKeys(most=MAX_KEYS)
     key = AccessKey.create(
         key_id=new_id(),
         account=account_id,
         digest=digest,
-        name=terms.name,
-        folder_id=_resolve_folder(account, terms, limits),
-        is_read_only=terms.is_read_only,
-        is_for_backups=terms.is_for_backups,
-        is_for_device=terms.is_for_device,
+        name=options.name,
+        folder_id=_resolve_folder(account, options, limits),
+        is_read_only=options.is_read_only,
+        is_for_backups=options.is_for_backups,
+        is_for_device=options.is_for_device,
         is_by_operator=is_by_admin,
         created_at=now(),
         # A device key expires unless it's used in time. Its first use clears the expiry.
-        until_at=now() + FIRST_USE_TIMEOUT_US if terms.is_for_device else terms.until_at,
+        until_at=now() + FIRST_USE_TIMEOUT_US if options.is_for_device else options.until_at,
     )
     listed = _to_listed_key(account, key)
     added = kinds.AccessKeyAdded(
         name=key.name,
         key_id=key.key_id,
         folder=listed.folder,
-        until=rfc3339(terms.until_at),
-        read_only=terms.is_read_only,
-        for_backups=terms.is_for_backups,
+        until=format_rfc3339(options.until_at),
+        read_only=options.is_read_only,
+        for_backups=options.is_for_backups,
     )
     events.record(added, account_id=account_id, **cause)
     return listed
 
 
-def create_own(caller: Caller, terms: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any) -> ListedKey:
+def create_own(caller: Caller, options: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any) -> ListedKey:
     """Create a key for a signed-in user. Raises: SessionEnded, and the same errors as `create`."""
     tree.lock([caller.account_id])
     # The session may have been signed out, and all keys revoked, while this transaction was waiting for the lock.
     accounts.refresh_caller(caller)
-    return create(caller.account_id, terms, digest, limits, **cause)
+    return create(caller.account_id, options, digest, limits, **cause)
 
 
-def create_if_missing(caller: Caller, terms: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any) -> None:
+def create_if_missing(
+    caller: Caller, options: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any
+) -> None:
     """Create a key unless the caller's account already has it.
 
     Raises: DeviceLinkEnded if another account has the key, and the same errors as `create_own`.
@@ -142,7 +144,7 @@ def create_if_missing(caller: Caller, terms: AccessKeyOptions, digest: str, limi
     tree.lock([caller.account_id])
     key = AccessKey.get_or_none(AccessKey.digest == digest)
     if key is None:
-        create_own(caller, terms, digest, limits, **cause)
+        create_own(caller, options, digest, limits, **cause)
     elif key.account_id != caller.account_id:
         raise DeviceLinkEnded
 
@@ -202,7 +204,7 @@ def _is_expired_unused() -> Any:
     return AccessKey.is_for_device & AccessKey.until_at.is_null(False) & (AccessKey.until_at <= now())
 
 
-def _resolve_folder(account: Account, terms: AccessKeyOptions, limits: DriveLimits) -> str:
+def _resolve_folder(account: Account, options: AccessKeyOptions, limits: DriveLimits) -> str:
     """Return the ID of the folder that a key is restricted to, or "" for the whole drive.
 
     `terms.folder` contains the components of the folder's path. Missing folders are created, unless the key is
@@ -210,9 +212,9 @@ def _resolve_folder(account: Account, terms: AccessKeyOptions, limits: DriveLimi
     """
     owner = users.AccountOwner(account.account_id, account.email, account.root_id)
     folder_id = ""
-    for name in terms.folder:
+    for name in options.folder:
         child = tree.find_live_child(folder_id or account.root_id, name)
-        if child is None and terms.is_read_only:
+        if child is None and options.is_read_only:
             raise InvalidField(field="folder", reason="must already exist for a read-only key")
         if child is not None and child.kind != "folder":
             raise InvalidField(field="folder", reason=f"{name} is a file")
@@ -222,7 +224,7 @@ def _resolve_folder(account: Account, terms: AccessKeyOptions, limits: DriveLimi
 
 def _to_listed_key(account: Account, key: AccessKey) -> ListedKey:
     folder_id = key.folder_id or account.root_id
-    has_folder = tree.is_within(account.root_id, folder_id)
+    has_folder = tree.is_ancestor_or_self(account.root_id, folder_id)
     return ListedKey(
         key_id=key.key_id,
         name=key.name,
@@ -231,7 +233,7 @@ def _to_listed_key(account: Account, key: AccessKey) -> ListedKey:
         is_for_backups=key.is_for_backups,
         is_for_device=key.is_for_device,
         is_by_operator=key.is_by_operator,
-        state=_state(account, key, has_folder=has_folder),
+        state=_get_state(account, key, has_folder=has_folder),
         created_at=key.created_at,
         until_at=key.until_at,
         last_used_at=key.last_used_at,
@@ -241,7 +243,7 @@ def _to_listed_key(account: Account, key: AccessKey) -> ListedKey:
     )
 
 
-def _state(account: Account, key: AccessKey, *, has_folder: bool) -> str:
+def _get_state(account: Account, key: AccessKey, *, has_folder: bool) -> str:
     if key.until_at is not None and key.until_at <= now():
         return "expired"
     if account.closes_at is not None or account.disabled_at is not None:

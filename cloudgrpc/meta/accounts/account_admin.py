@@ -41,7 +41,7 @@ def create(
     full_name: str,
     policy: OvercommitPolicy,
     operator: str,
-    visitor: PeerInfo,
+    peer: PeerInfo,
     *,
     notify: bool,
     quota_bytes: int | None = None,
@@ -55,20 +55,20 @@ def create(
     """
     overcommit.lock_quotas()
     email_change.check_available(email)
-    follows_disks = quota_bytes is None and overcommit.follows_disks(policy)
+    follows_disks = quota_bytes is None and overcommit.tracks_capacity(policy)
     if quota_bytes is None:
-        quota_bytes = overcommit.new_quota_bytes(policy)
+        quota_bytes = overcommit.get_new_quota_bytes(policy)
     # A sold-out server must still pass an upgrade's smoke test, whose account only exists briefly.
     if not is_smoke_test_address(email):
         overcommit.check(quota_bytes, policy, PoolPromised)
     account_id: str = accounts.create(email, full_name, quota_bytes, follows_disks=follows_disks).account_id
-    events.record(kinds.AccountCreated(email=email), account_id=account_id, operator=operator, visitor=visitor)
+    events.record(kinds.AccountCreated(email=email), account_id=account_id, operator=operator, peer=peer)
     if notify:
         notifications.add(email, AccountCreatedNotification(email=email))
     return account_id
 
 
-def rename(user: str, full_name: str, email: str, operator: str, visitor: PeerInfo) -> str:
+def rename(user: str, full_name: str, email: str, operator: str, peer: PeerInfo) -> str:
     """Change an account's name and email address, and return its ID. Pass "" to leave a value unchanged.
 
     `user` is the account's ID or current email address. Changing the address also revokes all sessions, access keys,
@@ -78,7 +78,7 @@ def rename(user: str, full_name: str, email: str, operator: str, visitor: PeerIn
     """
     overcommit.lock_quotas()
     account = _lock_account(user)
-    cause = _cause(operator, visitor)
+    cause = _make_audit_fields(operator, peer)
     if full_name not in {"", account.full_name}:
         Account.update(full_name=full_name).where(Account.account_id == account.account_id).execute()
         events.record(kinds.AccountRenamedByAdmin(email=account.email), account_id=account.account_id, **cause)
@@ -92,7 +92,7 @@ def rename(user: str, full_name: str, email: str, operator: str, visitor: PeerIn
     return str(account.account_id)
 
 
-def remove(user: str, confirmation: str, operator: str, visitor: PeerInfo, if_match: str = "") -> None:
+def remove(user: str, confirmation: str, operator: str, peer: PeerInfo, if_match: str = "") -> None:
     """Remove an account and the shares it has received.
 
     Unlike when the owner closes the account, there's no grace period. `confirmation` is the account's email address,
@@ -114,7 +114,7 @@ def remove(user: str, confirmation: str, operator: str, visitor: PeerInfo, if_ma
         .exists()
     ):
         raise PaymentOpen(user=account.email)
-    closed_accounts.erase(account, **_cause(operator, visitor))
+    closed_accounts.erase(account, **_make_audit_fields(operator, peer))
     notifications.add(account.email, AccountRemovedNotification(email=account.email))
 
 
@@ -123,7 +123,7 @@ def set_quota(
     quota_bytes: int,
     expected_bytes: int | None,
     operator: str,
-    visitor: PeerInfo,
+    peer: PeerInfo,
     *,
     follows_disks: bool = False,
 ) -> str:
@@ -143,11 +143,11 @@ def set_quota(
     change.where(Account.account_id == account.account_id).execute()
     if before != quota_bytes:
         changed = kinds.QuotaChanged(email=account.email, before_bytes=before, after_bytes=quota_bytes)
-        events.record(changed, account_id=account.account_id, visitor=visitor, operator=operator)
+        events.record(changed, account_id=account.account_id, peer=peer, operator=operator)
     return str(account.account_id)
 
 
-def disable(user: str, reason: str, operator: str, visitor: PeerInfo) -> str:
+def disable(user: str, reason: str, operator: str, peer: PeerInfo) -> str:
     """Disable an account, signing out its sessions and rejecting all sign-ins. Return the account's ID.
 
     The files are kept, and the account's shares and links work again once it's re-enabled. If the account is already
@@ -169,11 +169,11 @@ def disable(user: str, reason: str, operator: str, visitor: PeerInfo) -> str:
     session_count = Session.update(expires_at=0, renewal_us=0, peer="", client="").where(is_open).execute()
     revocations.record(RevocationKind.ACCOUNT, account.account_id)
     disabled = kinds.AccountDisabledEvent(email=account.email, reason=reason, sessions_ended=session_count)
-    events.record(disabled, account_id=account.account_id, visitor=visitor, operator=operator)
+    events.record(disabled, account_id=account.account_id, peer=peer, operator=operator)
     return str(account.account_id)
 
 
-def enable(user: str, operator: str, visitor: PeerInfo) -> str:
+def enable(user: str, operator: str, peer: PeerInfo) -> str:
     """Re-enable a disabled account and return its ID. Raises: UserUnknown."""
     account = _lock_account(user)
     if account.disabled_at is not None:
@@ -183,13 +183,13 @@ def enable(user: str, operator: str, visitor: PeerInfo) -> str:
         # Enabling is journalled just like disabling, so that restoring an earlier backup doesn't undo it.
         revocations.record(RevocationKind.ACCOUNT, account.account_id)
         events.record(
-            kinds.AccountEnabled(email=account.email), account_id=account.account_id, visitor=visitor, operator=operator
+            kinds.AccountEnabled(email=account.email), account_id=account.account_id, peer=peer, operator=operator
         )
     return str(account.account_id)
 
 
-def _cause(operator: str, visitor: PeerInfo) -> dict[str, Any]:
-    return {"operator": operator, "visitor": visitor}
+def _make_audit_fields(operator: str, peer: PeerInfo) -> dict[str, Any]:
+    return {"operator": operator, "visitor": peer}
 
 
 def _lock_account(user: str) -> Account:

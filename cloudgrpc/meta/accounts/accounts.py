@@ -117,22 +117,22 @@ def _delete_code(email: str) -> Any:
 
 
 @prepared.row(_SessionRow)
-def _session_by_digest(digest: str, now_us: int) -> Any:
+def _find_session_by_digest(digest: str, now_us: int) -> Any:
     return _live_sessions_query(now_us).where(Session.digest == digest)
 
 
 @prepared.row(_SessionRow)
-def _session_by_id(session_id: str, now_us: int) -> Any:
+def _find_session_by_id(session_id: str, now_us: int) -> Any:
     return _live_sessions_query(now_us).where(Session.session_id == session_id)
 
 
 @dataclass(frozen=True)
 class NewSession:
-    """The values for a new session. `digest` is the keyed digest of its token, and `visitor` is the client."""
+    """The values for a new session. `digest` is the keyed digest of its token, and `peer` is the client."""
 
     digest: str
     valid_us: int
-    visitor: PeerInfo
+    peer: PeerInfo
     # Whether each use extends the session by another `valid_us`.
     is_renewed: bool = False
 
@@ -149,7 +149,7 @@ def issue_code(
     email: str,
     digest: str,
     limits: Sequence[RateLimit],
-    visitor: PeerInfo,
+    peer: PeerInfo,
     charge_budget: Callable[[], EmailGrant] | None = None,
     *,
     seed: str = "",
@@ -179,8 +179,8 @@ def issue_code(
         link_digest = ""
     now_us = now()
     # Devices that have verified the address before get a separate code, which other callers can't invalidate.
-    subject = anonymous_limits.subject_key(email, visitor)
-    sent_code = _sent_code(subject)
+    subject = anonymous_limits.make_subject_key(email, peer)
+    sent_code = _find_sent_code(subject)
     valid_code = sent_code if sent_code and sent_code.is_valid(now_us) else None
     if valid_code and valid_code.seed:
         seed = valid_code.seed
@@ -194,7 +194,7 @@ def issue_code(
             seed=seed,
             link_digest=link_digest,
         )
-    events.record(kinds.SignInCodeCreated(email=email), visitor=visitor)
+    events.record(kinds.SignInCodeCreated(email=email), peer=peer)
     return CodeStorageResult(grant, seed)
 
 
@@ -203,7 +203,7 @@ def resend_limit_name(subject: str) -> str:
     return f"code {subject}"
 
 
-def resend_wait_us(subject: str, limit: RateLimit) -> int:
+def get_resend_wait_us(subject: str, limit: RateLimit) -> int:
     """Return the microseconds until `limit` allows another code, or 0 if the last code is no longer usable.
 
     `subject` is the key that the address's code is stored under.
@@ -216,19 +216,19 @@ def resend_wait_us(subject: str, limit: RateLimit) -> int:
     )
 
 
-def discard_code(email: str, digest: str, limit_name: str, visitor: PeerInfo) -> None:
+def discard_code(email: str, digest: str, limit_name: str, peer: PeerInfo) -> None:
     """Delete the code with this digest because it couldn't be delivered. A code from an earlier email is kept.
 
     Also reset the rate limit `limit_name`, so that a new email can be requested.
     """
-    subject = anonymous_limits.subject_key(email, visitor)
+    subject = anonymous_limits.make_subject_key(email, peer)
     OtpChallenge.delete().where(OtpChallenge.email == subject, OtpChallenge.digest == digest).execute()
     rate_limits.reset(limit_name)
-    events.record(kinds.CodeUndelivered(email=email), visitor=visitor)
+    events.record(kinds.CodeUndelivered(email=email), peer=peer)
 
 
 def verify_code(
-    email: str, digest: str, proof_digest: str, limits: Sequence[RateLimit], visitor: PeerInfo
+    email: str, digest: str, proof_digest: str, limits: Sequence[RateLimit], peer: PeerInfo
 ) -> tuple[CodeVerdict, int]:
     """Check a typed code, record the attempt, and return the verdict and the number of attempts left.
 
@@ -243,14 +243,14 @@ def verify_code(
     now_us = now()
     # Devices that have verified the address before have a separate code. For other callers, the subject is just the
     # email address.
-    subject = anonymous_limits.subject_key(email, visitor)
-    sent_code = _sent_code(subject)
+    subject = anonymous_limits.make_subject_key(email, peer)
+    sent_code = _find_sent_code(subject)
     verdict = otp.check_code(sent_code, digest, now_us)
     # Also try the code stored under the plain email address, because it may have been requested on a device that hasn't
     # verified the address before.
     is_known_device = subject != email
     if is_known_device and (sent_code is None or verdict is CodeVerdict.WRONG):
-        address_code = _sent_code(email)
+        address_code = _find_sent_code(email)
         if sent_code is None or otp.check_code(address_code, digest, now_us) is CodeVerdict.OK:
             subject = email
             sent_code = address_code
@@ -258,14 +258,14 @@ def verify_code(
     if sent_code and verdict is CodeVerdict.WRONG:
         OtpChallenge.update(attempts=OtpChallenge.attempts + 1).where(OtpChallenge.email == subject).execute()
         attempts_left = otp.MAX_ATTEMPTS - sent_code.attempts - 1
-        events.record(kinds.WrongCodeEntered(email=email, left=attempts_left), visitor=visitor)
+        events.record(kinds.WrongCodeEntered(email=email, left=attempts_left), peer=peer)
         return verdict, attempts_left
     if verdict is CodeVerdict.OK:
-        _mark_verified(email, subject, proof_digest, visitor)
+        _mark_verified(email, subject, proof_digest, peer)
     return verdict, 0
 
 
-def use_link(email: str, link_digest: str, proof_digest: str, visitor: PeerInfo) -> str:
+def use_link(email: str, link_digest: str, proof_digest: str, peer: PeerInfo) -> str:
     """Exchange an emailed link for a proof, as `verify_code` does for a code. Return the link's subject key.
 
     A link can't be guessed, so it has no attempt limit, and wrong codes entered by someone else don't invalidate it.
@@ -275,27 +275,27 @@ def use_link(email: str, link_digest: str, proof_digest: str, visitor: PeerInfo)
     now_us = now()
     # The link could be opened in any browser, so try both keys that its code may be stored under: the one for known
     # devices, and the plain email address.
-    for subject in (anonymous_limits.known_device_key(email), email):
+    for subject in (anonymous_limits.make_known_device_key(email), email):
         row = _lock_code(subject)
         if row and row.link_digest == link_digest and now_us < row.expires_at:
-            _mark_verified(email, subject, proof_digest, visitor)
+            _mark_verified(email, subject, proof_digest, peer)
             return subject
     raise SignInLinkWrong(email=email)
 
 
-def _mark_verified(email: str, subject: str, proof_digest: str, visitor: PeerInfo) -> None:
+def _mark_verified(email: str, subject: str, proof_digest: str, peer: PeerInfo) -> None:
     """Replace a code and its link with proof that the address was verified.
 
-    `subject` is the key that the code is stored under, from `anonymous_limits.subject_key`.
+    `subject` is the key that the code is stored under, from `anonymous_limits.make_subject_key`.
     """
     _delete_code(subject)
     # The owner may need another code straight away for a second device.
     rate_limits.reset(resend_limit_name(subject))
-    add_proof(email, proof_digest, visitor)
-    events.record(kinds.CodeVerified(email=email), visitor=visitor)
+    add_proof(email, proof_digest, peer)
+    events.record(kinds.CodeVerified(email=email), peer=peer)
 
 
-def add_proof(email: str, proof_digest: str, visitor: PeerInfo) -> None:
+def add_proof(email: str, proof_digest: str, peer: PeerInfo) -> None:
     """Store proof that the visitor owns an email address.
 
     For a short time, the visitor's connection can use the proof without a token.
@@ -306,7 +306,7 @@ def add_proof(email: str, proof_digest: str, visitor: PeerInfo) -> None:
         digest=proof_digest,
         email=email,
         expires_at=now_us + otp.PROOF_VALID_US,
-        peer=visitor.connection,
+        peer=peer.connection,
         peer_expires_at=now_us + otp.PEER_PROOF_VALID_US,
     )
 
@@ -316,7 +316,7 @@ def revoke_sign_in_link(account_id: str) -> None:
     OperatorLink.delete().where(OperatorLink.account == account_id).execute()
 
 
-def _sent_code(subject: str) -> SentCode | None:
+def _find_sent_code(subject: str) -> SentCode | None:
     row = _lock_code(subject)
     return SentCode(row.digest, row.expires_at, row.attempts, row.seed) if row else None
 
@@ -337,7 +337,7 @@ def enroll(
 
     Raises: ProofMissing, AccountDisabled, AlreadyEnrolled, NotInvited, PoolPromised.
     """
-    use_proof(email, proof_digest, session.visitor)
+    use_proof(email, proof_digest, session.peer)
     return sign_up(email, full_name, session, policy, site)
 
 
@@ -347,15 +347,15 @@ def sign_up(email: str, full_name: str, session: NewSession, policy: OvercommitP
     Raises: AccountDisabled, AlreadyEnrolled, NotInvited, PoolPromised.
     """
     overcommit.lock_quotas()
-    existing = _account_status(email)
+    existing = _get_account_status(email)
     if existing is not None:
         check_enabled(*existing)
         raise AlreadyEnrolled(email=email)
     invitations.check_can_sign_up(email, site)
     account = create(
-        email, full_name, overcommit.get_free_quota(email, policy), follows_disks=overcommit.follows_disks(policy)
+        email, full_name, overcommit.get_free_quota(email, policy), follows_disks=overcommit.tracks_capacity(policy)
     )
-    events.record(kinds.UserEnrolled(email=email), account_id=account.account_id, visitor=session.visitor)
+    events.record(kinds.UserEnrolled(email=email), account_id=account.account_id, peer=session.peer)
     return open_session(account, session)
 
 
@@ -406,7 +406,7 @@ def log_in(email: str, proof_digest: str, session: NewSession, site: SiteSetting
     # A token that came from a pairing code replaces the proof of email verification.
     is_paired = account is not None and pairing.use_token(account.account_id, proof_digest)
     if not is_paired:
-        use_proof(email, proof_digest, session.visitor)
+        use_proof(email, proof_digest, session.peer)
     if account is None:
         # If this address can't enrol either, raise NotInvited instead of AccountUnknown.
         invitations.check_can_sign_up(email, site)
@@ -416,9 +416,9 @@ def log_in(email: str, proof_digest: str, session: NewSession, site: SiteSetting
     return caller
 
 
-def change_name(caller: Caller, full_name: str, visitor: PeerInfo) -> None:
+def change_name(caller: Caller, full_name: str, peer: PeerInfo) -> None:
     Account.update(full_name=full_name).where(Account.account_id == caller.account_id).execute()
-    events.record(kinds.AccountRenamed(email=caller.email), account_id=caller.account_id, visitor=visitor)
+    events.record(kinds.AccountRenamed(email=caller.email), account_id=caller.account_id, peer=peer)
 
 
 def find_caller(digest: str) -> Caller:
@@ -427,7 +427,7 @@ def find_caller(digest: str) -> Caller:
     Raises: AccountDisabled, or SessionEnded if there is no such session or it has expired.
     """
     now_us = now()
-    row = _session_by_digest(digest, now_us)
+    row = _find_session_by_digest(digest, now_us)
     if row is None:
         if _is_disabled_account_session(digest):
             raise SessionEnded.with_message(SessionEnded.DISABLED, {"is_disabled": True})
@@ -438,7 +438,7 @@ def find_caller(digest: str) -> Caller:
 def refresh_caller(caller: Caller) -> Caller:
     """Recheck a session during a long-running request. Raises: same as `find_caller`."""
     now_us = now()
-    row = _session_by_id(caller.session_id, now_us)
+    row = _find_session_by_id(caller.session_id, now_us)
     if row is None:
         if account := Account.get_or_none(Account.account_id == caller.account_id):
             check_enabled(account.disabled_at, account.disabled_reason)
@@ -489,7 +489,7 @@ def sweep() -> None:
     _sweep_codes(now_us)
     _sweep_proofs(now_us)
     _sweep_challenges(now_us)
-    for digest, account_id, email in _expired_sessions(now_us):
+    for digest, account_id, email in _lock_expired_sessions(now_us):
         Session.delete().where(Session.digest == digest).execute()
         events.record(kinds.SessionExpired(email=email), account_id=account_id, by="")
     rate_limits.sweep()
@@ -503,7 +503,7 @@ def open_session(account: Account, session: NewSession) -> Caller:
     """
     update_row(Account.account_id, account.account_id, last_login_at=now())
     caller = store_session(account, session)
-    events.record(kinds.UserSignedIn(email=account.email), account_id=account.account_id, visitor=session.visitor)
+    events.record(kinds.UserSignedIn(email=account.email), account_id=account.account_id, peer=session.peer)
     return caller
 
 
@@ -519,13 +519,13 @@ def store_session(account: Account, session: NewSession) -> Caller:
         last_used_at=now_us,
         expires_at=now_us + session.valid_us,
         renewal_us=session.valid_us if session.is_renewed else 0,
-        peer=session.visitor.host,
-        client=session.visitor.client,
+        peer=session.peer.host,
+        client=session.peer.client,
     )
     return find_caller(session.digest)
 
 
-def use_proof(email: str, proof_digest: str, visitor: PeerInfo) -> None:
+def use_proof(email: str, proof_digest: str, peer: PeerInfo) -> None:
     """Consume the proof that the caller controls the email address, so that it can only be used once.
 
     Clients using the original protocol have no verification token, so `proof_digest` is "". Instead, the connection on
@@ -535,7 +535,7 @@ def use_proof(email: str, proof_digest: str, visitor: PeerInfo) -> None:
     """
     now_us = now()
     by_token = (Proof.digest == proof_digest) & (Proof.expires_at > now_us)
-    by_connection = (Proof.peer == visitor.connection) & (Proof.peer != "") & (Proof.peer_expires_at > now_us)
+    by_connection = (Proof.peer == peer.connection) & (Proof.peer != "") & (Proof.peer_expires_at > now_us)
     deleted_count = (
         Proof.delete().where((Proof.email == email) & (by_token if proof_digest else by_connection)).execute()
     )
@@ -550,7 +550,7 @@ def use_nonce(nonce: str) -> bool:
 
 
 @prepared.row(tuple[int | None, str])
-def _account_status(email: str) -> Any:
+def _get_account_status(email: str) -> Any:
     return Account.select(Account.disabled_at, Account.disabled_reason).where(Account.email == email)
 
 
@@ -570,7 +570,7 @@ def _sweep_proofs(now_us: int) -> Any:
 
 
 @prepared.rows(tuple[str, str, str])
-def _expired_sessions(now_us: int) -> Any:
+def _lock_expired_sessions(now_us: int) -> Any:
     """Lock expired sessions, except the tombstones left by `account_admin.disable`, whose `expires_at` is 0."""
     query = Session.select(Session.digest, Account.account_id, Account.email)
     return locked(query.join(Account).where(Session.expires_at < now_us, Session.expires_at > 0))

@@ -31,12 +31,12 @@ MINUTE_US = 60_000_000
 class KeyLookup:
     """The result of looking up an admin key.
 
-    `wait_us` is the time until the next attempt is allowed, or 0 if it's allowed now. `operator` is None if there's no
+    `wait_us` is the time until the next attempt is allowed, or 0 if it's allowed now. `admin` is None if there's no
     such key. `is_stale` is whether the key's recorded last-used time is out of date.
     """
 
     wait_us: int
-    operator: AdminIdentity | None
+    admin: AdminIdentity | None
     is_stale: bool
 
 

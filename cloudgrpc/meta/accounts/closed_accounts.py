@@ -32,7 +32,7 @@ from cloudgrpc.meta.jobs import continuations, queue
 from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP, Step
 from cloudgrpc.meta.links import takedowns
 from cloudgrpc.meta.links.models import Album
-from cloudgrpc.meta.models import ROWS_PER_STEP, first_rows
+from cloudgrpc.meta.models import ROWS_PER_STEP, limit_condition
 from cloudgrpc.meta.payments.incoming import reversals, transactions
 from cloudgrpc.meta.payments.models import Countdown, Payment, Plan
 from cloudgrpc.meta.search import index_rows
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
 
 
-def close(caller: Caller, proof: str, grace_us: int, visitor: PeerInfo) -> int:
+def close(caller: Caller, proof: str, grace_us: int, peer: PeerInfo) -> int:
     """Close the account, sign out its other sessions, and return when its files will be deleted.
 
     Closing an account that's already closed has no effect.
@@ -57,31 +57,31 @@ def close(caller: Caller, proof: str, grace_us: int, visitor: PeerInfo) -> int:
 
     Raises: ProofMissing.
     """
-    use_proof(caller.email, proof, visitor)
+    use_proof(caller.email, proof, peer)
     closes_at = now() + grace_us
     is_open = (Account.account_id == caller.account_id) & Account.closes_at.is_null()
     if not Account.update(closes_at=closes_at).where(is_open).execute():
         return Account.get_by_id(caller.account_id).closes_at or closes_at
-    sessions.revoke_others(caller, visitor)
+    sessions.revoke_others(caller, peer)
     revocations.record(RevocationKind.ACCOUNT, caller.account_id)
     closed = kinds.AccountClosedEvent(email=caller.email, closes_at=closes_at)
-    events.record(closed, account_id=caller.account_id, visitor=visitor)
+    events.record(closed, account_id=caller.account_id, peer=peer)
     return closes_at
 
 
-def reopen(caller: Caller, visitor: PeerInfo) -> bool:
+def reopen(caller: Caller, peer: PeerInfo) -> bool:
     """Reopen a closed account. Return False if it was not closed."""
     is_closed = (Account.account_id == caller.account_id) & Account.closes_at.is_null(False) & _HAS_ROOT_FOLDER
     if not Account.update(closes_at=None).where(is_closed).execute():
         return False
     revocations.record(RevocationKind.ACCOUNT, caller.account_id)
-    events.record(kinds.AccountReopened(email=caller.email), account_id=caller.account_id, visitor=visitor)
+    events.record(kinds.AccountReopened(email=caller.email), account_id=caller.account_id, peer=peer)
     return True
 
 
 def list_due(limit: int) -> list[str]:
     """Return the IDs of closed accounts whose grace period is over."""
-    return _due_ids(confirmed_now(), limit)
+    return _list_due_ids(confirmed_now(), limit)
 
 
 def remove(account_id: str) -> bool:
@@ -117,7 +117,7 @@ def erase(account: Account, **cause: Any) -> None:
     Share.delete().where(Share.email == account.email).execute()
     share_names.release_all(account.email)
     contacts.delete_for_account(account.email)
-    takedowns.pass_on_reports(account_id)
+    takedowns.transfer_reports(account_id)
     # Clearing the key makes all of the account's encrypted content unreadable, wherever copies of it remain.
     Account.update(
         email=f"removed {account_id}",
@@ -150,9 +150,9 @@ def erase_contents(account_id: str, root_id: str = "") -> None:
 def delete_emptied(limit: int) -> bool:
     """Delete the rows of removed accounts whose files and folders are gone. Return whether to call this again."""
     row_count = 0
-    for account_id in _emptied_ids(limit):
+    for account_id in _list_emptied_ids(limit):
         for table in _LARGE_TABLES:
-            row_count += table.delete().where(first_rows(table, table.account == account_id)).execute()
+            row_count += table.delete().where(limit_condition(table, table.account == account_id)).execute()
             if row_count >= ROWS_PER_STEP:
                 return True
         Account.delete().where(Account.account_id == account_id).execute()
@@ -167,12 +167,12 @@ _HAS_ROOT_FOLDER = Account.root_id != ""
 
 
 @prepared.rows(str)
-def _due_ids(moment: int, limit: int) -> Any:
+def _list_due_ids(moment: int, limit: int) -> Any:
     query = Account.select(Account.account_id).where(Account.closes_at <= moment, _HAS_ROOT_FOLDER)
     return query.order_by(Account.closes_at).limit(limit)
 
 
 @prepared.rows(str)
-def _emptied_ids(limit: int) -> Any:
+def _list_emptied_ids(limit: int) -> Any:
     query = Account.select(Account.account_id).where(Account.closes_at.is_null(False), ~_HAS_ROOT_FOLDER)
     return query.where(~fn.EXISTS(Entry.select(Entry.entry_id).where(Entry.account == Account.account_id))).limit(limit)

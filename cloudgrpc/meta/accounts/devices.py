@@ -126,13 +126,13 @@ def record_stored(files: Sequence[StoredFile], moment: int) -> None:
         _record_photos(key_id, name=names[-1], count=len(names), moment=moment)
 
 
-def record_rejected(person: Principal, name: str, error: errors.CloudError) -> None:
+def record_rejected(principal: Principal, name: str, error: errors.CloudError) -> None:
     """Record that a device's file was rejected, and notify the owner.
 
     The owner isn't notified again while this device has a file missing for the same reason and the quota is unchanged.
     """
-    tree.lock([person.account_id])
-    key = AccessKey.get_or_none(AccessKey.key_id == tree.get_key_id(person))
+    tree.lock([principal.account_id])
+    key = AccessKey.get_or_none(AccessKey.key_id == tree.get_key_id(principal))
     if key is None:
         return
     name = replace_control_chars(name[:MAX_NAME_CHARS])
@@ -142,11 +142,11 @@ def record_rejected(person: Principal, name: str, error: errors.CloudError) -> N
     # An error that names an owner comes from a shared folder, where buying storage wouldn't help this user.
     notification: kinds.Notification
     if isinstance(error, _STORAGE_ERRORS) and not error.owner:
-        size_bytes = min(MAX_FILE_BYTES, _min_size_bytes(error))
+        size_bytes = min(MAX_FILE_BYTES, _estimate_min_size_bytes(error))
         # The shortage already includes the size recorded by any earlier rejection of this file.
         recorded_bytes = earlier_rejection.size_bytes if earlier_rejection else 0
-        notification = _shortage_notification(
-            person.account_id, size_bytes - recorded_bytes, device=key.name, name=name
+        notification = _build_drive_full_notification(
+            principal.account_id, size_bytes - recorded_bytes, device=key.name, name=name
         )
         quota_bytes = notification.quota_bytes
     else:
@@ -157,7 +157,7 @@ def record_rejected(person: Principal, name: str, error: errors.CloudError) -> N
         MissingFile.kind == notification.code, MissingFile.quota_bytes == quota_bytes
     ).exists()
 
-    account_files = MissingFile.select().where(MissingFile.account == person.account_id)
+    account_files = MissingFile.select().where(MissingFile.account == principal.account_id)
     # Each file has a single row, so the new rejection replaces the earlier one.
     if earlier_rejection:
         earlier_rejection.delete_instance()
@@ -168,7 +168,7 @@ def record_rejected(person: Principal, name: str, error: errors.CloudError) -> N
         # would be notified on every retry.
         account_files.order_by(MissingFile.refused_at).get().delete_instance()
     MissingFile.create(
-        account=person.account_id,
+        account=principal.account_id,
         key=key.key_id,
         name=name,
         refused_at=now(),
@@ -179,10 +179,10 @@ def record_rejected(person: Principal, name: str, error: errors.CloudError) -> N
 
     if was_reported:
         return
-    notifications.add(person.email, notification)
+    notifications.add(principal.email, notification)
     if quota_bytes is not None:
         # The owner now knows that the drive is full, so `check` must not warn them that it's nearly full.
-        Account.update(warned_quota_bytes=quota_bytes).where(Account.account_id == person.account_id).execute()
+        Account.update(warned_quota_bytes=quota_bytes).where(Account.account_id == principal.account_id).execute()
 
 
 def list_accounts_to_check() -> list[str]:
@@ -224,7 +224,7 @@ def _check_storage(account: Account) -> None:
     """Warn once when the drive becomes nearly full, and re-arm the warning when it has free space again."""
     is_this_account = Account.account_id == account.account_id
     if _active_accounts().where(is_this_account, _is_newly_full()).exists():
-        notifications.add(account.email, _shortage_notification(account.account_id))
+        notifications.add(account.email, _build_drive_full_notification(account.account_id))
         Account.update(warned_quota_bytes=Account.quota_bytes).where(is_this_account).execute()
     elif _active_accounts().where(is_this_account, _has_recovered()).exists():
         Account.update(warned_quota_bytes=None).where(is_this_account).execute()
@@ -241,7 +241,7 @@ def _check_phones(account: Account) -> None:
             notifications.add(account.email, kinds.PhoneBackupStopped(device=key.name, last_at=key.last_photo_at or 0))
 
 
-def _shortage_notification(
+def _build_drive_full_notification(
     account_id: str, waiting_bytes: int = 0, *, device: str = "", name: str = ""
 ) -> kinds.StorageNearlyFull:
     """Build the notification for a full drive.
@@ -263,7 +263,7 @@ def _shortage_notification(
     return buy_more_type(needed_bytes=shortage.needed_bytes, **values)
 
 
-def _min_size_bytes(error: errors.CloudError) -> int:
+def _estimate_min_size_bytes(error: errors.CloudError) -> int:
     """Return a lower bound for a rejected file's size, based on the details in its error."""
     if not isinstance(error, errors.QuotaExceeded):
         return 0
@@ -279,7 +279,7 @@ def _active_accounts() -> Any:
     return query.where(Account.closes_at.is_null(), Account.disabled_at.is_null())
 
 
-def _kept_bytes() -> Any:
+def _unreclaimable_bytes() -> Any:
     """Return the SQL for the used space that uploads can't reclaim. With `auto_free`, that's just live files."""
     return Case(None, [(Account.auto_free, Entry.total_bytes)], Account.used_bytes)
 
@@ -287,7 +287,7 @@ def _kept_bytes() -> Any:
 def _is_newly_full() -> Any:
     """Return the SQL condition for a nearly full drive whose owner hasn't been warned at the current quota."""
     margin_bytes = Account.quota_bytes / NEARLY_FULL_DIVISOR
-    is_nearly_full = (_kept_bytes() > 0) & (_kept_bytes() >= Account.quota_bytes - margin_bytes)
+    is_nearly_full = (_unreclaimable_bytes() > 0) & (_unreclaimable_bytes() >= Account.quota_bytes - margin_bytes)
     is_unwarned = Account.warned_quota_bytes.is_null() | (Account.warned_quota_bytes != Account.quota_bytes)
     return is_nearly_full & is_unwarned
 
@@ -300,7 +300,7 @@ def _has_recovered() -> Any:
     """
     margin_bytes = Account.quota_bytes / NEARLY_FULL_DIVISOR
     was_warned = Account.warned_quota_bytes.is_null(False)
-    return was_warned & (_kept_bytes() < Account.quota_bytes - margin_bytes * 2)
+    return was_warned & (_unreclaimable_bytes() < Account.quota_bytes - margin_bytes * 2)
 
 
 def _is_silent() -> Any:
@@ -308,7 +308,7 @@ def _is_silent() -> Any:
 
     A device whose files are being rejected doesn't count as silent, as its owner has been notified of the rejections.
     """
-    since_at = uptime.time_before(confirmed_now(), SILENT_AFTER_US)
+    since_at = uptime.compute_time_before(confirmed_now(), SILENT_AFTER_US)
     rejections = MissingFile.select().where(MissingFile.key == AccessKey.key_id, MissingFile.refused_at >= since_at)
     was_backing_up = AccessKey.photo_count >= MIN_BACKED_UP_PHOTOS
     return was_backing_up & (AccessKey.last_photo_at < since_at) & ~fn.EXISTS(rejections)

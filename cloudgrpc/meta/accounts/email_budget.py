@@ -60,7 +60,7 @@ class _CallerLimits:
     """The rate limits that stop a single caller from using up the budget."""
 
     unused: anonymous_limits.UnusedEmailLimits
-    first_mails: list[RateLimit]
+    first_emails: list[RateLimit]
     reserve_requests: list[RateLimit]
 
     def open_part_wait_us(self) -> int:
@@ -73,7 +73,7 @@ class _CallerLimits:
         """Return the limits that a request on this route counts against."""
         return {
             CodeRequestRoute.OPEN: self.unused.address_limits,
-            CodeRequestRoute.FIRST: self.first_mails,
+            CodeRequestRoute.FIRST: self.first_emails,
             CodeRequestRoute.RESERVE: [*self.reserve_requests, *self.unused.from_reserve],
             CodeRequestRoute.NO_MAIL: self.reserve_requests,
         }[route]
@@ -81,14 +81,14 @@ class _CallerLimits:
 
 def get_seniority(email: str) -> AccountSeniority | None:
     """Return the seniority of the account with this email address, or None if there's no such account."""
-    row = _seniority_row(email)
+    row = _get_seniority_row(email)
     if row is None:
         return None
     created_at, quota_bytes, has_paid = row
     return email_priority.get_seniority(has_paid=bool(has_paid), age_us=now() - created_at, quota_bytes=quota_bytes)
 
 
-def take_for_code(budget: EmailBudget, mail_id: str, email: str, visitor: PeerInfo) -> EmailGrant:
+def take_for_code(budget: EmailBudget, mail_id: str, email: str, peer: PeerInfo) -> EmailGrant:
     """Decide on a sign-in code request and count its email against the budget.
 
     The budget has an open part for any address, and a reserve for addresses that have an account. Once only the reserve
@@ -99,25 +99,25 @@ def take_for_code(budget: EmailBudget, mail_id: str, email: str, visitor: PeerIn
     """
     sent = _lock_and_count()
     caller = _CallerLimits(
-        unused=anonymous_limits.unused_email_limits(email, visitor, budget.open_part),
-        first_mails=[anonymous_limits.first_email_limit(visitor)],
-        reserve_requests=anonymous_limits.reserve_request_limits(email, visitor),
+        unused=anonymous_limits.build_unused_email_limits(email, peer, budget.open_part),
+        first_emails=[anonymous_limits.build_first_email_limit(peer)],
+        reserve_requests=anonymous_limits.reserve_request_limits(email, peer),
     )
     request = CodeRequest(
         seniority=get_seniority(email),
-        is_known_device=visitor.has_verified(email),
+        is_known_device=peer.has_verified(email),
         may_use_open_part=not caller.open_part_wait_us(),
-        may_be_first=not rate_limits.get_wait_us(caller.first_mails),
+        may_be_first=not rate_limits.get_wait_us(caller.first_emails),
         may_use_reserve=not caller.reserve_wait_us(),
         is_wasteful=bool(rate_limits.get_wait_us(caller.unused.before_receipts)),
     )
     route = email_priority.choose_route(request, budget, sent)
     if route is CodeRequestRoute.REFUSED:
-        raise _budget_spent_error(request, caller, budget, sent)
+        raise _make_budget_spent_error(request, caller, budget, sent)
 
     rate_limits.take(caller.for_route(route))
     if route is not CodeRequestRoute.NO_MAIL:
-        _record(budget, mail_id, email_priority.counted_rank(request, route, budget, sent), sent)
+        _record(budget, mail_id, email_priority.choose_rank(request, route, budget, sent), sent)
     if route in {CodeRequestRoute.OPEN, CodeRequestRoute.FIRST}:
         return EmailGrant.MAIL
 
@@ -127,29 +127,29 @@ def take_for_code(budget: EmailBudget, mail_id: str, email: str, visitor: PeerIn
     # The budget still allows codes for addresses without an account, so the caller was only excluded from its open part
     # by the limit on their IP address.
     if not request.may_use_open_part and budget.allows(EmailPriority.NEWCOMER, sent):
-        _report_limited_host(visitor.host, sent)
+        _report_limited_host(peer.host, sent)
     return EmailGrant.RESERVE if route is CodeRequestRoute.RESERVE else EmailGrant.NO_MAIL
 
 
-def refund_used_code(email: str, visitor: PeerInfo, rules: Sequence[RateLimit]) -> None:
+def refund_used_code(email: str, peer: PeerInfo, rules: Sequence[RateLimit]) -> None:
     """Refund a sign-in code to these rate limits once it has been used.
 
     Each network also has a small daily allowance of codes (`first_email_limit`) that is meant for people without an
     account. It's refunded too if an established (paying or old) account used the code on a new device.
     """
     refunded = list(rules)
-    account_seniority = None if visitor.has_verified(email) else get_seniority(email)
+    account_seniority = None if peer.has_verified(email) else get_seniority(email)
     if account_seniority and account_seniority.is_established:
-        refunded.append(anonymous_limits.first_email_limit(visitor))
+        refunded.append(anonymous_limits.build_first_email_limit(peer))
     rate_limits.refund(refunded)
 
 
-def take_for_notification(budget: EmailBudget, mail_id: str, rank: EmailPriority) -> int:
+def take_for_notification(budget: EmailBudget, mail_id: str, priority: EmailPriority) -> int:
     """Count a non-urgent email and return 0, or return the microseconds to wait if it can't be sent yet."""
     sent = _lock_and_count()
-    wait_us = _wait_us(budget.limits(rank), sent)
+    wait_us = _wait_us(budget.limits(priority), sent)
     if not wait_us:
-        _record(budget, mail_id, rank, sent)
+        _record(budget, mail_id, priority, sent)
     return wait_us
 
 
@@ -159,21 +159,21 @@ def refund_unsent(mail_id: str, rules: Sequence[RateLimit] = ()) -> None:
     MailedCode.delete().where(MailedCode.mail_id == mail_id).execute()
 
 
-def sent_by_rank() -> dict[int, int]:
+def count_sent_by_rank() -> dict[int, int]:
     """Count the emails sent in the last 24 hours, by rank."""
     return dict(_count_by_rank(now() - DAY_US))
 
 
 def get_warnings(budget: EmailBudget) -> list[warnings.AdminWarning]:
     """Return admin warnings if sign-in codes are about to be cut off for some users, or already have been."""
-    sent = sent_by_rank()
+    sent = count_sent_by_rank()
     is_near = any(limit.is_reached(sent, WARNING_PERCENT) for limit in budget.limits(EmailPriority.NEWCOMER))
     if not sent or not is_near:
         return []
     result: list[warnings.AdminWarning] = [
         warnings.EmailBudgetNearLimit(sent=sum(sent.values()), per_day=budget.per_day)
     ]
-    if closed := _closed_warning(budget, sent):
+    if closed := _build_cutoff_warning(budget, sent):
         result.append(closed)
     return result
 
@@ -182,15 +182,15 @@ def _lock_and_count() -> dict[int, int]:
     """Lock the budget until the transaction ends, and count the emails sent in the last 24 hours."""
     named_locks.lock("mail budget")
     _delete_until(earliest_now() - DAY_US)
-    return sent_by_rank()
+    return count_sent_by_rank()
 
 
-def _record(budget: EmailBudget, mail_id: str, rank: EmailPriority, sent: SentCounts) -> None:
+def _record(budget: EmailBudget, mail_id: str, priority: EmailPriority, sent: SentCounts) -> None:
     """Count an email. If this cuts off another rank's codes, record an event (at most hourly per kind)."""
-    prepared.insert_row(MailedCode, mail_id=mail_id, sent_at=now(), rank=int(rank))
-    sent_now = {**sent, rank: sent.get(rank, 0) + 1}
-    before = _closed_warning(budget, sent)
-    after = _closed_warning(budget, sent_now)
+    prepared.insert_row(MailedCode, mail_id=mail_id, sent_at=now(), rank=int(priority))
+    sent_now = {**sent, priority: sent.get(priority, 0) + 1}
+    before = _build_cutoff_warning(budget, sent)
+    after = _build_cutoff_warning(budget, sent_now)
     if after is None or (before and before.code == after.code):
         return
     if _is_first_in_hour(f"mail warning {after.code}"):
@@ -206,15 +206,15 @@ def _is_first_in_hour(name: str) -> bool:
     return not rate_limits.take([per_hour(name, 1)])
 
 
-def _closed_warning(budget: EmailBudget, sent: SentCounts) -> warnings.AdminWarning | None:
+def _build_cutoff_warning(budget: EmailBudget, sent: SentCounts) -> warnings.AdminWarning | None:
     """Return the warning for the highest rank whose codes are cut off, if any."""
-    for rank, warning in _WARNING_WHEN_CLOSED.items():
-        if not budget.allows(rank, sent):
+    for priority, warning in _WARNING_WHEN_CLOSED.items():
+        if not budget.allows(priority, sent):
             return warning(sent=sum(sent.values()), per_day=budget.per_day)
     return None
 
 
-def _budget_spent_error(
+def _make_budget_spent_error(
     request: CodeRequest, caller: _CallerLimits, budget: EmailBudget, sent: SentCounts
 ) -> MailBudgetSpent:
     """Build the error that tells this caller when the email budget will next allow them a sign-in code.
@@ -229,24 +229,24 @@ def _budget_spent_error(
 
 def _wait_us(limits: Sequence[EmailLimit], sent: SentCounts) -> int:
     """Return the time until none of the limits is reached. This is only 0 if none is reached now."""
-    waits_us = [max(1, _time_until_allowed_us(limit)) for limit in limits if limit.is_reached(sent)]
+    waits_us = [max(1, _compute_wait_us(limit)) for limit in limits if limit.is_reached(sent)]
     return max(waits_us, default=0)
 
 
-def _time_until_allowed_us(limit: EmailLimit) -> int:
+def _compute_wait_us(limit: EmailLimit) -> int:
     """Return the time until enough emails have left the 24-hour window for the limit to allow another."""
     if not limit.max_mails:
         return DAY_US
     # The limit counts emails across a range of ranks. It allows another email when the oldest of the newest `max_mails`
     # emails leaves the window.
-    blocking_at = _sent_at(int(limit.highest), int(limit.lowest), newer_mails=limit.max_mails - 1)
+    blocking_at = _get_sent_at(int(limit.highest), int(limit.lowest), newer_mails=limit.max_mails - 1)
     if blocking_at is None:
         return 0
     return min(DAY_US, blocking_at + DAY_US - now())
 
 
 @prepared.row(tuple[int, int, int])
-def _seniority_row(email: str) -> Any:
+def _get_seniority_row(email: str) -> Any:
     is_paid = Payment.completed_at.is_null(False) & Payment.refunded_at.is_null()
     payments = Payment.select(SQL("1")).where(Payment.account_id == Account.account_id, is_paid)
     return Account.select(Account.created_at, Account.quota_bytes, fn.EXISTS(payments)).where(Account.email == email)
@@ -259,7 +259,7 @@ def _count_by_rank(since_at: int) -> Any:
 
 
 @prepared.row(int)
-def _sent_at(highest_rank: int, lowest_rank: int, newer_mails: int) -> Any:
+def _get_sent_at(highest_rank: int, lowest_rank: int, newer_mails: int) -> Any:
     query = MailedCode.select(MailedCode.sent_at).where(MailedCode.rank.between(highest_rank, lowest_rank))
     return query.order_by(MailedCode.sent_at.desc()).limit(1).offset(newer_mails)
 

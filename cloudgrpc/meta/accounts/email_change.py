@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 def change_own_email(
-    caller: Caller, email: str, proofs: tuple[str, str], configured: SiteSettings, visitor: PeerInfo
+    caller: Caller, email: str, proofs: tuple[str, str], configured: SiteSettings, peer: PeerInfo
 ) -> None:
     """Change the caller's email address and sign out their other sessions.
 
@@ -39,9 +39,9 @@ def change_own_email(
 
     Raises: ProofMissing, SessionEnded, AccountDisabled, NotInvited, EmailTaken.
     """
-    use_proof(caller.email, proofs[0], visitor)
+    use_proof(caller.email, proofs[0], peer)
     # Check the proof first, so that only the new address's owner can find out whether it has an account.
-    use_proof(email, proofs[1], visitor)
+    use_proof(email, proofs[1], peer)
     overcommit.lock_quotas()
     has_same_email = (Account.account_id == caller.account_id) & (Account.email == caller.email)
     account = locked(Account.select().where(has_same_email)).first()
@@ -53,8 +53,8 @@ def change_own_email(
     # Without this check, one allowed address could be used to bring in any number of others.
     if settings.join == DOMAIN or settings.is_blocked(email):
         invitations.check_can_sign_up(email, configured)
-    sessions.revoke_others(caller, visitor)
-    move(account, email, visitor=visitor)
+    sessions.revoke_others(caller, peer)
+    move(account, email, visitor=peer)
 
 
 def check_available(email: str) -> None:

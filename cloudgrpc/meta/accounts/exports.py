@@ -6,14 +6,14 @@ from collections.abc import Callable
 from typing import Any
 
 from cloudgrpc.core.photos import dates
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.meta.accounts import access_keys, oidc_links, passkeys, terms
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import history
 from cloudgrpc.meta.files import authors, favourites
 from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.digests import trusted_digest
+from cloudgrpc.meta.files.digests import get_trusted_digest
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.tree import Principal, split_batches
 from cloudgrpc.meta.links import links
@@ -53,18 +53,18 @@ def read_profile(account_id: str) -> Row:
             "wants_sms": account.wants_sms,
             "shows_on_this_day": account.shows_on_this_day,
             "hides_screenshots": account.hides_screenshots,
-            "hidden_days": [day.isoformat() for day in on_this_day.choices(account_id).hidden_days],
-            "created_at": rfc3339(account.created_at),
-            "last_login_at": rfc3339(account.last_login_at),
-            "closes_at": rfc3339(account.closes_at),
+            "hidden_days": [day.isoformat() for day in on_this_day.get_preferences(account_id).hidden_days],
+            "created_at": format_rfc3339(account.created_at),
+            "last_login_at": format_rfc3339(account.last_login_at),
+            "closes_at": format_rfc3339(account.closes_at),
         },
         "accepted_terms": terms.list_accepted(account_id),
         "sessions": [
             {
                 "id": session.session_id,
-                "created_at": rfc3339(session.created_at),
-                "last_used_at": rfc3339(session.last_used_at),
-                "expires_at": rfc3339(session.expires_at),
+                "created_at": format_rfc3339(session.created_at),
+                "last_used_at": format_rfc3339(session.last_used_at),
+                "expires_at": format_rfc3339(session.expires_at),
                 "from": session.peer,
                 "client": session.client,
             }
@@ -75,8 +75,8 @@ def read_profile(account_id: str) -> Row:
                 "id": passkey.passkey_id,
                 "host": passkey.host,
                 "client": passkey.client,
-                "created_at": rfc3339(passkey.created_at),
-                "last_used_at": rfc3339(passkey.last_used_at),
+                "created_at": format_rfc3339(passkey.created_at),
+                "last_used_at": format_rfc3339(passkey.last_used_at),
             }
             for passkey in passkeys.list_all(account_id)
         ],
@@ -85,8 +85,8 @@ def read_profile(account_id: str) -> Row:
             "issuer": oidc_link.issuer,
             "subject": oidc_link.subject,
             "email": oidc_link.email,
-            "created_at": rfc3339(oidc_link.created_at),
-            "last_used_at": rfc3339(oidc_link.last_used_at),
+            "created_at": format_rfc3339(oidc_link.created_at),
+            "last_used_at": format_rfc3339(oidc_link.last_used_at),
         },
         "access_keys": [
             {
@@ -96,9 +96,9 @@ def read_profile(account_id: str) -> Row:
                 "read_only": key.is_read_only,
                 "for_backups": key.is_for_backups,
                 "for_device": key.is_for_device,
-                "created_at": rfc3339(key.created_at),
-                "until": rfc3339(key.until_at),
-                "last_used_at": rfc3339(key.last_used_at),
+                "created_at": format_rfc3339(key.created_at),
+                "until": format_rfc3339(key.until_at),
+                "last_used_at": format_rfc3339(key.last_used_at),
                 "from": key.peer,
                 "client": key.client,
             }
@@ -107,13 +107,13 @@ def read_profile(account_id: str) -> Row:
     }
 
 
-def entries(person: Principal, after: Cursor, limit: int) -> Page:
+def list_entries(principal: Principal, after: Cursor, limit: int) -> Page:
     """Return all folders and files ordered by ID, including those in the trash.
 
     An entry with no parent is either the root folder or was itself moved to the trash. Only the latter has
     `trashed_at`.
     """
-    query = Entry.select().where((Entry.account == person.account_id) & (Entry.entry_id > (after or "")))
+    query = Entry.select().where((Entry.account == principal.account_id) & (Entry.entry_id > (after or "")))
     page = list(query.order_by(Entry.entry_id).limit(limit))
     ancestry = Ancestry()
     ancestry.load(entry.entry_id for entry in page)
@@ -124,12 +124,12 @@ def entries(person: Principal, after: Cursor, limit: int) -> Page:
             "kind": entry.kind,
             "name": entry.name,
             "version_id": entry.version_id,
-            "created_at": rfc3339(entry.created_at),
-            "modified_at": rfc3339(entry.modified_at),
+            "created_at": format_rfc3339(entry.created_at),
+            "modified_at": format_rfc3339(entry.modified_at),
             "modified_ns": entry.modified_ns,
             "mode": entry.mode,
             "is_hidden": entry.is_hidden,
-            "trashed_at": rfc3339(entry.trashed_at),
+            "trashed_at": format_rfc3339(entry.trashed_at),
             "trashed_from_id": entry.trashed_from_id,
             "trashed_from": entry.trashed_path,
         }
@@ -139,9 +139,9 @@ def entries(person: Principal, after: Cursor, limit: int) -> Page:
     return exported, page[-1].entry_id if page else None
 
 
-def versions(person: Principal, after: Cursor, limit: int) -> Page:
+def list_versions(principal: Principal, after: Cursor, limit: int) -> Page:
     """Return the versions of all files, ordered by file ID and version number."""
-    query = Version.select(Version, Entry).join(Entry).where(Entry.account == person.account_id)
+    query = Version.select(Version, Entry).join(Entry).where(Entry.account == principal.account_id)
     if after:
         file_id, number = after
         # The first condition is redundant, but the database can't use an index without it.
@@ -150,7 +150,7 @@ def versions(person: Principal, after: Cursor, limit: int) -> Page:
     # Rows for permanently deleted files remain for a while, so filter them out by their ancestry.
     ancestry = Ancestry()
     ancestry.load({version.entry_id for version in page})
-    owners_key = sealing.get_wrapped_key(person.account_id)
+    owners_key = sealing.get_wrapped_key(principal.account_id)
     photos = {photo.version_id: photo for photo in _find_photos([version.version_id for version in page])}
     exported = [
         {
@@ -160,14 +160,14 @@ def versions(person: Principal, after: Cursor, limit: int) -> Page:
             "size_bytes": version.size_bytes,
             "mime_type": version.mime_type,
             # The checksum is "" if it's only a client's claim that this user shouldn't rely on.
-            "checksum": trusted_digest(version, owners_key, person),
-            "created_at": rfc3339(version.created_at),
-            "made_by": authors.visible_email(version.made_by, person),
+            "checksum": get_trusted_digest(version, owners_key, principal),
+            "created_at": format_rfc3339(version.created_at),
+            "made_by": authors.get_visible_email(version.made_by, principal),
             "modified_ns": version.modified_ns,
             "creation_s": version.creation_s,
             "mode": version.mode,
             "link_target": version.link_target,
-            **_photo_date_fields(photos.get(version.version_id)),
+            **_build_photo_date_fields(photos.get(version.version_id)),
         }
         for version in page
         if not ancestry.is_purged(version.entry_id)
@@ -180,34 +180,34 @@ def _find_photos(version_ids: list[str]) -> list[Media]:
     return [photo for batch in split_batches(version_ids) for photo in photos.where(Media.version.in_(batch))]
 
 
-def _photo_date_fields(photo: Media | None) -> Row:
+def _build_photo_date_fields(photo: Media | None) -> Row:
     """Return when a photo was taken, in local time, and whether its owner corrected the date."""
     if photo is None:
         return {}
-    return {"taken_at": dates.text(photo.taken_at), "is_date_corrected": photo.dated_by == "owner"}
+    return {"taken_at": dates.format_iso(photo.taken_at), "is_date_corrected": photo.dated_by == "owner"}
 
 
-def originals(person: Principal, after: Cursor, limit: int) -> Page:
+def list_originals(principal: Principal, after: Cursor, limit: int) -> Page:
     """Return the records kept about backed-up photos, including deleted ones.
 
     An original's `mark` is a keyed digest that a device uses to recognise its file. Here it's only used for pagination.
     """
-    query = Original.select().where(Original.account == person.account_id, Original.mark > (after or ""))
+    query = Original.select().where(Original.account == principal.account_id, Original.mark > (after or ""))
     page = list(query.order_by(Original.mark).limit(limit))
     return [
         {
             "size_bytes": original.size_bytes,
             "version_id": original.version_id,
-            "created_at": rfc3339(original.created_at),
+            "created_at": format_rfc3339(original.created_at),
         }
         for original in page
     ], page[-1].mark if page else None
 
 
-def shares(person: Principal, after: Cursor, limit: int) -> Page:
+def list_shares(principal: Principal, after: Cursor, limit: int) -> Page:
     """Return what the user has shared with others, newest first."""
     # An empty entry ID selects the shares of all entries.
-    page, cursor = sharing.list_owned(person, "", after, limit)
+    page, cursor = sharing.list_owned(principal, "", after, limit)
     return [
         {
             "id": share.share_id,
@@ -215,16 +215,16 @@ def shares(person: Principal, after: Cursor, limit: int) -> Page:
             "path": share.path,
             "email": share.email,
             "permission": share.terms.permission,
-            "created_at": rfc3339(share.created_at),
-            "until": rfc3339(share.terms.until_at),
+            "created_at": format_rfc3339(share.created_at),
+            "until": format_rfc3339(share.terms.until_at),
         }
         for share in page
     ], cursor
 
 
-def shared_with_me(person: Principal, after: Cursor, limit: int) -> Page:
+def list_shared_with_me(principal: Principal, after: Cursor, limit: int) -> Page:
     """Return what others have shared with the user, newest first."""
-    page, cursor = sharing.list_received(person, after, limit)
+    page, cursor = sharing.list_received(principal, after, limit)
     return [
         {
             "id": share.share_id,
@@ -232,22 +232,22 @@ def shared_with_me(person: Principal, after: Cursor, limit: int) -> Page:
             "name": share.name,
             "owner": share.owner_email,
             "permission": share.terms.permission,
-            "created_at": rfc3339(share.created_at),
-            "until": rfc3339(share.terms.until_at),
+            "created_at": format_rfc3339(share.created_at),
+            "until": format_rfc3339(share.terms.until_at),
         }
         for share in page
     ], cursor
 
 
-def favourite_entries(person: Principal, after: Cursor, limit: int) -> Page:
+def list_favourites(principal: Principal, after: Cursor, limit: int) -> Page:
     """Return the favourites that the user can access, ordered by ID."""
-    page, cursor = favourites.list_accessible(person, after or "", limit)
+    page, cursor = favourites.list_accessible(principal, after or "", limit)
     return [{"entry_id": favourite.entry_id, "path": favourite.seen_path} for favourite in page], cursor or None
 
 
-def captions(person: Principal, after: Cursor, limit: int) -> Page:
+def list_captions(principal: Principal, after: Cursor, limit: int) -> Page:
     """Return the captions of the user's photos and the names of the people in them, ordered by file ID."""
-    is_next = (StoredCaption.account_id == person.account_id) & (StoredCaption.entry > (after or ""))
+    is_next = (StoredCaption.account_id == principal.account_id) & (StoredCaption.entry > (after or ""))
     page = list(StoredCaption.select().where(is_next).order_by(StoredCaption.entry).limit(limit))
     ancestry = Ancestry()
     ancestry.load(caption.entry_id for caption in page)
@@ -259,9 +259,9 @@ def captions(person: Principal, after: Cursor, limit: int) -> Page:
     return exported, page[-1].entry_id if page else None
 
 
-def own_albums(person: Principal, after: Cursor, _limit: int) -> Page:
+def list_albums(principal: Principal, after: Cursor, _limit: int) -> Page:
     """Return the user's next album or selection with its member IDs, of which there may be thousands."""
-    is_next = (Album.account == person.account_id) & (Album.album_id > (after or ""))
+    is_next = (Album.account == principal.account_id) & (Album.album_id > (after or ""))
     album = Album.select().where(is_next).order_by(Album.album_id).first()
     if album is None:
         return [], None
@@ -271,15 +271,15 @@ def own_albums(person: Principal, after: Cursor, _limit: int) -> Page:
             "id": album.album_id,
             "name": album.name,
             "is_selection": album.is_selection,
-            "created_at": rfc3339(album.created_at),
+            "created_at": format_rfc3339(album.created_at),
             "entry_ids": [member.entry_id for member in members],
         }
     ], album.album_id
 
 
-def public_links(person: Principal, after: Cursor, limit: int) -> Page:
+def list_public_links(principal: Principal, after: Cursor, limit: int) -> Page:
     """Return the user's public links, newest first, without the URLs that would give access to the files."""
-    page, cursor = links.list_own(person, "", after, limit)
+    page, cursor = links.list_own(principal, "", after, limit)
     return [
         {
             "id": link.link_id,
@@ -294,9 +294,9 @@ def public_links(person: Principal, after: Cursor, limit: int) -> Page:
             "max_upload_bytes": link.terms.max_upload_bytes,
             "notify": link.terms.notify,
             "hide_position": link.terms.hide_position,
-            "created_at": rfc3339(link.created_at),
-            "until": rfc3339(link.terms.until_at),
-            "last_used_at": rfc3339(link.last_used_at),
+            "created_at": format_rfc3339(link.created_at),
+            "until": format_rfc3339(link.terms.until_at),
+            "last_used_at": format_rfc3339(link.last_used_at),
             "visits": link.visits,
             "downloads": link.downloads,
             "uploads": link.uploads,
@@ -307,9 +307,11 @@ def public_links(person: Principal, after: Cursor, limit: int) -> Page:
     ], cursor
 
 
-def payments(person: Principal, after: Cursor, limit: int) -> Page:
+def list_payments(principal: Principal, after: Cursor, limit: int) -> Page:
     """Return the user's payments, newest first."""
-    page, cursor = payment_lists.get_page(payment_lists.PaymentListFilter(account_id=person.account_id), after, limit)
+    page, cursor = payment_lists.get_page(
+        payment_lists.PaymentListFilter(account_id=principal.account_id), after, limit
+    )
     return [
         {
             "id": payment.payment_id,
@@ -327,13 +329,13 @@ def payments(person: Principal, after: Cursor, limit: int) -> Page:
             "reference": payment.reference,
             "transaction_id": payment.operator_reference,
             "payer": payment.payer,
-            "created_at": rfc3339(payment.created_at),
-            "completed_at": rfc3339(payment.completed_at),
-            "refunded_at": rfc3339(payment.refunded_at),
+            "created_at": format_rfc3339(payment.created_at),
+            "completed_at": format_rfc3339(payment.completed_at),
+            "refunded_at": format_rfc3339(payment.refunded_at),
             "days": payment.days,
             "quantity": payment.quantity,
-            "valid_from": rfc3339(payment.from_at),
-            "valid_until": rfc3339(payment.until_at),
+            "valid_from": format_rfc3339(payment.from_at),
+            "valid_until": format_rfc3339(payment.until_at),
             "receipt_number": payment.receipt_number,
             "is_gift": payment.is_gift,
             "seller": payment.seller,
@@ -342,13 +344,13 @@ def payments(person: Principal, after: Cursor, limit: int) -> Page:
     ], cursor
 
 
-def events(person: Principal, after: Cursor, limit: int) -> Page:
+def events(principal: Principal, after: Cursor, limit: int) -> Page:
     """Return the events that the user is allowed to see, newest first."""
-    page, cursor = history.list_events(person, after or history.MAX_EVENT_ID, limit)
+    page, cursor = history.list_events(principal, after or history.MAX_EVENT_ID, limit)
     return [
         {
             "id": event.event_id,
-            "at": rfc3339(event.at),
+            "at": format_rfc3339(event.at),
             "kind": event.kind,
             "message": event.message,
             "details": event.details,
@@ -359,15 +361,15 @@ def events(person: Principal, after: Cursor, limit: int) -> Page:
 
 
 SECTIONS: dict[str, Section] = {
-    "entries": entries,
-    "versions": versions,
-    "originals": originals,
-    "shares": shares,
-    "shared_with_me": shared_with_me,
-    "favourites": favourite_entries,
-    "captions": captions,
-    "albums": own_albums,
-    "links": public_links,
-    "payments": payments,
+    "entries": list_entries,
+    "versions": list_versions,
+    "originals": list_originals,
+    "shares": list_shares,
+    "shared_with_me": list_shared_with_me,
+    "favourites": list_favourites,
+    "captions": list_captions,
+    "albums": list_albums,
+    "links": list_public_links,
+    "payments": list_payments,
     "events": events,
 }

@@ -18,4 +18,4 @@ def begin(user: str, session: accounts.NewSession, folder_name: str, operator: s
     if caller.closes_at is not None:
         raise AccountClosed(closes_at=format_day(caller.closes_at))
     event = kinds.ImportStarted(name=folder_name)
-    events.record(event, account_id=caller.account_id, visitor=session.visitor, operator=operator)
+    events.record(event, account_id=caller.account_id, peer=session.peer, operator=operator)

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from cloudgrpc.core.accounts.mailboxes import mailbox_digest
+from cloudgrpc.core.accounts.mailboxes import hash_mailbox
 from cloudgrpc.meta.accounts.models import Account, Mailbox
 from cloudgrpc.meta.db import rows
 
 
 def has_claimed_free_storage(email: str) -> bool:
     """Return whether an existing account has already received the free storage for this address's mailbox."""
-    return Mailbox.select().where(Mailbox.digest == mailbox_digest(email)).exists()
+    return Mailbox.select().where(Mailbox.digest == hash_mailbox(email)).exists()
 
 
 def record(email: str, account_id: str) -> None:
-    Mailbox.insert(digest=mailbox_digest(email), account=account_id).on_conflict_ignore().execute()
+    Mailbox.insert(digest=hash_mailbox(email), account=account_id).on_conflict_ignore().execute()
 
 
 def record_new_address(account_id: str, email: str) -> None:
@@ -36,8 +36,8 @@ def backfill() -> None:
     accounts = Account.select(Account.email, Account.account_id).where(Account.root_id != "")
     for email, account_id in rows(accounts.order_by(Account.created_at)):
         name, _, domain = email.rpartition("@")
-        undotted = mailbox_digest(f"{name.replace('.', '')}@{domain}")
+        undotted = hash_mailbox(f"{name.replace('.', '')}@{domain}")
         if not owners:
             record(email, account_id)
-        elif owners.get(undotted) == account_id and mailbox_digest(email) not in owners:
-            Mailbox.update(digest=mailbox_digest(email)).where(Mailbox.digest == undotted).execute()
+        elif owners.get(undotted) == account_id and hash_mailbox(email) not in owners:
+            Mailbox.update(digest=hash_mailbox(email)).where(Mailbox.digest == undotted).execute()

@@ -76,7 +76,7 @@ class Account(Table):
 class OtpChallenge(Table):
     """The sign-in code sent to an email address. Further emails resend the same code for as long as it is valid."""
 
-    # The email address or, for known devices, the name returned by `core.accounts.anonymous_limits.subject_key`.
+    # The email address or, for known devices, the name returned by `core.accounts.anonymous_limits.make_subject_key`.
     email = TextField(primary_key=True)
     # Keyed digest of the code. The code itself isn't stored.
     digest = TextField()

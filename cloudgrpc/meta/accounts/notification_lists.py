@@ -49,7 +49,7 @@ def add(email: str, notice: notifications.Notification) -> int:
     if account is None:
         return 0
     if not (notice.comes_in_bursts and _combine_with_unread(account.account_id, notice)):
-        number = _new_number()
+        number = _generate_number()
         prepared.insert_row(
             ListedNotice,
             account=account.account_id,
@@ -89,7 +89,7 @@ def add_for_all(accounts: Any, notice: notifications.Notification) -> None:
     """Add a notification to the list of every account selected by the `accounts` query."""
     row = {
         "account": Account.account_id,
-        "number": _new_number(),
+        "number": _generate_number(),
         "kind": notice.code,
         "facts": notice.serialize()["facts"],
         "created_at": now(),
@@ -146,7 +146,7 @@ def _select_newest_first(account_id: str) -> Any:
     return ListedNotice.select().where(ListedNotice.account == account_id).order_by(ListedNotice.created_at.desc())
 
 
-def _new_number() -> int:
+def _generate_number() -> int:
     return 1 + secrets.randbelow(MAX_NUMBER)
 
 

@@ -71,10 +71,10 @@ class _NotificationContent(TypedDict):
     created_at: int
 
 
-def add(email: str, notice: notifications.Notification, rank: EmailPriority | None = None) -> None:
+def add(email: str, notice: notifications.Notification, priority: EmailPriority | None = None) -> None:
     """Queue a notification email, and add the notification to the recipient's list if they have an account.
 
-    `rank` overrides the notification's own rank.
+    `priority` overrides the notification's own rank.
     """
     if has_no_mailbox(email):
         if email_budget.get_seniority(email):
@@ -86,15 +86,15 @@ def add(email: str, notice: notifications.Notification, rank: EmailPriority | No
     # The rank decides which emails are sent first when the budget runs low; lower is more urgent. It defaults to the
     # rank for the seniority of the recipient's account. `seniority` is None if the address has no account.
     seniority = email_budget.get_seniority(email)
-    rank = rank or notice.rank
-    if rank is None:
-        rank = seniority.notices if seniority else EmailPriority.NEWS
+    priority = priority or notice.rank
+    if priority is None:
+        priority = seniority.notices if seniority else EmailPriority.NEWS
     if seniority:
         count_today = notification_lists.add(email, notice)
         if count_today > MAX_PRIORITISED_PER_DAY:
-            rank = max(rank, EmailPriority.NEWS)
+            priority = max(priority, EmailPriority.NEWS)
     notice_id = new_id()
-    prepared.insert_row(Notice, notice_id=notice_id, email=email, **_build_content(notice, rank))
+    prepared.insert_row(Notice, notice_id=notice_id, email=email, **_build_content(notice, priority))
     _add_job(notice_id, now())
 
 
@@ -107,20 +107,20 @@ def announce(
     unsubscribed from announcements.
     """
     notice_type = notifications.EssentialAnnouncement if is_essential else notifications.Announcement
-    notice = notice_type(text_en=english, text_fr=french, translations=translations)
+    announcement = notice_type(text_en=english, text_fr=french, translations=translations)
     has_mailbox = ~Account.email.endswith(".invalid")
     is_person = has_mailbox | Account.email.endswith(f"@{NO_EMAIL_DOMAIN}")
     recipients = Account.select().where(Account.root_id != "", is_person)
-    notification_lists.add_for_all(recipients, notice)
+    notification_lists.add_for_all(recipients, announcement)
     row = {
         "notice_id": Account.account_id.concat(new_id()),
         "email": Account.email,
-        **_build_content(notice, EmailPriority.NEWS),
+        **_build_content(announcement, EmailPriority.NEWS),
     }
     Notice.insert_from(recipients.select(*row.values()).where(has_mailbox), list(row)).execute()
     add_missing_jobs()
     count = int(recipients.count())
-    first_text, *_ = custom_texts.by_language(english, french, translations or {}).values()
+    first_text, *_ = custom_texts.index_by_language(english, french, translations or {}).values()
     events.record(event_kinds.AnnouncementSent(count=count, text=first_text), operator=operator)
     return count
 
@@ -152,25 +152,25 @@ def take_next(every_us: int, budget: EmailBudget | None, default_zone: tzinfo) -
         return None
     email = due_notification.email
     kind = due_notification.kind
-    lines = _list_pending(email, kind)
-    if _drop_unsendable(lines):
+    rows = _list_pending(email, kind)
+    if _drop_unsendable(rows):
         return None
 
-    oldest_id = lines[0].notice_id
+    oldest_id = rows[0].notice_id
     # The oldest notification normally has a job already. Without one, no email to this address could ever be sent.
     _add_job(oldest_id, now())
     # Take the oldest job even if it isn't due, because the due job may belong to another notification in this email.
     attempt = queue.claim(EMAIL, oldest_id, is_urgent=True)
     mail_id = new_id()
     # An email takes the rank of its most important notification, so adding a notification never delays it.
-    top_ranked = min(lines, key=lambda line: line.rank)
+    top_ranked = min(rows, key=lambda row: row.rank)
     can_send = attempt is not None and _count_or_postpone(attempt, top_ranked, mail_id, every_us, budget)
     # The email's other jobs follow the oldest job's schedule, whether that job is now running or was postponed.
     queue.copy_schedule(EMAIL, oldest_id, _select_ids(email, kind))
     if attempt is None or not can_send:
         return None
     locale = locales.for_account(notification_lists.find_recipient(email), default_zone)
-    content = {line.notice_id: notifications.from_stored(kind, line.facts, line.line) for line in lines}
+    content = {row.notice_id: notifications.from_stored(kind, row.facts, row.line) for row in rows}
     return NotificationDigest(mail_id, email, kind, locale, content, attempt)
 
 
@@ -198,7 +198,7 @@ def get_backlog() -> tuple[int, int]:
     count, oldest_at = query.where(Job.failed_attempts == 0, Notice.rank < EmailPriority.STRANGER).scalar(as_tuple=True)
     if not count:
         return 0, 0
-    return count, uptime.elapsed_since(oldest_at)
+    return count, uptime.measure_since(oldest_at)
 
 
 def is_muted(subscription_key: str) -> bool:
@@ -213,39 +213,39 @@ def set_muted(subscription_key: str, *, is_on: bool) -> None:
         MutedMailbox.delete().where(MutedMailbox.digest == subscription_key).execute()
 
 
-def _build_content(notice: notifications.Notification, rank: EmailPriority) -> _NotificationContent:
+def _build_content(notice: notifications.Notification, priority: EmailPriority) -> _NotificationContent:
     return {
         "kind": notice.code,
         "line": str(notice),
         "facts": notice.serialize()["facts"],
-        "rank": int(rank),
+        "rank": int(priority),
         "created_at": now(),
     }
 
 
-def _drop_unsendable(lines: list[Notice]) -> bool:
+def _drop_unsendable(rows: list[Notice]) -> bool:
     """Delete an email's notifications that are muted or too old to be useful. Return whether there were any."""
-    email = lines[0].email
-    kind = lines[0].kind
+    email = rows[0].email
+    kind = rows[0].kind
     topic = notifications.NOTIFICATION_TYPES[kind].topic
     max_age_us = notifications.NOTIFICATION_TYPES[kind].give_up_days * DAY_US
     if topic and is_muted(topic.subscription_key(email)):
-        dropped = lines
+        dropped = rows
     else:
         oldest_at = confirmed_now() - max_age_us
-        dropped = [line for line in lines if line.created_at < oldest_at]
+        dropped = [row for row in rows if row.created_at < oldest_at]
     if not dropped:
         return False
 
     # Giving up on a job leaves a warning for the admin. Removing the job doesn't.
-    for line in dropped:
+    for row in dropped:
         # Shares and invitations often go to mistyped addresses, which the admin can't fix. There's also nothing to fix
         # if an email expired while the server was off.
-        if line.rank < EmailPriority.NEWS and uptime.elapsed_since(line.created_at) >= max_age_us:
-            queue.give_up(EMAIL, line.notice_id, EXPIRED)
+        if row.rank < EmailPriority.NEWS and uptime.measure_since(row.created_at) >= max_age_us:
+            queue.give_up(EMAIL, row.notice_id, EXPIRED)
         else:
-            queue.remove(EMAIL, line.notice_id)
-    _delete([line.notice_id for line in dropped])
+            queue.remove(EMAIL, row.notice_id)
+    _delete([row.notice_id for row in dropped])
     # Nothing may be deleted on the basis of a warning that was never sent, so restart the countdown.
     owner = Account.select(Account.account_id).where(Account.email == email)
     Countdown.delete().where(Countdown.account.in_(owner), Countdown.kind == kind).execute()

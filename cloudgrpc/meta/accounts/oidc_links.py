@@ -22,7 +22,7 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.prepared import records, update_row
+from cloudgrpc.meta.prepared import fetch_records, update_row
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.oidc import AddressPolicy, OidcIdentity, OidcTicket
@@ -52,7 +52,9 @@ class SignInPlan:
 
 def find(account_id: str) -> ListedOidcLink | None:
     columns = [getattr(OidcLink, field.name) for field in fields(ListedOidcLink)]
-    return next(iter(records(ListedOidcLink, OidcLink.select(*columns).where(OidcLink.account == account_id))), None)
+    return next(
+        iter(fetch_records(ListedOidcLink, OidcLink.select(*columns).where(OidcLink.account == account_id))), None
+    )
 
 
 def find_account_email(identity: OidcIdentity) -> str:
@@ -124,15 +126,15 @@ def enroll(
         # Without a token, `use_proof` would accept a code that someone else verified on the same connection.
         if not proof:
             raise ProofMissing(email=identity.email)
-        accounts.use_proof(identity.email, proof, session.visitor)
+        accounts.use_proof(identity.email, proof, session.peer)
         state = ReviewState.CONFIRMED
     caller = accounts.sign_up(identity.email, full_name, session, policy, site)
-    link_id = _insert(caller.account_id, identity, session.visitor, made_in=state.value)
+    link_id = _insert(caller.account_id, identity, session.peer, made_in=state.value)
     update_row(Session.digest, session.digest, oidc_link_id=link_id)
     return caller
 
 
-def add(caller: Caller, ticket: OidcTicket, addresses: AddressPolicy, provider: str, visitor: PeerInfo) -> None:
+def add(caller: Caller, ticket: OidcTicket, addresses: AddressPolicy, provider: str, peer: PeerInfo) -> None:
     """Link an identity to the caller's account in place of any other, and notify the owner. Retrying has no effect.
 
     `provider` is the provider's name, for the notification.
@@ -151,19 +153,19 @@ def add(caller: Caller, ticket: OidcTicket, addresses: AddressPolicy, provider: 
     # Even the owner has to answer first, or an impostor's keys and passkeys would go unnoticed.
     if addresses.gives_codes and oidc_reviews.is_under_review(caller.account_id):
         raise OidcReviewNeeded
-    remove_own(caller, visitor)
-    _insert(caller.account_id, identity, visitor, made_in=caller.session_id)
+    remove_own(caller, peer)
+    _insert(caller.account_id, identity, peer, made_in=caller.session_id)
     notifications.add(caller.email, OidcLinkedNotification(provider=provider, identity=identity.label, added_at=now()))
 
 
-def remove_own(caller: Caller, visitor: PeerInfo) -> None:
+def remove_own(caller: Caller, peer: PeerInfo) -> None:
     """Remove the caller's link, if any, and sign out the sessions that it started, except the current one."""
-    if link_id := remove(caller.account_id, visitor=visitor):
+    if link_id := remove(caller.account_id, peer=peer):
         was_started_by_link = (Session.account == caller.account_id) & (Session.oidc_link_id == link_id)
         Session.delete().where(was_started_by_link, Session.session_id != caller.session_id).execute()
 
 
-def remove_unless_used_by(caller: Caller, visitor: PeerInfo, *, made_in: str | None = None) -> None:
+def remove_unless_used_by(caller: Caller, peer: PeerInfo, *, made_in: str | None = None) -> None:
     """Remove the caller's link, unless their current session added it or signed in with it.
 
     Otherwise, someone who had borrowed a session could link their own identity, and get back in after being signed
@@ -177,7 +179,7 @@ def remove_unless_used_by(caller: Caller, visitor: PeerInfo, *, made_in: str | N
     tree.lock([caller.account_id])
     is_match = OidcLink.select().where(OidcLink.account == caller.account_id, *conditions).exists()
     if is_match and not oidc_reviews.is_reserved_for_owner(caller):
-        remove_own(caller, visitor)
+        remove_own(caller, peer)
 
 
 def remove(account_id: str, **cause: Any) -> str:
@@ -195,7 +197,7 @@ def remove(account_id: str, **cause: Any) -> str:
     return str(link.link_id)
 
 
-def _insert(account_id: str, identity: OidcIdentity, visitor: PeerInfo, *, made_in: str) -> str:
+def _insert(account_id: str, identity: OidcIdentity, peer: PeerInfo, *, made_in: str) -> str:
     """Store a link and return its ID. Raises: OidcLinkTaken."""
     link_id = new_id()
     insert = OidcLink.insert(
@@ -209,7 +211,7 @@ def _insert(account_id: str, identity: OidcIdentity, visitor: PeerInfo, *, made_
     )
     if not insert.on_conflict_ignore().as_rowcount().execute():
         raise OidcLinkTaken
-    events.record(kinds.OidcLinked(issuer=identity.issuer), account_id=account_id, visitor=visitor)
+    events.record(kinds.OidcLinked(issuer=identity.issuer), account_id=account_id, peer=peer)
     return link_id
 
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
 
 
-def remove(caller: Caller, addresses: AddressPolicy, visitor: PeerInfo, *, revokes_all_access: bool) -> None:
+def remove(caller: Caller, addresses: AddressPolicy, peer: PeerInfo, *, revokes_all_access: bool) -> None:
     """Remove the caller's link, if any.
 
     `revokes_all_access` also revokes every other way in that the identity's user may have set up: sessions, pairing
@@ -26,7 +26,7 @@ def remove(caller: Caller, addresses: AddressPolicy, visitor: PeerInfo, *, revok
     accounts.refresh_caller(caller)
     if addresses.gives_codes and oidc_reviews.is_reserved_for_owner(caller):
         raise OidcReviewNeeded
-    oidc_links.remove_own(caller, visitor)
+    oidc_links.remove_own(caller, peer)
     if revokes_all_access:
-        sessions.revoke_others(caller, visitor)
-        access_keys.revoke_all(caller.account_id, visitor=visitor)
+        sessions.revoke_others(caller, peer)
+        access_keys.revoke_all(caller.account_id, visitor=peer)

@@ -9,7 +9,7 @@ from peewee import SQL, Case, Select, fn
 
 from cloudgrpc.core.accounts.shared_quotas import is_measured_quota
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.replication.pool import storable_bytes, zone_safe_bytes
+from cloudgrpc.core.replication.pool import compute_storable_bytes, compute_zone_safe_bytes
 from cloudgrpc.core.units import SizeFact
 from cloudgrpc.errors import PoolPromised, SoldOut
 from cloudgrpc.meta import prepared
@@ -44,12 +44,12 @@ class OvercommitPolicy:
     is_unnamed: bool = False
 
 
-def new_quota_bytes(policy: OvercommitPolicy) -> int:
+def get_new_quota_bytes(policy: OvercommitPolicy) -> int:
     """Return the quota for a new account under the current settings."""
-    return limit_bytes(policy) if follows_disks(policy) else policy.new_account_bytes
+    return compute_limit_bytes(policy) if tracks_capacity(policy) else policy.new_account_bytes
 
 
-def follows_disks(policy: OvercommitPolicy) -> bool:
+def tracks_capacity(policy: OvercommitPolicy) -> bool:
     """Return whether the settings make a new account's quota track the cluster's capacity."""
     if policy.is_unnamed:
         return is_measured_quota(policy.new_account_bytes, Cluster.get().smallest_node_bytes)
@@ -70,8 +70,8 @@ def check(needed: int, policy: OvercommitPolicy, error_type: type[PoolPromised |
     lock_quotas()
     if policy.has_shared_quotas:
         return
-    limit = limit_bytes(policy)
-    promised = promised_bytes()
+    limit = compute_limit_bytes(policy)
+    promised = sum_quota_bytes()
     if promised + needed > limit:
         raise error_type(
             needed=SizeFact(size_bytes=needed), promised=SizeFact(size_bytes=promised), limit=SizeFact(size_bytes=limit)
@@ -90,8 +90,8 @@ def check_sale(account_id: str, quota_bytes: int, policy: OvercommitPolicy) -> N
     is_dormant = is_free(policy.new_account_bytes) & ((Account.used_bytes == 0) | is_idle(now() - IDLE_US))
     unused = Account.select(fn.SUM(Account.quota_bytes - Account.used_bytes))
     unused = unused.where(is_dormant, Account.quota_bytes > Account.used_bytes, Account.account_id != account_id)
-    limit = limit_bytes(policy)
-    promised = promised_bytes()
+    limit = compute_limit_bytes(policy)
+    promised = sum_quota_bytes()
     customer = Account.get_by_id(account_id)
     needed = quota_bytes - max(customer.quota_bytes, customer.used_bytes)
     if promised + needed > limit:
@@ -115,10 +115,10 @@ def get_free_quota(email: str, policy: OvercommitPolicy) -> int:
     except PoolPromised:
         # An account with no quota is only useful if it can buy some. If the limit is 0, there is nothing to sell.
         can_sell = policy.sells or bool(payment_numbers.get_current())
-        if not can_sell or not limit_bytes(policy):
+        if not can_sell or not compute_limit_bytes(policy):
             raise
         return 0
-    return new_quota_bytes(policy)
+    return get_new_quota_bytes(policy)
 
 
 def is_free(free_bytes: int) -> Any:
@@ -137,7 +137,7 @@ def is_idle(since_at: int) -> Any:
     return condition
 
 
-def limit_bytes(policy: OvercommitPolicy) -> int:
+def compute_limit_bytes(policy: OvercommitPolicy) -> int:
     """Return the maximum total quota in bytes or, if accounts share their space, the size of that space."""
     staying = [node for node in load_members().values() if node.is_staying]
     staying.sort(key=lambda node: node.registered_at)
@@ -145,25 +145,25 @@ def limit_bytes(policy: OvercommitPolicy) -> int:
         # A disk that is dead, distrusted or being replaced reduces the number of copies, but mustn't make accounts
         # read-only.
         accepted = min(policy.accepted_copies or policy.copies, max(1, len(staying)))
-        return storable_bytes([node.capacity_bytes for node in staying], policy.copies, accepted)
+        return compute_storable_bytes([node.capacity_bytes for node in staying], policy.copies, accepted)
     if policy.accepted_copies:
         # A cluster whose admin has accepted fewer copies keeps accepting uploads while a node is offline. So count
         # offline nodes too: a sleeping remote node mustn't reduce the capacity.
         capacities = [node.capacity_bytes for node in staying if node.is_trusted]
-        return int(storable_bytes(capacities, policy.copies, policy.accepted_copies) * policy.overcommit)
-    fitting_bytes = storable_bytes([node.capacity_bytes for node in staying], policy.copies)
+        return int(compute_storable_bytes(capacities, policy.copies, policy.accepted_copies) * policy.overcommit)
+    fitting_bytes = compute_storable_bytes([node.capacity_bytes for node in staying], policy.copies)
     # Don't sell the capacity of offline or distrusted nodes.
     usable_bytes = sum(node.capacity_bytes for node in staying if node.is_online and node.is_trusted)
     return int(min(fitting_bytes, usable_bytes // policy.copies) * policy.overcommit)
 
 
-def safe_across_zones_bytes(policy: OvercommitPolicy) -> int:
+def get_zone_safe_bytes(policy: OvercommitPolicy) -> int:
     """Return how many bytes of files the trusted nodes can store with each copy in a different zone."""
     trusted_nodes = [node for node in load_members().values() if node.is_staying and node.is_trusted]
-    return zone_safe_bytes([(node.zone, node.capacity_bytes) for node in trusted_nodes], policy.copies)
+    return compute_zone_safe_bytes([(node.zone, node.capacity_bytes) for node in trusted_nodes], policy.copies)
 
 
-def promised_bytes() -> int:
+def sum_quota_bytes() -> int:
     """Return the total quota across all accounts.
 
     The total includes data stored over quota, and one tier for each open payment. If a payment's full quantity counted,

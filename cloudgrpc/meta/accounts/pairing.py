@@ -23,21 +23,21 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Principal
 
 
-def create(person: Principal, session_id: str, digest: str, visitor: PeerInfo) -> int:
+def create(principal: Principal, session_id: str, digest: str, peer: PeerInfo) -> int:
     """Store a pairing code, replacing the session's previous one, and return its expiry time."""
     expires_at = now() + PAIRING_VALID_US
     change = Session.update(pairing_digest=digest, pairing_expires_at=expires_at)
     change.where(Session.session_id == session_id).execute()
-    events.record(kinds.PairingCodeCreated(email=person.email), account_id=person.account_id, visitor=visitor)
+    events.record(kinds.PairingCodeCreated(email=principal.email), account_id=principal.account_id, peer=peer)
     return expires_at
 
 
-def verify(email: str, digest: str, proof_digest: str, visitor: PeerInfo) -> None:
+def verify(email: str, digest: str, proof_digest: str, peer: PeerInfo) -> None:
     """Exchange a code for a verification token, and notify the user. Raises: PairingCodeEnded."""
     account = locked(Account.select().where(Account.email == email)).first()
     if account is None or not _replace_digest(account.account_id, digest, proof_digest):
         raise PairingCodeEnded(email=email)
-    events.record(kinds.PairingCodeUsed(email=email), account_id=account.account_id, visitor=visitor)
+    events.record(kinds.PairingCodeUsed(email=email), account_id=account.account_id, peer=peer)
     notifications.add(email, DevicePaired(at=now()))
 
 

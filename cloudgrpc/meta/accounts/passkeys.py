@@ -20,7 +20,7 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.prepared import records, update_row
+from cloudgrpc.meta.prepared import fetch_records, update_row
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
@@ -44,7 +44,7 @@ class ListedPasskey:
 def list_all(account_id: str) -> list[ListedPasskey]:
     """Return an account's passkeys, newest first."""
     query = _select_listed().where(Passkey.account == account_id).order_by(Passkey.created_at.desc())
-    return records(ListedPasskey, query)
+    return fetch_records(ListedPasskey, query)
 
 
 def find(credential_id: str, email: str) -> ListedPasskey:
@@ -57,7 +57,7 @@ def find(credential_id: str, email: str) -> ListedPasskey:
     query = _select_listed().where(Passkey.credential_id == credential_id)
     if email:
         query = query.join(Account).where(Account.email == email)
-    matches = records(ListedPasskey, query)
+    matches = fetch_records(ListedPasskey, query)
     if not matches:
         belongs_to_other_account = Passkey.select().where(Passkey.credential_id == credential_id).exists()
         raise PasskeyRefused(is_unknown=not belongs_to_other_account)
@@ -72,7 +72,7 @@ def find_owner_email(passkey: ListedPasskey) -> str:
     return email
 
 
-def add(caller: Caller, credential_id: str, credential: str, host: str, visitor: PeerInfo) -> None:
+def add(caller: Caller, credential_id: str, credential: str, host: str, peer: PeerInfo) -> None:
     """Store a passkey and notify its owner. Retrying has no effect.
 
     `credential` contains the public key, and `credential_id` is the browser's ID for it. `host` is the server's
@@ -100,11 +100,11 @@ def add(caller: Caller, credential_id: str, credential: str, host: str, visitor:
         credential_id=credential_id,
         credential=credential,
         host=host,
-        client=visitor.client,
+        client=peer.client,
         made_in=caller.session_id,
         created_at=now(),
     )
-    events.record(kinds.PasskeyAdded(passkey_id=passkey_id), account_id=caller.account_id, visitor=visitor)
+    events.record(kinds.PasskeyAdded(passkey_id=passkey_id), account_id=caller.account_id, peer=peer)
     notifications.add(caller.email, PasskeyAddedNotification(added_at=now()))
 
 
@@ -126,20 +126,20 @@ def log_in(passkey: ListedPasskey, nonce: str, session: NewSession) -> Caller:
     return caller
 
 
-def remove_own(caller: Caller, passkey_id: str, visitor: PeerInfo) -> None:
+def remove_own(caller: Caller, passkey_id: str, peer: PeerInfo) -> None:
     """Remove a passkey if it belongs to the caller, and sign out its sessions except the current one."""
-    removed_count = remove(caller.account_id, Passkey.passkey_id == tree.replace_nul(passkey_id), visitor=visitor)
+    removed_count = remove(caller.account_id, Passkey.passkey_id == tree.replace_nul(passkey_id), peer=peer)
     if removed_count:
         Session.delete().where(Session.passkey_id == passkey_id, Session.session_id != caller.session_id).execute()
 
 
-def remove_for_session(caller: Caller, session_id: str, visitor: PeerInfo) -> None:
+def remove_for_session(caller: Caller, session_id: str, peer: PeerInfo) -> None:
     """Remove the passkeys that a session added or signed in with, so that a lost phone can't sign in again."""
     was_added_by_session = Passkey.made_in == session_id
     has_opened_session = Passkey.passkey_id.in_(
         Session.select(Session.passkey_id).where(Session.session_id == session_id)
     )
-    remove(caller.account_id, was_added_by_session | has_opened_session, visitor=visitor)
+    remove(caller.account_id, was_added_by_session | has_opened_session, peer=peer)
 
 
 def remove(account_id: str, *conditions: Any, **cause: Any) -> int:

@@ -12,7 +12,7 @@ from peewee import fn
 
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.accounts.item_limits import ItemCounts, ItemLimit
-from cloudgrpc.core.accounts.quota import QuotaBalance, QuotaShortage, credit_for
+from cloudgrpc.core.accounts.quota import QuotaBalance, QuotaShortage, compute_credit
 from cloudgrpc.core.units import SizeFact, format_day
 from cloudgrpc.errors import (
     CloudError,
@@ -92,7 +92,7 @@ def calculate_credit(owner_id: str, file_id: str, size_bytes: int, freed_bytes: 
     """
     # Other open uploads to this file may already be counting on the same old versions.
     promised_bytes = _get_promised_credit(owner_id, file_id) if freed_bytes else 0
-    return credit_for(size_bytes, freed_bytes, promised_bytes)
+    return compute_credit(size_bytes, freed_bytes, promised_bytes)
 
 
 def check_credit(claim: QuotaClaim, freed_bytes: int) -> bool:
@@ -158,7 +158,7 @@ def reserve(claims: Sequence[QuotaClaim]) -> list[QuotaClaim | CloudError]:
     return outcomes
 
 
-def settle(owner_id: str, size_bytes: int) -> None:
+def commit_reservation(owner_id: str, size_bytes: int) -> None:
     """Move the bytes of committed uploads from reserved to used storage."""
     _adjust_usage(owner_id, used_bytes=size_bytes, reserved_bytes=-size_bytes)
 
@@ -169,7 +169,7 @@ def unreserve(owner_id: str, size_bytes: int) -> None:
 
 
 def charge(
-    person: Principal, owner_id: str, name: str, size_bytes: int, freed_bytes: int = 0, *, file_id: str | None = None
+    principal: Principal, owner_id: str, name: str, size_bytes: int, freed_bytes: int = 0, *, file_id: str | None = None
 ) -> bool:
     """Add `size_bytes` to the used storage, and return whether this overdraws the quota.
 
@@ -180,7 +180,12 @@ def charge(
     Raises: QuotaExceeded.
     """
     claim = QuotaClaim(
-        owner_id, name, size_bytes, credit_bytes=freed_bytes, is_by_owner=person.account_id == owner_id, file_id=file_id
+        owner_id,
+        name,
+        size_bytes,
+        credit_bytes=freed_bytes,
+        is_by_owner=principal.account_id == owner_id,
+        file_id=file_id,
     )
     before = get_balance(owner_id)
     balance = before if before.fits(size_bytes - freed_bytes) else _abort_blocking_uploads(before, claim)
@@ -209,13 +214,13 @@ def clear(owner_id: str) -> None:
     """Release all the storage used by an account that is being removed."""
     release(owner_id, get_balance(owner_id).used_bytes)
     _, counts = _get_quota_and_items(owner_id)
-    count(owner_id, -counts)
+    adjust_item_counts(owner_id, -counts)
 
 
-def build_exceeded_error(person: Principal, owner_id: str, name: str, needed: str, left_bytes: int) -> QuotaExceeded:
+def build_exceeded_error(principal: Principal, owner_id: str, name: str, needed: str, left_bytes: int) -> QuotaExceeded:
     """Return the error for content of unknown size that has grown beyond `left_bytes`."""
     min_size_bytes = left_bytes + 1
-    claim = QuotaClaim(owner_id, name, min_size_bytes, credit_bytes=0, is_by_owner=person.account_id == owner_id)
+    claim = QuotaClaim(owner_id, name, min_size_bytes, credit_bytes=0, is_by_owner=principal.account_id == owner_id)
     return _build_quota_error(claim, needed, left_bytes, get_balance(owner_id))
 
 
@@ -252,10 +257,10 @@ def add_items(owner_id: str, added: ItemCounts, *, replaces_version: bool = Fals
     (error,) = check_item_limits([ItemAddition(owner_id, added, replaces_version, actor_id)])
     if error:
         raise error
-    count(owner_id, added)
+    adjust_item_counts(owner_id, added)
 
 
-def count(owner_id: str, change: ItemCounts) -> None:
+def adjust_item_counts(owner_id: str, change: ItemCounts) -> None:
     """Update the item counters for items that passed the limit check, or were removed (negative numbers).
 
     Uploads don't have a counter.
@@ -269,7 +274,7 @@ def recount_items() -> None:
     account_ids = [account_id for (account_id,) in rows(Account.select(Account.account_id))]
     Account.update(entry_count=0, version_count=0, property_bytes=0).execute()
     for account_id, counts in item_counts.count_drives(account_ids).items():
-        count(account_id, counts)
+        adjust_item_counts(account_id, counts)
 
 
 def get_item_limit(owner_id: str, limit: ItemLimit) -> int:
@@ -312,7 +317,7 @@ def _abort_blocking_uploads(balance: QuotaBalance, claim: QuotaClaim) -> QuotaBa
     """
     if claim.ignores_quota or not claim.is_by_owner or balance.can_reserve(claim.size_bytes, claim.credit_bytes):
         return balance
-    unsent = reservations.unsent_by_others(claim.owner_id)
+    unsent = reservations.list_reclaimable(claim.owner_id)
     if not unsent:
         return balance
     # Don't abort anything if the claim would fail even with all the unsent bytes released.
@@ -346,7 +351,7 @@ def _can_overdraw(balance: QuotaBalance, claim: QuotaClaim, size_bytes: int, cre
         return True
     # The version being replaced can be deleted too, but `can_free` doesn't count it because it's still current.
     return balance.auto_free and trash_and_versions.can_free(
-        claim.owner_id, balance.shortfall_bytes(size_bytes) - newest_version_bytes
+        claim.owner_id, balance.compute_shortfall_bytes(size_bytes) - newest_version_bytes
     )
 
 

@@ -17,7 +17,7 @@ from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.prepared import records
+from cloudgrpc.meta.prepared import fetch_records
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
@@ -50,17 +50,17 @@ def list_active(account_id: str) -> list[ActiveSession]:
         .where((Session.account == account_id) & (Session.expires_at > now()))
         .order_by(Session.created_at.desc(), Session.session_id)
     )
-    return records(ActiveSession, query)
+    return fetch_records(ActiveSession, query)
 
 
-def log_out(digest: str, visitor: PeerInfo) -> None:
+def log_out(digest: str, peer: PeerInfo) -> None:
     """Sign out the session whose token has this digest. Raises: SessionEnded."""
     caller = find_caller(digest)
     Session.delete().where(Session.digest == digest).execute()
-    events.record(kinds.UserSignedOut(email=caller.email), account_id=caller.account_id, visitor=visitor)
+    events.record(kinds.UserSignedOut(email=caller.email), account_id=caller.account_id, peer=peer)
 
 
-def revoke(caller: Caller, session_id: str, visitor: PeerInfo) -> None:
+def revoke(caller: Caller, session_id: str, peer: PeerInfo) -> None:
     """Sign out one of the caller's sessions by ID.
 
     Unless it is the current session, also remove the passkeys that it added or signed in with, and any link to an
@@ -73,17 +73,17 @@ def revoke(caller: Caller, session_id: str, visitor: PeerInfo) -> None:
     if not is_current_session:
         tree.lock([caller.account_id])
         oidc_reviews.check_can_sign_out(caller, is_target)
-        passkeys.remove_for_session(caller, session_id, visitor)
+        passkeys.remove_for_session(caller, session_id, peer)
         revocations.record_sessions(is_target)
     if not Session.delete().where(is_target).execute():
         raise SessionUnknown(session_id=session_id)
     if not is_current_session:
-        oidc_links.remove_unless_used_by(caller, visitor, made_in=session_id)
+        oidc_links.remove_unless_used_by(caller, peer, made_in=session_id)
     event = kinds.SessionSignedOut(email=caller.email, session_id=session_id)
-    events.record(event, account_id=caller.account_id, visitor=visitor)
+    events.record(event, account_id=caller.account_id, peer=peer)
 
 
-def revoke_others(caller: Caller, visitor: PeerInfo) -> int:
+def revoke_others(caller: Caller, peer: PeerInfo) -> int:
     """Sign out all of the account's sessions except the current one, and return how many were signed out.
 
     All passkeys are removed too, because phones sync them with each other. Unused sign-in links and pairing codes are
@@ -96,13 +96,13 @@ def revoke_others(caller: Caller, visitor: PeerInfo) -> int:
     oidc_reviews.check_can_sign_out(caller, is_other_session)
     revoke_sign_in_link(caller.account_id)
     pairing.revoke_all(caller.account_id)
-    passkeys.remove(caller.account_id, visitor=visitor)
+    passkeys.remove(caller.account_id, peer=peer)
     revocations.record_sessions(is_other_session)
     count = int(Session.delete().where(is_other_session).execute())
-    oidc_links.remove_unless_used_by(caller, visitor)
+    oidc_links.remove_unless_used_by(caller, peer)
     if count:
         event = kinds.OtherSessionsSignedOut(email=caller.email, ended=count)
-        events.record(event, account_id=caller.account_id, visitor=visitor)
+        events.record(event, account_id=caller.account_id, peer=peer)
     return count
 
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 def list_outdated(policy: OvercommitPolicy) -> list[str]:
     """Return the IDs of the accounts that `update_quota` would change."""
-    size_bytes = overcommit.limit_bytes(policy)
+    size_bytes = overcommit.compute_limit_bytes(policy)
     # Without any nodes, the cluster's capacity is unknown.
     if not size_bytes:
         return []
@@ -27,7 +27,7 @@ def list_outdated(policy: OvercommitPolicy) -> list[str]:
 
 def update_quota(account_id: str, policy: OvercommitPolicy) -> None:
     """Set an account's quota to the cluster's capacity, but never below its used and reserved bytes."""
-    size_bytes = overcommit.limit_bytes(policy)
+    size_bytes = overcommit.compute_limit_bytes(policy)
     change = Account.update(quota_bytes=_target_bytes(size_bytes), follows_disks=True)
     change.where(Account.account_id == account_id, _is_outdated(policy, size_bytes)).execute()
 
@@ -42,7 +42,7 @@ def _is_outdated(policy: OvercommitPolicy, size_bytes: int) -> Any:
     is_too_small = Account.quota_bytes < size_bytes - margin_bytes
     is_too_large = Account.quota_bytes > _target_bytes(size_bytes) + margin_bytes
     condition = Account.follows_disks & (is_too_small | is_too_large)
-    if policy.is_unnamed and overcommit.follows_disks(policy):
+    if policy.is_unnamed and overcommit.tracks_capacity(policy):
         # An account from release 0.5.0 starts tracking capacity if it still has the quota that `setup` measured.
         condition |= Account.follows_disks.is_null() & (Account.quota_bytes == policy.new_account_bytes)
     return condition

@@ -26,7 +26,7 @@ class StoredSignInLink:
 
 
 def create(
-    email: str, full_name: str, digest: str, policy: OvercommitPolicy, *, operator: str, visitor: PeerInfo
+    email: str, full_name: str, digest: str, policy: OvercommitPolicy, *, operator: str, peer: PeerInfo
 ) -> StoredSignInLink:
     """Store a sign-in link, replacing the account's previous one.
 
@@ -37,22 +37,20 @@ def create(
     overcommit.lock_quotas()
     is_new_account = _lock_account(email) is None
     if is_new_account:
-        account_admin.create(email, full_name, policy, operator, visitor, notify=False)
+        account_admin.create(email, full_name, policy, operator, peer, notify=False)
     account = Account.get(Account.email == email)
     accounts.check_enabled(account.disabled_at, account.disabled_reason)
     moment = now()
     accounts.revoke_sign_in_link(account.account_id)
     OperatorLink.create(account=account.account_id, digest=digest, expires_at=moment + VALID_US)
-    events.record(
-        kinds.SignInLinkCreated(email=email), account_id=account.account_id, operator=operator, visitor=visitor
-    )
+    events.record(kinds.SignInLinkCreated(email=email), account_id=account.account_id, operator=operator, peer=peer)
     # A new account doesn't have an owner to alert yet.
     if not is_new_account:
         notifications.add(email, NewSignInLinkNotification(at=moment))
     return StoredSignInLink(moment + VALID_US, is_new_account)
 
 
-def redeem(email: str, digest: str, proof_digest: str, visitor: PeerInfo) -> None:
+def redeem(email: str, digest: str, proof_digest: str, peer: PeerInfo) -> None:
     """Exchange a link for the same proof that verifying a code gives. Raises: OperatorLinkEnded."""
     account = _lock_account(email)
     if account is None:
@@ -61,8 +59,8 @@ def redeem(email: str, digest: str, proof_digest: str, visitor: PeerInfo) -> Non
     is_this_link = (OperatorLink.account == account.account_id) & (OperatorLink.digest == digest)
     if not OperatorLink.delete().where(is_this_link, OperatorLink.expires_at > moment).execute():
         raise OperatorLinkEnded(email=email)
-    accounts.add_proof(email, proof_digest, visitor)
-    events.record(kinds.SignInLinkUsed(email=email), account_id=account.account_id, visitor=visitor)
+    accounts.add_proof(email, proof_digest, peer)
+    events.record(kinds.SignInLinkUsed(email=email), account_id=account.account_id, peer=peer)
     if account.last_login_at is not None:
         notifications.add(email, SignInLinkUsedNotification(at=moment))
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.site import FIELDS, STORED_FIELDS, logo_digest
+from cloudgrpc.core.accounts.site import FIELDS, STORED_FIELDS, hash_logo
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import SiteSetting
@@ -27,7 +27,7 @@ def get_overrides() -> dict[str, Any]:
 
 
 def get_current(configured: SiteSettings) -> SiteSettings:
-    return configured.overridden_by(get_overrides())
+    return configured.with_overrides(get_overrides())
 
 
 def get_logo() -> bytes:
@@ -50,7 +50,7 @@ def change(configured: SiteSettings, values: Mapping[str, Any], reset: Sequence[
     picture = values.get("logo", b"")
     after = {name: value for name, value in before.items() if name not in reset} | dict(values)
     if "logo" in values:
-        after["logo"] = logo_digest(picture)
+        after["logo"] = hash_logo(picture)
     # New prices are in the currency that the site uses after this change.
     if "tiers" in values:
         after["tiers_currency"] = after.get("currency", configured.currency)

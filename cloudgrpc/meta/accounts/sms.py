@@ -83,7 +83,7 @@ def take_next(limit_per_day: int, default_zone: tzinfo, after_account_id: str = 
         return None
     if listed.created_at < confirmed_now() - GIVE_UP_US:
         # Don't warn the admin if the SMS expired while the server was off, because nothing is broken.
-        reason = EXPIRED if uptime.elapsed_since(listed.created_at) >= GIVE_UP_US else ""
+        reason = EXPIRED if uptime.measure_since(listed.created_at) >= GIVE_UP_US else ""
         queue.give_up(SMS, attempt.subject, reason)
         return None
     if wait_us := _count_against_limits(account_id, limit_per_day):
@@ -97,13 +97,13 @@ def mark_sent(sms: OutgoingSms) -> None:
     queue.remove(SMS, sms.attempt.subject)
 
 
-def longest_wait_us() -> int:
+def get_longest_wait_us() -> int:
     """Return the age of the oldest notification whose SMS hasn't been sent yet, or 0 if there is none."""
     subject = ListedNotice.account.concat(" ").concat(ListedNotice.number.cast("TEXT"))
     is_matching_notification = (ListedNotice.account == Job.account_id) & (subject == Job.subject)
     query = Job.select(fn.MIN(ListedNotice.created_at)).join(ListedNotice, on=is_matching_notification)
     oldest_at = query.where(Job.kind == SMS.name, Job.due_at.is_null(False)).scalar()
-    return uptime.elapsed_since(oldest_at) if oldest_at else 0
+    return uptime.measure_since(oldest_at) if oldest_at else 0
 
 
 def get_paid_phone(account_id: str) -> str:

@@ -8,7 +8,7 @@ import json
 from typing import Any
 
 from cloudgrpc.core.accounts.terms import Terms
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.meta.accounts.models import Acceptance, SiteSetting
 from cloudgrpc.meta.db import now
 
@@ -31,7 +31,7 @@ def list_accepted(account_id: str) -> list[dict[str, Any]]:
     accepted = []
     for acceptance in acceptances:
         texts = json.loads(SiteSetting.get_by_id(_setting_name(acceptance.version)).value)
-        accepted.append(texts | {"accepted_at": rfc3339(acceptance.accepted_at)})
+        accepted.append(texts | {"accepted_at": format_rfc3339(acceptance.accepted_at)})
     return accepted
 
 

@@ -130,7 +130,7 @@ def get_change_tokens(accounts: Sequence[Account]) -> dict[str, str]:
         root_stamps |= dict(rows(Entry.select(Entry.entry_id, Entry.stamp).where(Entry.entry_id.in_(batch))))
     fingerprint = change_tokens.get_fingerprint()
     return {
-        account.account_id: preconditions.account_token(account, root_stamps.get(account.root_id, 0), fingerprint)
+        account.account_id: preconditions.make_account_token(account, root_stamps.get(account.root_id, 0), fingerprint)
         for account in accounts
     }
 

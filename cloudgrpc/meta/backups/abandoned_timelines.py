@@ -128,7 +128,7 @@ def has_expired(row: AbandonedTimeline) -> bool:
     return row.expires_at is not None and row.expires_at <= confirmed_now()
 
 
-def expired_positions() -> set[str]:
+def list_expired_positions() -> set[str]:
     return {row.position for row in list_newest_first() if has_expired(row)}
 
 
@@ -137,12 +137,12 @@ def clear_expired_warnings() -> bool:
 
     Their rows are kept for as long as revocations are, so that a node that comes back online doesn't revive them.
     """
-    AbandonedTimeline.delete().where(AbandonedTimeline.expires_at < revocations.oldest_kept_at()).execute()
+    AbandonedTimeline.delete().where(AbandonedTimeline.expires_at < revocations.get_retention_cutoff()).execute()
     is_expired = AbandonedTimeline.is_reported & (AbandonedTimeline.expires_at <= confirmed_now())
     return bool(AbandonedTimeline.update(is_reported=False).where(is_expired).execute())
 
 
-def intact_names() -> list[str]:
+def list_restorable_names() -> list[str]:
     """Return the restore points of abandoned timelines that still have all their chunks."""
     intact_holds = Backup.select(Backup.backup_id).where(~Backup.is_broken)
     is_held = AbandonedTimeline.hold_id.in_(intact_holds) & (AbandonedTimeline.expires_at > now())
@@ -151,18 +151,18 @@ def intact_names() -> list[str]:
     return [name for (name,) in rows(query)]
 
 
-def deletion_cutoff(grace_us: int) -> int:
+def get_deletion_cutoff(grace_us: int) -> int:
     """Return the cutoff time: only chunks that became unused before it may be deleted.
 
     A chunk that became unused after an abandoned timeline ended may belong to that timeline, so it's kept until the
     timeline expires.
     """
     now_us = confirmed_now()
-    held_since_at = _earliest_end(now_us)
+    held_since_at = _get_earliest_end(now_us)
     return min(now_us - grace_us, held_since_at or now_us)
 
 
 @prepared.number
-def _earliest_end(moment: int) -> Any:
+def _get_earliest_end(moment: int) -> Any:
     query = AbandonedTimeline.select(fn.COALESCE(fn.MIN(AbandonedTimeline.made_at), 0))
     return query.where(AbandonedTimeline.expires_at > moment)

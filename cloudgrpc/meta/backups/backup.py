@@ -184,7 +184,7 @@ def write_rows(file: BinaryIO, program: str, sections: list[BackupSection], step
         engine="postgres" if is_postgres() else "sqlite",
     )
 
-    def parts() -> Iterator[BackupHeader | TableRows]:
+    def iter_parts() -> Iterator[BackupHeader | TableRows]:
         yield header
         for section in sections:
             heading = BackupTableHeading(
@@ -196,7 +196,7 @@ def write_rows(file: BinaryIO, program: str, sections: list[BackupSection], step
                 counts[section.name] += len(batch)
                 yield TableRows(heading, batch)
 
-    file.writelines(backup_format.write(parts()))
+    file.writelines(backup_format.write(iter_parts()))
     return BackupResult(header.made_at, counts, file.tell())
 
 

@@ -21,7 +21,7 @@ from cloudgrpc.meta.backups import copy_target
 from cloudgrpc.meta.backups.backup import get_table_name
 from cloudgrpc.meta.db import is_postgres, require_temp_files
 from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.models import DATABASE, Table, key_of
+from cloudgrpc.meta.models import DATABASE, Table, get_primary_key
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.replication.models import Chunk, Copy
@@ -117,7 +117,7 @@ class _SqliteLoader:
         if self._buffered is None:
             return
         table, columns = self._buffered
-        key = [field.column_name for field in key_of(table)]
+        key = [field.column_name for field in get_primary_key(table)]
         if not set(key) <= set(columns):
             raise peewee.IntegrityError(f"{get_table_name(table)} has no primary key")
         self._run_sorts(

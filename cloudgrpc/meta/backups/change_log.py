@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from blake3 import blake3
 from peewee import fn
 
-from cloudgrpc.core.backups.node_backups import next_name
+from cloudgrpc.core.backups.node_backups import make_next_name
 from cloudgrpc.core.backups.timelines import ANY_WRITER, History, LogPoint, extend_history
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.meta import named_locks, prepared, schema
@@ -93,7 +93,7 @@ def begin_after_restore() -> None:
     ChangeLog.update(created_at=now(), first_name="", failure="").execute()
 
 
-def position_for_backup(name: str) -> str:
+def ensure_position_for_backup(name: str) -> str:
     """Return the position where the log continues from a new backup, or "" if changes aren't being tracked."""
     log = lock_state()
     if log.position or not log.triggers_id:
@@ -111,7 +111,7 @@ def get_history(log: ChangeLog) -> History:
     last_name = max(log.last_name, NodeBackup.select(fn.MAX(NodeBackup.name)).scalar() or "")
     # If no backup or position has been named yet, the database is new or was restored by an earlier release. Treat
     # every file on the nodes from before `created_at` as part of its history.
-    return {ANY_WRITER: last_name or next_name("", log.created_at // SECOND_US, "")}
+    return {ANY_WRITER: last_name or make_next_name("", log.created_at // SECOND_US, "")}
 
 
 def adopt_history(point: LogPoint | None, made_at: int) -> None:
@@ -120,7 +120,7 @@ def adopt_history(point: LogPoint | None, made_at: int) -> None:
     A backup file has no history, so `point` is None. Everything on the nodes from before `made_at` then counts as
     leading up to this database.
     """
-    history = point.history if point else {ANY_WRITER: next_name("", min(made_at, now()) // SECOND_US, "")}
+    history = point.history if point else {ANY_WRITER: make_next_name("", min(made_at, now()) // SECOND_US, "")}
     ChangeLog.update(history=json.dumps(history)).execute()
 
 
@@ -133,7 +133,7 @@ def allocate_point(writer: LogWriterIdentity | None = None, after: str = "") -> 
     # writer ID, because reusing the old one would make the lost backups and positions look like part of the history.
     if not writer.writer_id or history.get(writer.writer_id, "") < writer.last_name:
         writer.writer_id = new_id()[:WRITER_DIGITS]
-    name = next_name(max(log.last_name, after, *history.values()), now() // SECOND_US, new_id())
+    name = make_next_name(max(log.last_name, after, *history.values()), now() // SECOND_US, new_id())
     writer.last_name = name
     history = extend_history(history, writer.writer_id, name)
     ChangeLog.update(last_name=name, first_name=log.first_name or name, history=json.dumps(history)).execute()
@@ -170,7 +170,7 @@ def advance(written: WrittenSegment, position: str, node_ids: Collection[str]) -
     return True
 
 
-def nodes_complete_since(log: ChangeLog, position: str) -> set[str]:
+def find_nodes_complete_since(log: ChangeLog, position: str) -> set[str]:
     """Return the nodes that have every segment from `position` onwards."""
     return {node_id for node_id, since in json.loads(log.takers).items() if since <= position}
 
@@ -178,7 +178,7 @@ def nodes_complete_since(log: ChangeLog, position: str) -> set[str]:
 def record_caught_up(node_ids: Collection[str], start: str, end: str) -> None:
     """Record that the given nodes have the log from `start` to `end`, unless they're missing a later segment."""
     log = lock_state()
-    complete = set(node_ids) if log.position == end else nodes_complete_since(log, end) & set(node_ids)
+    complete = set(node_ids) if log.position == end else find_nodes_complete_since(log, end) & set(node_ids)
     takers = json.loads(log.takers) | dict.fromkeys(complete, start)
     ChangeLog.update(takers=json.dumps(takers)).execute()
 

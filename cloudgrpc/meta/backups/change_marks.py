@@ -19,7 +19,7 @@ from cloudgrpc.meta.backups import backup
 from cloudgrpc.meta.backups.change_triggers import KEY_FIELDS
 from cloudgrpc.meta.backups.models import ChangeLog, ChangeMark
 from cloudgrpc.meta.db import disable_timeouts, now, prefer_indexes, rows
-from cloudgrpc.meta.models import DATABASE, get_fields, key_of
+from cloudgrpc.meta.models import DATABASE, get_fields, get_primary_key
 
 if TYPE_CHECKING:
     from typing import BinaryIO
@@ -61,12 +61,12 @@ def write_segment(file: BinaryIO, program: str) -> WrittenSegment:
     # segment has changes that aren't in the snapshot.
     now()
     start = ChangeLog.get().position
-    id_ranges = _id_ranges()
+    id_ranges = _list_id_ranges()
     marked_names = set(ChangeMark.select(ChangeMark.table_name).distinct().scalars())
     marked_tables = [table for table in backup.TABLES_WITH_KEYS if backup.get_table_name(table) in marked_names]
     # The statistics for the marks table are always stale, so PostgreSQL might scan a whole table to find three rows.
     prefer_indexes()
-    sections = [section for table in marked_tables for section in _sections(table)]
+    sections = [section for table in marked_tables for section in _build_sections(table)]
     return WrittenSegment(
         backup.write_rows(file, program, sections, schema.list_applied_migrations()), start, id_ranges
     )
@@ -96,7 +96,7 @@ def deduplicate() -> None:
     ChangeMark.delete().where(ChangeMark.mark_id.in_(earlier)).execute()
 
 
-def _id_ranges() -> list[tuple[int, int]]:
+def _list_id_ranges() -> list[tuple[int, int]]:
     """Return the ranges of consecutive IDs (gaps and islands). A gap may belong to an open transaction."""
     island = ChangeMark.mark_id - fn.ROW_NUMBER().over(order_by=[ChangeMark.mark_id])
     marks = ChangeMark.select(ChangeMark.mark_id, island.alias("island")).alias("marks")
@@ -104,10 +104,10 @@ def _id_ranges() -> list[tuple[int, int]]:
     return rows(ranges.bind(DATABASE.obj))
 
 
-def _sections(table: type[Table]) -> list[backup.BackupSection]:
+def _build_sections(table: type[Table]) -> list[backup.BackupSection]:
     """Return two sections for a table: the keys of its deleted rows, and its other marked rows."""
     name = backup.get_table_name(table)
-    key = key_of(table)
+    key = get_primary_key(table)
     typed_key = [
         (stored if field.field_type == TextField.field_type else stored.cast("BIGINT")).alias(field.column_name)
         for stored, field in zip(KEY_FIELDS, key, strict=False)

@@ -18,7 +18,7 @@ from cloudgrpc.meta.db import is_postgres
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.jobs.models import Job
 from cloudgrpc.meta.links.models import Link, LinkDownload
-from cloudgrpc.meta.models import Cluster, Table, key_of
+from cloudgrpc.meta.models import Cluster, Table, get_primary_key
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.payments.models import LastDelivery, Payment, Plan
 from cloudgrpc.meta.schema import CHANGE_TRIGGER_PREFIX
@@ -51,7 +51,7 @@ URGENT_NODE_FIELDS: tuple[Any, ...] = (
 )
 
 
-def urgent_columns(table: type[Table]) -> list[str]:
+def list_urgent_columns(table: type[Table]) -> list[str]:
     """Return the columns whose changes must be sent to the nodes immediately."""
     if table in QUIET_TABLES:
         return []
@@ -88,7 +88,7 @@ def _build_postgres_triggers(table: type[Table]) -> dict[str, str]:
 
 def _build_bodies(table: type[Table]) -> dict[str, str]:
     """Return the trigger body for each event. Updating a primary key also marks the row's old key."""
-    key_columns = [field.column_name for field in key_of(table)]
+    key_columns = [field.column_name for field in get_primary_key(table)]
     mark_columns = ", ".join(field.column_name for field in KEY_FIELDS[: len(key_columns)])
     insert = f"INSERT INTO {get_table_name(ChangeMark)} (table_name, is_urgent, {mark_columns})"
 
@@ -100,7 +100,7 @@ def _build_bodies(table: type[Table]) -> dict[str, str]:
         return f"SELECT '{get_table_name(table)}', {is_urgent}, {key}{where}"
 
     is_table_urgent = "FALSE" if table in QUIET_TABLES else "TRUE"
-    updated = mark("NEW", _has_changed(urgent_columns(table)))
+    updated = mark("NEW", _has_changed(list_urgent_columns(table)))
     removed = mark("OLD", is_table_urgent)
     renamed = mark("OLD", is_table_urgent, _has_changed(key_columns))
     return {

@@ -37,15 +37,15 @@ def _find_difference(heading: SqliteTableHeading, sqlite_rows: list[Row], postgr
         if postgres_row is None or (
             sqlite_row is not None and heading.primary_key(sqlite_row) < heading.primary_key(postgres_row)
         ):
-            return _row_error(heading, sqlite_row, "wasn't copied")
+            return _make_row_error(heading, sqlite_row, "wasn't copied")
         if sqlite_row is None or heading.primary_key(postgres_row) < heading.primary_key(sqlite_row):
-            return _row_error(heading, postgres_row, "doesn't exist in SQLite")
+            return _make_row_error(heading, postgres_row, "doesn't exist in SQLite")
         pairs = zip(heading.columns, sqlite_row, postgres_row, strict=True)
-        return _row_error(
+        return _make_row_error(
             heading, sqlite_row, f"has different values for {', '.join((name for name, a, b in pairs if a != b))}"
         )
     raise AssertionError("the batches differ, but no differing row was found")
 
 
-def _row_error(heading: SqliteTableHeading, row: Row, reason: str) -> RowDiffers:
+def _make_row_error(heading: SqliteTableHeading, row: Row, reason: str) -> RowDiffers:
     return RowDiffers(table=heading.table, key=copy_target.format_key(heading, row), reason=reason)

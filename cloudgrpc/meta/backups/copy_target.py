@@ -108,12 +108,12 @@ def begin(source: SqliteSource, database: str, *, should_restart: bool) -> Datab
             if not saved_state.startswith(source.cluster_id):
                 raise DatabaseNotEmpty(database=database, what="an unfinished copy of another server's database")
             if saved_state == source.state and not should_restart:
-                return DatabaseCopyStart(is_new=False, rows=_copied_counts())
+                return DatabaseCopyStart(is_new=False, rows=_read_copied_counts())
             _drop_all()
         elif existing := _query(ALL_TABLES_SQL):
             raise _build_not_empty_error(database, [name for (name,) in existing], source)
         _prepare(source, database)
-        return DatabaseCopyStart(is_new=True, rows=_copied_counts())
+        return DatabaseCopyStart(is_new=True, rows=_read_copied_counts())
 
 
 def get_batch_size(heading: SqliteTableHeading) -> int:
@@ -170,7 +170,7 @@ def finish(source: SqliteSource) -> None:
 
 def read_in_key_order(heading: SqliteTableHeading, batch: int) -> Iterator[list[Row]]:
     """Yield all rows in batches, ordered by key, with text sorted bytewise. Call this in a transaction."""
-    types = dict(_columns(heading.table))
+    types = dict(_list_columns(heading.table))
     key = ", ".join(f'{column} COLLATE "C"' if types[column] == "text" else column for column in heading.key)
     query = f"SELECT {', '.join(heading.columns)} FROM {heading.table} ORDER BY {key}"  # noqa: S608 - our own tables
     _execute(f"DECLARE compared NO SCROLL CURSOR FOR {query}")
@@ -236,7 +236,7 @@ def _prepare(source: SqliteSource, database: str) -> None:
     """
     schema.migrate(source.steps[-1])
     for heading in source.headings:
-        if {name for name, _ in _columns(heading.table)} != set(heading.columns) or not heading.key:
+        if {name for name, _ in _list_columns(heading.table)} != set(heading.columns) or not heading.key:
             raise DatabaseUnfit(
                 database=database, reason=f"the SQLite table {heading.table} doesn't match this version of CloudGrpc"
             )
@@ -260,7 +260,7 @@ def _drop_all() -> None:
     _execute(f"DROP TABLE {', '.join([*tables, 'schema_step', schema.COPY_MARKER_TABLE])}")
 
 
-def _copied_counts() -> dict[str, int]:
+def _read_copied_counts() -> dict[str, int]:
     return dict(_query(f"SELECT words, rows FROM {schema.COPY_MARKER_TABLE} WHERE kind = %s", TABLE))  # noqa: S608 - our own tables
 
 
@@ -289,7 +289,7 @@ def _first_line(error: peewee.PeeweeException) -> str:
     return next(iter(str(error).strip().splitlines()), "no reason given")
 
 
-def _columns(table: str) -> list[tuple[str, str]]:
+def _list_columns(table: str) -> list[tuple[str, str]]:
     """Return the name and type of each column in a table."""
     return _query(
         "SELECT column_name, data_type FROM information_schema.columns WHERE table_name = %s"
@@ -300,7 +300,7 @@ def _columns(table: str) -> list[tuple[str, str]]:
 
 def _set_sequences(heading: SqliteTableHeading) -> None:
     """Advance a table's sequences past the copied values, because COPY doesn't update them."""
-    for column, _ in _columns(heading.table):
+    for column, _ in _list_columns(heading.table):
         ((sequence,),) = _query("SELECT pg_get_serial_sequence(%s, %s)", heading.table, column)
         if sequence:
             _execute(

@@ -46,20 +46,20 @@ class DatabaseContents:
 
 def count_contents() -> DatabaseContents:
     """Count what the database contains. Tables that are missing in an older schema count as empty."""
-    tables = set(existing_tables())
+    tables = set(list_existing_tables())
 
-    def number(table: str, what: str = "COUNT(*)", where: str = "1 = 1") -> int:
+    def count_rows(table: str, what: str = "COUNT(*)", where: str = "1 = 1") -> int:
         found = _query(f"SELECT {what} FROM {table} WHERE {where}")[0][0] if table in tables else 0  # noqa: S608
         return int(found)
 
     online = _query("SELECT node_id, host FROM node WHERE is_online ORDER BY node_id") if "node" in tables else []
     return DatabaseContents(
-        accounts=number("account"),
-        files=number("entry", where="kind = 'file'"),
-        file_bytes=number("version", "COALESCE(SUM(size_bytes), 0)"),
-        payments=number("payment"),
-        live_payments=number("payment", where="mode = 'production' AND completed_at IS NOT NULL"),
-        nodes=number("node"),
+        accounts=count_rows("account"),
+        files=count_rows("entry", where="kind = 'file'"),
+        file_bytes=count_rows("version", "COALESCE(SUM(size_bytes), 0)"),
+        payments=count_rows("payment"),
+        live_payments=count_rows("payment", where="mode = 'production' AND completed_at IS NOT NULL"),
+        nodes=count_rows("node"),
         far_nodes=[node_id for node_id, host in online if not _is_localhost(host)],
     )
 
@@ -103,7 +103,7 @@ def reset(database: str) -> None:
 
 
 def drop_tables() -> None:
-    if tables := existing_tables():
+    if tables := list_existing_tables():
         for names in [", ".join(tables)] if db.is_postgres() else tables:
             _execute(f"DROP TABLE {names}")
 
@@ -128,7 +128,7 @@ def check_unused(database: str) -> None:
         raise DatabaseInUse(database=database, user=clients)
 
 
-def existing_tables() -> list[str]:
+def list_existing_tables() -> list[str]:
     engine: peewee.Database = DATABASE.obj
     names: list[str] = engine.get_tables()
     return [name for name in names if name in OWN_TABLES]

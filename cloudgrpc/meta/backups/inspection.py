@@ -100,7 +100,7 @@ class PostgresInspection:
     sorts_ids: bool
 
 
-def engine_versions() -> dict[str, str]:
+def get_engine_versions() -> dict[str, str]:
     libpq = psycopg2.__libpq_version__
     return {"SQLite": sqlite3.sqlite_version, "libpq": f"{libpq // 10000}.{libpq % 10000}"}
 

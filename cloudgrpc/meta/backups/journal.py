@@ -115,11 +115,11 @@ class JournalRecords:
             elif table := tables_by_name.get(part.heading.table.removeprefix(REMOVED_PREFIX)):
                 self.add_rows(table, part)
 
-    def add_rows(self, table: type[Table], part: TableRows) -> None:
-        for values in part.rows:
-            row = dict(zip(part.heading.columns, values, strict=True))
+    def add_rows(self, table: type[Table], batch: TableRows) -> None:
+        for values in batch.rows:
+            row = dict(zip(batch.heading.columns, values, strict=True))
             key = " ".join(str(row[column]) for column in KEY_COLUMNS[table])
-            if part.heading.table.startswith(REMOVED_PREFIX):
+            if batch.heading.table.startswith(REMOVED_PREFIX):
                 self.rows[table].pop(key, None)
             else:
                 self.rows[table][key] = row
@@ -176,17 +176,17 @@ def write(file: BinaryIO, program: str, since_at: int) -> backup.BackupResult:
         Certificate: Certificate.serial.in_(changed),
         SiteSetting: SiteSetting.name.in_([payment_numbers.SETTING, forwarder.SETTING]),
     }
-    sections = [section for table, condition in conditions.items() for section in _sections(table, condition)]
+    sections = [section for table, condition in conditions.items() for section in _build_sections(table, condition)]
     needed_steps = [step for step in schema.list_applied_migrations() if step <= LAST_REQUIRED_MIGRATION]
     return backup.write_rows(file, program, sections, needed_steps)
 
 
-def _sections(table: type[Table], condition: Any) -> list[backup.BackupSection]:
+def _build_sections(table: type[Table], condition: Any) -> list[backup.BackupSection]:
     """Return the sections for a table's matching rows: two for payments and vouchers, one for other tables."""
     name = backup.get_table_name(table)
     fields = get_fields(table)
     query = table.select().where(condition)
-    is_newer = downgrade_check.unsupported_conditions().get(table)
+    is_newer = downgrade_check.build_unsupported_conditions().get(table)
     if is_newer is None:
         return [backup.BackupSection(name, fields, query)]
     earlier_fields = [field for field in fields if field.column_name not in downgrade_check.COLUMNS[table]]

@@ -34,15 +34,15 @@ RETIRED_COLUMNS = {
 MAX_VIDEO_COPY_ATTEMPTS = 3
 
 
-def convert(part: TableRows) -> Iterator[TableRows]:
+def convert(batch: TableRows) -> Iterator[TableRows]:
     """Yield part of a backup, converted to the current schema."""
-    table = part.heading.table
-    if table not in RETIRED_TABLES and not RETIRED_COLUMNS.get(table, set()) & set(part.heading.columns):
-        yield part
+    table = batch.heading.table
+    if table not in RETIRED_TABLES and not RETIRED_COLUMNS.get(table, set()) & set(batch.heading.columns):
+        yield batch
         return
-    rows = [dict(zip(part.heading.columns, values, strict=True)) for values in part.rows]
+    rows = [dict(zip(batch.heading.columns, values, strict=True)) for values in batch.rows]
     if table not in RETIRED_TABLES:
-        kept_columns = [column for column in part.heading.columns if column not in RETIRED_COLUMNS[table]]
+        kept_columns = [column for column in batch.heading.columns if column not in RETIRED_COLUMNS[table]]
         yield _build_part(table, kept_columns, rows)
     if pending_jobs := _extract_jobs(table, rows):
         yield _build_part("job", list(pending_jobs[0]), pending_jobs)
@@ -51,17 +51,17 @@ def convert(part: TableRows) -> Iterator[TableRows]:
 def _extract_jobs(table: str, rows: list[Row]) -> list[Row]:
     """Return the jobs that version 0.4.0 stored in these rows."""
     if table == "wanted_copy":
-        return [_video_job(row) for row in rows if row["attempts"] <= MAX_VIDEO_COPY_ATTEMPTS]
+        return [_build_video_job(row) for row in rows if row["attempts"] <= MAX_VIDEO_COPY_ATTEMPTS]
     if table == "listed_notice":
-        return [_sms_job(row) for row in rows if row["sms_due_at"] is not None]
+        return [_build_sms_job(row) for row in rows if row["sms_due_at"] is not None]
     if table == "deleting_key":
-        return [_mass_change_job(row) for row in rows]
+        return [_build_mass_change_job(row) for row in rows]
     if table == "rewind":
         return [_rewind_job(row) for row in rows if row["worked_at"] is not None]
     return []
 
 
-def _video_job(row: Row) -> Row:
+def _build_video_job(row: Row) -> Row:
     return {
         "kind": jobs.VIDEO_COPY.name,
         "subject": row["version_id"],
@@ -73,7 +73,7 @@ def _video_job(row: Row) -> Row:
     }
 
 
-def _sms_job(row: Row) -> Row:
+def _build_sms_job(row: Row) -> Row:
     return {
         "kind": jobs.SMS.name,
         "subject": sms.make_job_subject(row["account_id"], row["number"]),
@@ -83,10 +83,10 @@ def _sms_job(row: Row) -> Row:
     }
 
 
-def _mass_change_job(row: Row) -> Row:
+def _build_mass_change_job(row: Row) -> Row:
     return {
         "kind": jobs.MASS_CHANGE.name,
-        "subject": mass_changes.job_subject(row["account_id"], row["key_id"]),
+        "subject": mass_changes.make_job_subject(row["account_id"], row["key_id"]),
         "account_id": row["account_id"],
         "created_at": now(),
         "due_at": row["check_at"],

@@ -53,13 +53,13 @@ def open_changes(folder: Path | None) -> Iterator[CompactedChanges]:
     Raises: OSError.
     """
     try:
-        with closing(_scratch_database(folder)) as scratch:
+        with closing(_open_scratch_database(folder)) as scratch:
             yield CompactedChanges(scratch)
     except sqlite3.OperationalError as error:
         raise OSError(str(error)) from error
 
 
-def _scratch_database(folder: Path | None) -> sqlite3.Connection:
+def _open_scratch_database(folder: Path | None) -> sqlite3.Connection:
     if folder is None:
         return _connect("")
     with tempfile.NamedTemporaryFile(dir=folder) as file:
@@ -90,7 +90,7 @@ class CompactedChanges:
             self._headings[part.heading.table] = part.heading
             table = part.heading.table.removeprefix(REMOVED_PREFIX)
             is_removed = table != part.heading.table
-            keyed_rows = zip(self._keys(table, part), part.rows, strict=True)
+            keyed_rows = zip(self._encode_keys(table, part), part.rows, strict=True)
             values = ((table, key, is_removed, msgspec.json.encode(row)) for key, row in keyed_rows)
             self._scratch.executemany("INSERT OR REPLACE INTO changed VALUES (?, ?, ?, ?)", values)
 
@@ -112,13 +112,13 @@ class CompactedChanges:
         yield self._header or header
 
         tables = (part for part in backup if isinstance(part, TableRows))
-        for heading, parts in groupby(tables, lambda part: part.heading):
+        for heading, batches in groupby(tables, lambda batch: batch.heading):
             if heading.table not in self._headings:
-                yield from parts
+                yield from batches
                 continue
             if heading != self._headings[heading.table]:
                 raise BackupUnreadable(reason=f"its change log has different columns for table {heading.table}")
-            current = chain(map(self._filter_unchanged, parts), self._read_section(heading))
+            current = chain(map(self._filter_unchanged, batches), self._read_section(heading))
             yield from (
                 self._sort_folders_first(heading, current) if is_ordered and heading.table == "entry" else current
             )
@@ -127,14 +127,14 @@ class CompactedChanges:
         if self._header and (header.cluster_id, header.schema) != (self._header.cluster_id, self._header.schema):
             raise BackupUnreadable(reason="its change log belongs to a different server or schema")
 
-    def _keys(self, table: str, part: TableRows) -> list[bytes]:
+    def _encode_keys(self, table: str, batch: TableRows) -> list[bytes]:
         """Return each row's primary key. The key columns come from the deleted rows section, which is read first."""
-        indexes = [part.heading.columns.index(column) for column in self._headings[REMOVED_PREFIX + table].columns]
-        return [msgspec.json.encode([row[index] for index in indexes]) for row in part.rows]
+        indexes = [batch.heading.columns.index(column) for column in self._headings[REMOVED_PREFIX + table].columns]
+        return [msgspec.json.encode([row[index] for index in indexes]) for row in batch.rows]
 
     def _filter_unchanged(self, part: TableRows) -> TableRows:
         table = part.heading.table
-        keys = self._keys(table, part)
+        keys = self._encode_keys(table, part)
         changed = set[bytes]()
         for first in range(0, len(keys), BATCH):
             batch = keys[first : first + BATCH]
@@ -151,22 +151,22 @@ class CompactedChanges:
             heading, "SELECT line FROM changed WHERE table_name = ? AND is_removed = ?", table, is_removed
         )
 
-    def _sort_folders_first(self, heading: BackupTableHeading, parts: Iterator[TableRows]) -> Iterator[TableRows]:
+    def _sort_folders_first(self, heading: BackupTableHeading, batches: Iterator[TableRows]) -> Iterator[TableRows]:
         """Put folders before their contents, as a restore requires. An old file may have moved to a new folder."""
         id_index = heading.columns.index("entry_id")
         parent_index = heading.columns.index("parent_id")
         unplaced_count = 0
-        for part in parts:
-            values = ((row[id_index], row[parent_index], msgspec.json.encode(row)) for row in part.rows)
+        for batch in batches:
+            values = ((row[id_index], row[parent_index], msgspec.json.encode(row)) for row in batch.rows)
             self._scratch.executemany("INSERT INTO entry VALUES (?, ?, ?)", values)
-            unplaced_count += len(part.rows)
+            unplaced_count += len(batch.rows)
             # Yield an empty part so that the caller can stop between batches.
             yield TableRows(heading, [])
 
         self._scratch.execute("CREATE INDEX entry_by_parent ON entry (parent_id, entry_id)")
-        for part in self._query(heading, FOLDERS_FIRST_SQL):
-            unplaced_count -= len(part.rows)
-            yield part
+        for batch in self._query(heading, FOLDERS_FIRST_SQL):
+            unplaced_count -= len(batch.rows)
+            yield batch
         if unplaced_count:
             raise BackupUnreadable(reason="applying its change log would leave files without a parent folder")
 

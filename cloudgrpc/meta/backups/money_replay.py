@@ -107,8 +107,8 @@ def _as_duplicate(theirs: Row, other_id: str, our_payments: dict[str, Row]) -> R
     cancelled = {"state": PaymentState.CANCELLED, "completed_at": None, "refunded_at": None, "received_amount": None}
     row = theirs | cancelled | {"receipt_number": None, "from_at": None, "until_at": None, "look_at": None}
     if theirs["email"] != our_payments.get(other_id, {}).get("email"):
-        attention = PaymentUsedTwice(other_id=other_id)
-        row |= {"attention": str(attention), "attention_coded": json.dumps(attention.serialize())}
+        review_reason = PaymentUsedTwice(other_id=other_id)
+        row |= {"attention": str(review_reason), "attention_coded": json.dumps(review_reason.serialize())}
     return row
 
 
@@ -137,9 +137,9 @@ def _merge_payments(records: JournalRecords, duplicates: dict[str, str]) -> list
         receipt_numbers.skip_after(highest_receipt)
 
     # Process open payments last, because each one cancels any other open payment for the same customer and tier.
-    for theirs in sorted(newer, key=lambda row: (row["state"] not in OPEN, _progress(row)), reverse=True):
+    for theirs in sorted(newer, key=lambda row: (row["state"] not in OPEN, _get_payment_progress(row)), reverse=True):
         payment_id = theirs["payment_id"]
-        account_id = _account_to_credit(theirs["account_id"], records)
+        account_id = _ensure_customer_account(theirs["account_id"], records)
         _store_payment(theirs, our_payments.get(payment_id), account_id)
         grant = records.rows[StorageGrant].get(payment_id)
         if grant and payment_id not in duplicates:
@@ -155,7 +155,7 @@ def _load_rows(table: type[Table], key: str) -> dict[str, Row]:
     return {row[key]: row for row in query}
 
 
-def _progress(payment: Row) -> _PaymentProgress:
+def _get_payment_progress(payment: Row) -> _PaymentProgress:
     return _PaymentProgress(
         has_customer=bool(payment["account_id"]),
         is_received=bool(payment.get("received_amount")),
@@ -170,8 +170,8 @@ def _should_replace(theirs: Row, ours: Row | None) -> bool:
     """Return whether the payment row from the file should replace ours."""
     if ours is None:
         return True
-    if _progress(theirs) != _progress(ours):
-        return _progress(theirs) > _progress(ours)
+    if _get_payment_progress(theirs) != _get_payment_progress(ours):
+        return _get_payment_progress(theirs) > _get_payment_progress(ours)
 
     # The payment may have been completed again after the restore, with a higher receipt number. The customer has the
     # first receipt, so the lower number wins.
@@ -234,7 +234,7 @@ def _store_grant(theirs: Row, account_id: str) -> None:
     plans.add_quota(account_id, _permanent_bytes(theirs) - counted_bytes)
 
 
-def _account_to_credit(customer_id: str, records: JournalRecords) -> str:
+def _ensure_customer_account(customer_id: str, records: JournalRecords) -> str:
     """Return the customer's account ID in this database, recreating the account if it's newer than the backup."""
     theirs = records.rows[Account].get(customer_id)
     # A customer who is missing or has no root folder was removed, and must not be recreated.
@@ -247,7 +247,7 @@ def _account_to_credit(customer_id: str, records: JournalRecords) -> str:
         return str(same_email_account.account_id)
 
     # Start with only the free storage, because replaying the account's payments adds the rest.
-    free_bytes = max(0, theirs["quota_bytes"] - _purchased_bytes(customer_id, records))
+    free_bytes = max(0, theirs["quota_bytes"] - _sum_purchased_bytes(customer_id, records))
     accounts.create(theirs["email"], theirs["full_name"], free_bytes, customer_id)
     Account.update(
         created_at=theirs["created_at"],
@@ -259,7 +259,7 @@ def _account_to_credit(customer_id: str, records: JournalRecords) -> str:
     return customer_id
 
 
-def _purchased_bytes(account_id: str, records: JournalRecords) -> int:
+def _sum_purchased_bytes(account_id: str, records: JournalRecords) -> int:
     plan = records.rows[Plan].get(account_id)
     timed_bytes: int = plan["storage_bytes"] if plan else 0
     grants = [grant for grant in records.rows[StorageGrant].values() if grant["account_id"] == account_id]

@@ -71,7 +71,9 @@ class BackupSeries:
         if not self.base:
             return set()
         holders = set(self.base.node_ids.split(","))
-        return holders & change_log.nodes_complete_since(self.log, self.base.log_start) if self.is_logged else holders
+        return (
+            holders & change_log.find_nodes_complete_since(self.log, self.base.log_start) if self.is_logged else holders
+        )
 
     @property
     def is_elsewhere(self) -> bool:
@@ -96,7 +98,7 @@ class BackupSeries:
         finished = [row for row in self.moments if row.number is not None]
         return max(finished, key=lambda row: row.number or 0, default=None)
 
-    def intervals_until(self, moment: int, every_us: int) -> int:
+    def count_intervals_until(self, moment: int, every_us: int) -> int:
         """Count the intervals that ended between the latest restore point and the given time."""
         last = self.last_numbered
         if not last or not every_us:
@@ -121,15 +123,15 @@ class BackupPruningPlan:
 
 
 def get_series() -> BackupSeries:
-    return BackupSeries(now(), change_log.get_state(), _newest_first(), change_marks.has_urgent())
+    return BackupSeries(now(), change_log.get_state(), _list_newest_first(), change_marks.has_urgent())
 
 
 @prepared.rows(NodeBackup)
-def _newest_first() -> Any:
+def _list_newest_first() -> Any:
     return NodeBackup.select().order_by(NodeBackup.name.desc())
 
 
-def intact_names(age_us: int) -> list[str]:
+def list_restorable_names(age_us: int) -> list[str]:
     """Return the names of the restore points newer than `age_us` that still have all their chunks."""
     query = NodeBackup.select(NodeBackup.name).join(Backup, on=Backup.backup_id == NodeBackup.hold_id)
     return [name for (name,) in rows(query.where(~Backup.is_broken, Backup.made_at > now() - age_us))]
@@ -156,10 +158,10 @@ def begin(
     if not is_stopped:
         restore_mode.check_writable()
     change_log.lock_state()
-    name = change_log.allocate_point(writer, max([after, *(row.name for row in _newest_first())])).position
+    name = change_log.allocate_point(writer, max([after, *(row.name for row in _list_newest_first())])).position
     if is_last:
         change_log.end_chain()
-    log_start = "" if is_last else change_log.position_for_backup(name)
+    log_start = "" if is_last else change_log.ensure_position_for_backup(name)
     return NodeBackup.create(name=name, began_at=now(), key_id=key_id, log_start=log_start)
 
 
@@ -174,17 +176,17 @@ def record_log_end(name: str) -> str:
 
 
 def finish(
-    name: str, hold_id: str, made: BackupResult, node_ids: Collection[str], *, is_elsewhere: bool, every_us: int = 0
+    name: str, hold_id: str, result: BackupResult, node_ids: Collection[str], *, is_elsewhere: bool, every_us: int = 0
 ) -> None:
     """Record that a full backup is stored on the given nodes.
 
     `hold_id` is the ID of the `Backup` row that protects its chunks.
     """
     change_log.lock_state()
-    number = _next_number(get_series(), every_us)
+    number = _allocate_number(get_series(), every_us)
     NodeBackup.update(number=number, hold_id=hold_id).where(NodeBackup.name == name).execute()
     record_nodes(name, node_ids, is_elsewhere=is_elsewhere)
-    events.record(kinds.BackupStored(node_ids=sorted(node_ids), made_at=made.made_at, bytes=made.size_bytes))
+    events.record(kinds.BackupStored(node_ids=sorted(node_ids), made_at=result.made_at, bytes=result.size_bytes))
 
 
 def record_nodes(name: str, node_ids: Collection[str], *, is_elsewhere: bool) -> None:
@@ -204,17 +206,21 @@ def keep_position(every_us: int) -> None:
     change_log.lock_state()
     current = get_series()
     log = current.log
-    if not current.is_logged or log.position in current.kept_positions or not current.intervals_until(now(), every_us):
+    if (
+        not current.is_logged
+        or log.position in current.kept_positions
+        or not current.count_intervals_until(now(), every_us)
+    ):
         return
     # This state lasted from the position's snapshot until the next change.
     hold = Backup.create(backup_id=new_id(), began_at=log.position_at, made_at=log.behind_since_at or now())
-    number = _next_number(current, every_us)
+    number = _allocate_number(current, every_us)
     NodeBackup.create(
         name=log.position, is_base=False, log_end=log.position, began_at=now(), number=number, hold_id=hold.backup_id
     )
 
 
-def _next_number(current: BackupSeries, every_us: int) -> int:
+def _allocate_number(current: BackupSeries, every_us: int) -> int:
     """Return the number for a new restore point, and release the chunks of the earlier ones.
 
     Without this, full nodes could never free any space.
@@ -223,7 +229,7 @@ def _next_number(current: BackupSeries, every_us: int) -> int:
     last = current.last_numbered
     if not last:
         return 0
-    return (last.number or 0) + max(1, current.intervals_until(confirmed_now(), every_us))
+    return (last.number or 0) + max(1, current.count_intervals_until(confirmed_now(), every_us))
 
 
 def release_chunks(name: str) -> None:
@@ -231,7 +237,7 @@ def release_chunks(name: str) -> None:
 
     Such a backup only serves as a base for the log, which has since moved on.
     """
-    recent_backups.release_chunks([row.hold_id for row in _newest_first() if row.name == name])
+    recent_backups.release_chunks([row.hold_id for row in _list_newest_first() if row.name == name])
 
 
 def fail(name: str, reason: str) -> None:
@@ -253,7 +259,7 @@ def has_test_passed_since(moment: int) -> bool:
     return Event.select().where(Event.at >= moment, Event.kind == kinds.BackupTested.code).exists()
 
 
-def _last_tested_name(current: BackupSeries) -> str:
+def _find_last_tested_name(current: BackupSeries) -> str:
     """Return the newest full backup that has passed a restore test, or the oldest if none has.
 
     The backup may have failed a later test. Tests always use the newest backup, so a test's time identifies its backup.
@@ -270,7 +276,7 @@ def plan_pruning(current: BackupSeries, every_us: int, grace_us: int) -> BackupP
     # Pause the rotation while the nodes don't have the current state, because the existing restore points are the only
     # safe copies.
     is_current = current.is_logged and not current.log.failure
-    intervals = current.intervals_until(now_us, every_us) if is_current else 0
+    intervals = current.count_intervals_until(now_us, every_us) if is_current else 0
     erased_before = now_us - retention.RETENTION_INTERVALS * every_us if every_us else 0
     points = [
         retention.RestorePointRecord(
@@ -288,10 +294,10 @@ def plan_pruning(current: BackupSeries, every_us: int, grace_us: int) -> BackupP
     if any(row.name in names for row in current.attempts):
         # Keep a backup until a newer one has passed its restore test. The log that follows it still leads to the
         # current state.
-        names.discard(_last_tested_name(current))
+        names.discard(_find_last_tested_name(current))
     return BackupPruningPlan(
         names=names,
-        releasable_hold_ids=_unreleased_hold_ids() if intervals else [],
+        releasable_hold_ids=_list_unreleased_hold_ids() if intervals else [],
         is_past_grace=has_good_base and current.log.created_at < now_us - grace_us,
     )
 
@@ -309,6 +315,6 @@ def prune(every_us: int, grace_us: int) -> set[str]:
 
 
 @prepared.rows(str)
-def _unreleased_hold_ids() -> Any:
+def _list_unreleased_hold_ids() -> Any:
     holds = Backup.select(Backup.backup_id).join(NodeBackup, on=Backup.backup_id == NodeBackup.hold_id)
     return holds.where(~Backup.is_yielding)

@@ -46,8 +46,8 @@ def create_top_folder(owner: Actor, operator: str, limits: DriveLimits) -> str:
     events.record(kinds.ImportStarted(name=name), account_id=owner.account_id, operator=operator)
     # An announcement rather than a new kind of notification, which 0.7.0 couldn't send after a rollback.
     texts = {language: _describe_folder(Locale(language), name) for language in {"en", "fr", account.language or "en"}}
-    notice = EssentialAnnouncement(text_en=texts.pop("en"), text_fr=texts.pop("fr"), translations=texts)
-    notifications.add(account.email, notice)
+    announcement = EssentialAnnouncement(text_en=texts.pop("en"), text_fr=texts.pop("fr"), translations=texts)
+    notifications.add(account.email, announcement)
     return folder.folder_id
 
 
@@ -60,7 +60,7 @@ def create_folder(owner: Actor, parent_id: str, original: PathPart, limits: Driv
 
 
 def commit(
-    file: TimelineFile, original: PathPart, origin: VersionOrigin, sent: upload_commit.StoredUpload, keep: int
+    file: TimelineFile, original: PathPart, origin: VersionOrigin, stored_upload: upload_commit.StoredUpload, keep: int
 ) -> UploadResult:
     """Commit a recovered file together with its marks, so that a hidden photo is never shown."""
     version_id = file.recovered_version_id
@@ -68,7 +68,7 @@ def commit(
     if Version.get_or_none(Version.version_id == version_id):
         # Another gateway has just recovered it.
         raise NameTaken(name=original.name)
-    result = upload_commit.commit_one(replace(sent, version_id=version_id), keep)
+    result = upload_commit.commit_one(replace(stored_upload, version_id=version_id), keep)
     # This outlives the copy, so that a file that its owner then deletes permanently doesn't count as missing again.
     events.record(kinds.FileRecovered(version_id=file.entry.version_id))
     current = Entry.get_or_none(Entry.entry_id == original.entry_id)

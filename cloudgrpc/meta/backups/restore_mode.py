@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, Value, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.backups.node_backups import next_generation
+from cloudgrpc.core.backups.node_backups import compute_next_generation
 from cloudgrpc.core.payments.offers import TRANSFER, VOUCHER
 from cloudgrpc.core.payments.payment_states import CREDITABLE, PaymentState
 from cloudgrpc.errors import BackupAwaited, DriveMoving, DriveReplaced, DriveRestored, NotReconciled, NotRestored
@@ -201,7 +201,7 @@ def allow_writes(operator: str, grace_us: int, *, sells: bool, force: bool) -> R
     pending = progress.describe_pending()
     if pending and not force:
         raise NotReconciled(waiting=pending)
-    Cluster.update(restored_at=None, generation=next_generation(row.generation, now())).execute()
+    Cluster.update(restored_at=None, generation=compute_next_generation(row.generation, now())).execute()
     _start_grace_periods(row.restored_at)
     # This `Backup` row is a placeholder for the restored backup and all later ones, because the admin may still want to
     # restore one of them instead.
@@ -258,7 +258,7 @@ def may_differ_at_campay(backup_made_at: int) -> Any:
     return IS_CAMPAY_PAYMENT & ((Payment.state == PaymentState.PROCESSING) | may_succeed_late)
 
 
-def payments_to_recheck(mode: str) -> list[str] | None:
+def list_payments_to_recheck(mode: str) -> list[str] | None:
     """Return the payments of this mode whose state at Campay may differ from the backup.
 
     Return None if nothing was restored, or if the payments have already been compared.

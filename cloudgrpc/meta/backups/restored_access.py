@@ -14,7 +14,7 @@ from peewee import Value
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.backup_format import BackupHeader
-from cloudgrpc.core.backups.revocations import earlier_expiry, stricter_permission, stricter_terms
+from cloudgrpc.core.backups.revocations import earlier_expiry, intersect_link_options, stricter_permission
 from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.errors import BackupUnreadable, NotRestored
 from cloudgrpc.meta.accounts import users
@@ -91,7 +91,7 @@ class LaterBackup:
     rows: dict[str, dict[str, Row]]
 
 
-def backup_made_at() -> int:
+def get_backup_time() -> int:
     """Return when the restored backup was made. Raises: NotRestored."""
     made_at: int | None = Cluster.get().backup_made_at
     if made_at is None:
@@ -118,7 +118,9 @@ def list_page(selection: AccessSelection, after: tuple[str, str] | None, limit: 
                 condition, *([key > tree.replace_nul(last_id)] if kind == last_kind else [])
             )
             items += [
-                RestoredAccessItem(kind, row_id, owner, bool(is_suspended), _path(kind, row_id, entry_id), *rest)
+                RestoredAccessItem(
+                    kind, row_id, owner, bool(is_suspended), _describe_path(kind, row_id, entry_id), *rest
+                )
                 for row_id, owner, is_suspended, entry_id, *rest in rows(query.order_by(key).limit(limit - len(items)))
             ]
     return items
@@ -201,7 +203,7 @@ def apply_later_backup(later: LaterBackup, operator: str) -> AccessCounts:
     return revoked
 
 
-def _path(kind: str, row_id: str, entry_id: str) -> str:
+def _describe_path(kind: str, row_id: str, entry_id: str) -> str:
     return describe_target(Link.get_by_id(row_id)) if kind == "link" else entry_id and tree.get_owner_path(entry_id)
 
 
@@ -230,15 +232,15 @@ def _apply_later_terms(table: Any, name: str, later: LaterBackup) -> int:
 
 def _tighten_link(restored: Row, later: Row) -> Row | None:
     """Return the link's new column values, or None if it no longer allows anything."""
-    terms = stricter_terms(LinkOptions.from_row(restored), LinkOptions.from_row(later))
-    if terms is None:
+    options = intersect_link_options(LinkOptions.from_row(restored), LinkOptions.from_row(later))
+    if options is None:
         return None
     state_columns = ("downloads", "uploads", "uploaded_bytes", "is_suspended", "is_taken_down")
     state = {column: later[column] for column in state_columns}
     # The link's folder was transferred, and its new owner may have deleted files that are now back.
     if later["account_id"] != restored["account"]:
         state["is_suspended"] = True
-    return asdict(terms) | state
+    return asdict(options) | state
 
 
 def _tighten_share(restored: Row, later: Row) -> Row:
@@ -290,7 +292,7 @@ def _build_filters(selection: AccessSelection, *, is_suspended: bool | None = No
 
     If `is_suspended` is None, match both suspended and active items.
     """
-    made_at = backup_made_at()
+    made_at = get_backup_time()
     owner_id = selection.user and users.find(selection.user).account_id
     filters: dict[str, tuple[Any, Any]] = {}
     if selection.with_accounts:

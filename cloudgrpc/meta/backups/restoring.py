@@ -217,7 +217,7 @@ def check_schema(header: BackupHeader) -> None:
         )
 
 
-def _insert_part(loader: bulk_loading.BulkLoader, part: TableRows, tables: list[type[Table]]) -> None:
+def _insert_part(loader: bulk_loading.BulkLoader, batch: TableRows, tables: list[type[Table]]) -> None:
     """Insert part of a backup, provided its table is in `tables` and its columns are known and unique.
 
     The names come from the file and end up in SQL, so they must be validated.
@@ -225,8 +225,8 @@ def _insert_part(loader: bulk_loading.BulkLoader, part: TableRows, tables: list[
     Raises: BackupUnreadable.
     """
     tables_by_name = {get_table_name(table): table for table in tables}
-    table = tables_by_name.get(part.heading.table)
-    columns = part.heading.columns
+    table = tables_by_name.get(batch.heading.table)
+    columns = batch.heading.columns
     if (
         table is None
         or not columns
@@ -234,9 +234,9 @@ def _insert_part(loader: bulk_loading.BulkLoader, part: TableRows, tables: list[
         or len({*columns}) < len(columns)
     ):
         raise BackupUnreadable(
-            reason=f"it contains a table that this version doesn't recognise: {part.heading.table[:40]!r}"
+            reason=f"it contains a table that this version doesn't recognise: {batch.heading.table[:40]!r}"
         )
-    loader.insert(table, columns, part.rows, keeps_existing=table in PRESERVED_TABLES)
+    loader.insert(table, columns, batch.rows, keeps_existing=table in PRESERVED_TABLES)
 
 
 def _reset_stale_state(header: BackupHeader) -> str:

@@ -19,7 +19,12 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import FilesSharedAgain, LinkNeedsCheck
-from cloudgrpc.core.backups.revocations import RevocationKind, earlier_expiry, stricter_permission, stricter_terms
+from cloudgrpc.core.backups.revocations import (
+    RevocationKind,
+    earlier_expiry,
+    intersect_link_options,
+    stricter_permission,
+)
 from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.core.sharing.consent import BLOCKED, WAITING
 from cloudgrpc.errors import BackupUnreadable
@@ -63,13 +68,13 @@ def replay(records: JournalRecords, *, unseen_after_at: int = 0) -> None:
         return
 
     # Older revocations have been purged from the database, so we can't tell whether they were superseded.
-    oldest_at = revocations.oldest_kept_at()
+    oldest_at = revocations.get_retention_cutoff()
     changed = Counter[str]()
     try:
         for row in sorted(records.rows[Revocation].values(), key=_sort_key):
             kind = RevocationKind(row["kind"])
             subject = row["subject"]
-            local_at = revocations.recorded_at(kind, subject)
+            local_at = revocations.get_recorded_at(kind, subject)
             if row["recorded_at"] > max(oldest_at, local_at):
                 has_changed = HANDLERS[kind](subject, records)
                 revocations.store(kind, subject, row["recorded_at"])
@@ -153,7 +158,7 @@ def _apply_to_account(account_id: str, records: JournalRecords) -> bool:
         _disable(account, REMOVED_REASON)
         return True
 
-    before = _access_columns(account_id)
+    before = _read_access_columns(account_id)
     change = Account.update(closes_at=later["closes_at"], are_links_suspended=later["are_links_suspended"])
     change.where(Account.account_id == account_id).execute()
     if later["disabled_at"] is not None:
@@ -162,7 +167,7 @@ def _apply_to_account(account_id: str, records: JournalRecords) -> bool:
         Account.update(disabled_at=None, disabled_reason="").where(Account.account_id == account_id).execute()
     if later["email"] != account.email:
         _change_email(account, later["email"])
-    return _access_columns(account_id) != before
+    return _read_access_columns(account_id) != before
 
 
 def _restrict_account(account_id: str, records: JournalRecords) -> bool:
@@ -170,7 +175,7 @@ def _restrict_account(account_id: str, records: JournalRecords) -> bool:
     account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
     if account is None:
         return False
-    before = _access_columns(account_id)
+    before = _read_access_columns(account_id)
     later = records.rows[Account].get(account_id)
     if later is None or not later["root_id"]:
         _disable(account, REMOVED_REASON)
@@ -181,10 +186,10 @@ def _restrict_account(account_id: str, records: JournalRecords) -> bool:
     ).where(Account.account_id == account_id).execute()
     if later["disabled_at"] is not None:
         _disable(account, later["disabled_reason"])
-    return _access_columns(account_id) != before
+    return _read_access_columns(account_id) != before
 
 
-def _access_columns(account_id: str) -> list[tuple[object, ...]]:
+def _read_access_columns(account_id: str) -> list[tuple[object, ...]]:
     """Return the account columns that control access to it."""
     query = Account.select(Account.email, Account.closes_at, Account.disabled_at, Account.are_links_suspended)
     return rows(query.where(Account.account_id == account_id))
@@ -220,16 +225,16 @@ def _apply_to_link(link_id: str, records: JournalRecords) -> bool:
     if link is None:
         return False
     later = records.rows[Link].get(link_id)
-    terms = stricter_terms(links.get_terms(link), LinkOptions.from_row(later)) if later else None
-    if later is None or terms is None:
+    options = intersect_link_options(links.get_terms(link), LinkOptions.from_row(later)) if later else None
+    if later is None or options is None:
         link.delete_instance()
         albums.delete_unlinked_selections(link.account_id)
         return True
 
     # Without the later download count, a link that had reached its limit would allow downloads again.
-    downloads = max(link.downloads, later["downloads"]) if terms.max_downloads else link.downloads
-    Link.update(**asdict(terms), downloads=downloads).where(Link.link_id == link_id).execute()
-    return bool(terms != links.get_terms(link) or downloads != link.downloads)
+    downloads = max(link.downloads, later["downloads"]) if options.max_downloads else link.downloads
+    Link.update(**asdict(options), downloads=downloads).where(Link.link_id == link_id).execute()
+    return bool(options != links.get_terms(link) or downloads != link.downloads)
 
 
 def _suspend_link(subject: str, _records: JournalRecords) -> bool:

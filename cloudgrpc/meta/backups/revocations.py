@@ -28,7 +28,7 @@ RETENTION_US = 90 * DAY_US
 def record(kind: RevocationKind, subject: str) -> None:
     """Record a change to a subject's access, in the same transaction. This includes undoing a revocation."""
     # The timestamp must increase with each change, even if the clock was set back.
-    timestamp = max(now(), recorded_at(kind, subject) + 1)
+    timestamp = max(now(), get_recorded_at(kind, subject) + 1)
     store(kind, subject, timestamp)
 
 
@@ -45,21 +45,21 @@ def store(kind: RevocationKind, subject: str, moment: int) -> None:
     insertion.on_conflict(conflict_target=key, update={"recorded_at": moment}).execute()
 
 
-def recorded_at(kind: RevocationKind, subject: str) -> int:
+def get_recorded_at(kind: RevocationKind, subject: str) -> int:
     """Return the time of a subject's last revocation, or 0."""
-    return _recorded_at(kind.value, subject) or 0
+    return _select_recorded_at(kind.value, subject) or 0
 
 
-def oldest_kept_at() -> int:
+def get_retention_cutoff() -> int:
     return confirmed_now() - RETENTION_US
 
 
 def sweep() -> None:
-    _sweep(oldest_kept_at())
+    _sweep(get_retention_cutoff())
 
 
 @prepared.row(int)
-def _recorded_at(kind: str, subject: str) -> Any:
+def _select_recorded_at(kind: str, subject: str) -> Any:
     return Revocation.select(Revocation.recorded_at).where(Revocation.subject == subject, Revocation.kind == kind)
 
 

@@ -8,7 +8,7 @@ generation higher than its own.
 from __future__ import annotations
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.backups.node_backups import next_generation
+from cloudgrpc.core.backups.node_backups import compute_next_generation
 from cloudgrpc.errors import DriveReplaced, DriveRestored
 from cloudgrpc.meta.db import is_postgres, locked, now
 from cloudgrpc.meta.events import events
@@ -48,7 +48,7 @@ def resume(operator: str, *, force: bool) -> None:
         if not force:
             raise DriveReplaced
         # Using a higher generation than the other server makes that server stop instead.
-        generation = next_generation(cluster.replaced_by, now())
+        generation = compute_next_generation(cluster.replaced_by, now())
     Cluster.update(is_stopped=False, last_backup="", replaced_by=0, generation=generation).execute()
     events.record(kinds.ClusterResumed(), operator=operator)
 

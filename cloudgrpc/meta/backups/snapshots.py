@@ -80,7 +80,7 @@ def _save_postgres(folder: Path) -> None:
     """Write one file per table, plus `METADATA_FILE` with the information needed to recreate the schema."""
     with DATABASE.obj.atomic():
         db.disable_timeouts()
-        tables = database_reset.existing_tables()
+        tables = database_reset.list_existing_tables()
         for table in tables:
             with (folder / table).open("wb") as file:
                 DATABASE.obj.cursor().copy_expert(f"COPY {table} TO STDOUT", file)
@@ -140,7 +140,7 @@ def count_created_since(since_us: int) -> list[int]:
 
 def read_keys() -> dict[str, list[dict[str, Any]]]:
     """Return the rows of `KEY_TABLES` by table, so that devices can keep their keys across a restore."""
-    existing = database_reset.existing_tables()
+    existing = database_reset.list_existing_tables()
     return {name: list(_reflect_table(name).select().dicts()) for name in KEY_TABLES if name in existing}
 
 
@@ -153,9 +153,9 @@ def add_keys(keys: dict[str, list[dict[str, Any]]]) -> None:
         account_ids = {
             account_id for (account_id,) in DATABASE.execute_sql("SELECT account_id FROM account").fetchall()
         }
-        for name in set(keys) & set(database_reset.existing_tables()):
+        for name in set(keys) & set(database_reset.list_existing_tables()):
             table = _reflect_table(name)
-            columns = _column_names(name)
+            columns = _list_column_names(name)
             for row in keys[name]:
                 if row["account_id"] in account_ids:
                     values = {column: row[column] for column in columns}
@@ -164,8 +164,8 @@ def add_keys(keys: dict[str, list[dict[str, Any]]]) -> None:
 
 def _reflect_table(name: str) -> Any:
     """Return a table with its actual columns in this database, which may differ from the model's."""
-    return peewee.Table(name, _column_names(name)).bind(DATABASE.obj)
+    return peewee.Table(name, _list_column_names(name)).bind(DATABASE.obj)
 
 
-def _column_names(table: str) -> list[str]:
+def _list_column_names(table: str) -> list[str]:
     return [column.name for column in DATABASE.obj.get_columns(table)]

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 def has_cluster() -> bool:
     """Return whether a gateway has used this database, at any schema version."""
-    return backup.get_table_name(Cluster) in database_reset.existing_tables() and not schema.is_new()
+    return backup.get_table_name(Cluster) in database_reset.list_existing_tables() and not schema.is_new()
 
 
 def is_from_newer_version() -> bool:
@@ -45,7 +45,7 @@ def is_from_newer_version() -> bool:
 
 def write(file: BinaryIO, program: str) -> backup.BackupResult:
     """Write a backup from inside the transaction that is about to migrate the database. Raises: OSError."""
-    existing = database_reset.existing_tables()
+    existing = database_reset.list_existing_tables()
     tables = [table for table in backup.INCLUDED_TABLES if backup.get_table_name(table) in existing]
     if is_postgres():
         # A write transaction has no snapshot, and an older gateway on another machine may still be running.

@@ -32,18 +32,18 @@ def _lock_clock() -> Any:
     return locked(Clock.select(Clock.name))
 
 
-def check(read: Callable[[int], ClockReading], moments: TimestampRepair) -> tuple[ClockReading, ClockVerdict]:
+def check(read: Callable[[int], ClockReading], repair: TimestampRepair) -> tuple[ClockReading, ClockVerdict]:
     """Check the clock, and correct stored timestamps.
 
     `read` is called with the database's time and reads the other clocks. A jump marks the time as unconfirmed, which
-    suspends time-based deletions. `moments` corrects the timestamps that an incorrect clock wrote to other tables.
+    suspends time-based deletions. `repair` corrects the timestamps that an incorrect clock wrote to other tables.
     """
     before = _lock()
     reading = read(now())
     verdict = evaluate_reading(before, reading)
     is_uneventful = not verdict.finding and not verdict.confirmed_by
     if is_uneventful and confirmed_time.defer_check(reading.now):
-        moments.limit(reading.now, is_confirmed=before.is_confirmed)
+        repair.limit(reading.now, is_confirmed=before.is_confirmed)
         return reading, verdict
 
     liveness.save()
@@ -55,12 +55,12 @@ def check(read: Callable[[int], ClockReading], moments: TimestampRepair) -> tupl
     if verdict.confirmed_by:
         events.record(kinds.ClockConfirmed(witness=verdict.confirmed_by))
     if verdict.jump_us > 0:
-        _adjust_for_jump(before, reading, verdict.jump_us, moments)
-    _store(verdict.state, moments)
+        _adjust_for_jump(before, reading, verdict.jump_us, repair)
+    _store(verdict.state, repair)
     return reading, verdict
 
 
-def confirm(shown_at: int, operator: str, moments: TimestampRepair) -> None:
+def confirm(shown_at: int, operator: str, repair: TimestampRepair) -> None:
     """Accept an admin's confirmation that the time `shown_at` was correct.
 
     Raises: ClockDiffers if the clock shows a different time.
@@ -70,7 +70,7 @@ def confirm(shown_at: int, operator: str, moments: TimestampRepair) -> None:
         raise ClockDiffers(cluster=format_minute(state.seen_at), other=format_minute(shown_at))
     if not state.is_confirmed:
         events.record(kinds.ClockConfirmed(witness="an admin"), operator=operator)
-        _store(state.confirmed(), moments)
+        _store(state.as_confirmed(), repair)
 
 
 def _lock() -> ClockState:
@@ -82,7 +82,7 @@ def _lock() -> ClockState:
     return confirmed_time.get_state()
 
 
-def _adjust_for_jump(before: ClockState, reading: ClockReading, jump_us: int, moments: TimestampRepair) -> None:
+def _adjust_for_jump(before: ClockState, reading: ClockReading, jump_us: int, repair: TimestampRepair) -> None:
     """Adjust stored timestamps after the clock has jumped forward by `jump_us`.
 
     If the clock was behind, the jump is a correction. Lifetimes that started while it was behind, such as those of
@@ -95,16 +95,16 @@ def _adjust_for_jump(before: ClockState, reading: ClockReading, jump_us: int, mo
     if before.ahead_us < 0:
         # Allow a margin, because each jump happened at an unknown time between two checks.
         margin_us = TOLERANCE_US + (reading.elapsed_us or 0)
-        moments.postpone(before.lowest_at - margin_us, before.seen_at + margin_us, min(jump_us, -before.ahead_us))
+        repair.postpone(before.lowest_at - margin_us, before.seen_at + margin_us, min(jump_us, -before.ahead_us))
 
 
-def _store(state: ClockState, moments: TimestampRepair) -> None:
+def _store(state: ClockState, repair: TimestampRepair) -> None:
     """Store the clock's state, and clamp stored timestamps that are too far in the future.
 
     Dates that users have already been given are only corrected once the clock is confirmed to have been ahead.
     """
-    moments.limit(state.seen_at, is_confirmed=state.is_confirmed)
+    repair.limit(state.seen_at, is_confirmed=state.is_confirmed)
     if state.is_confirmed and state.highest_at > state.seen_at + TOLERANCE_US:
-        moments.clamp_promised(state.seen_at)
+        repair.clamp_promised(state.seen_at)
         state = replace(state, highest_at=state.seen_at)
     prepared.update_row(Clock.name, confirmed_time.ROW_NAME, **asdict(state))

@@ -25,7 +25,7 @@ def get_state() -> ClockState:
     stored = _read_state()
     if stored is None:
         return ClockState(now())
-    return replace(stored, seen_at=liveness.CLOCK_CHECK.latest(ROW_NAME, stored.seen_at))
+    return replace(stored, seen_at=liveness.CLOCK_CHECK.get_latest(ROW_NAME, stored.seen_at))
 
 
 def defer_check(moment: int) -> bool:

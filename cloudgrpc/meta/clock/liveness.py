@@ -28,13 +28,13 @@ class LivenessTimestamp:
     column: Any
     key: Any
 
-    def latest(self, row_id: str, stored_at: int) -> int:
+    def get_latest(self, row_id: str, stored_at: int) -> int:
         """Return a row's up-to-date value, given the `stored_at` value read from the database."""
-        return self._span(row_id, stored_at)[1]
+        return self._get_span(row_id, stored_at)[1]
 
     def defer(self, row_id: str, stored_at: int, moment: int) -> bool:
         """Record a new value in memory. Return False if the caller must write it to the database instead."""
-        first_at, latest_at = self._span(row_id, stored_at)
+        first_at, latest_at = self._get_span(row_id, stored_at)
         if is_deferring() and latest_at <= moment <= stored_at + MAX_LAG_US:
             _spans()[self, row_id] = first_at, moment
             return True
@@ -42,7 +42,7 @@ class LivenessTimestamp:
             _spans().pop((self, row_id), None)
         return False
 
-    def _span(self, row_id: str, stored_at: int) -> tuple[int, int]:
+    def _get_span(self, row_id: str, stored_at: int) -> tuple[int, int]:
         first_at, latest_at = _spans().get((self, row_id), (stored_at, stored_at))
         return (first_at, latest_at) if first_at <= stored_at <= latest_at else (stored_at, stored_at)
 

@@ -130,12 +130,12 @@ class TimestampLimit:
     rows: Any = True
     ends: bool = False
 
-    def beyond(self, latest: Any) -> Any:
+    def is_exceeded(self, latest: Any) -> Any:
         return (self.column > latest + self.span_us) & self.rows
 
     def enforce(self, now: int) -> None:
         value = now if self.ends else now + self.span_us
-        self.column.model.update({self.column: value}).where(self.beyond(now + SLACK_US)).execute()
+        self.column.model.update({self.column: value}).where(self.is_exceeded(now + SLACK_US)).execute()
 
 
 @dataclass(frozen=True, eq=False)
@@ -145,21 +145,21 @@ class FutureJobLimit(TimestampLimit):
     Such jobs can't have been delayed for a real reason.
     """
 
-    def beyond(self, latest: Any) -> Any:
+    def is_exceeded(self, latest: Any) -> Any:
         # The condition on `due_at` lets the database use its index.
         return (Job.due_at > latest) & (Job.created_at > latest) & self.rows
 
     def enforce(self, now: int) -> None:
-        Job.update(created_at=now, due_at=now).where(self.beyond(now + SLACK_US)).execute()
+        Job.update(created_at=now, due_at=now).where(self.is_exceeded(now + SLACK_US)).execute()
 
 
 class TimestampRepair:
     """Corrects stored timestamps. Call its methods inside a transaction."""
 
-    def __init__(self, spans: MaxDurations) -> None:
-        self._waits = _build_wait_limits(spans)
-        self._lifetimes = _build_lifetime_limits(spans)
-        self._closing = TimestampLimit(Account.closes_at, spans.closed_account_us)
+    def __init__(self, max_durations: MaxDurations) -> None:
+        self._waits = _build_wait_limits(max_durations)
+        self._lifetimes = _build_lifetime_limits(max_durations)
+        self._closing = TimestampLimit(Account.closes_at, max_durations.closed_account_us)
         # Use a single query, because this check is part of every run and rarely finds anything.
         self._exceeded = _prepare_exceeded_query([*self._waits, *self._lifetimes])
 
@@ -194,17 +194,17 @@ class TimestampRepair:
             column.model.update({column: column + by_us}).where(began_while_behind).execute()
 
 
-def _build_wait_limits(spans: MaxDurations) -> list[TimestampLimit]:
+def _build_wait_limits(max_durations: MaxDurations) -> list[TimestampLimit]:
     """Return the limits for timestamps that can be brought forward without losing anything."""
     return [
         # All maintenance would stop.
-        TimestampLimit(Lease.until_at, spans.lease_us, ends=True),
+        TimestampLimit(Lease.until_at, max_durations.lease_us, ends=True),
         # The admin would be warned about an overload that ended long ago.
-        TimestampLimit(OverloadWarning.until_at, spans.lease_us, ends=True),
+        TimestampLimit(OverloadWarning.until_at, max_durations.lease_us, ends=True),
         # The row would never be deleted.
         TimestampLimit(UsedChallenge.expires_at, USED_NONCE_RETENTION_US),
         # A payment would stay open.
-        TimestampLimit(Payment.look_at, spans.poll_us, ends=True),
+        TimestampLimit(Payment.look_at, max_durations.poll_us, ends=True),
         # An account would keep storage that has expired.
         TimestampLimit(Plan.check_at, DAY_US, ends=True),
         # A dead node would stay online.
@@ -262,11 +262,11 @@ def _build_wait_limits(spans: MaxDurations) -> list[TimestampLimit]:
         TimestampLimit(Session.pairing_expires_at, sessions.PAIRING_VALID_US),
         TimestampLimit(Proof.expires_at, otp.PROOF_VALID_US),
         TimestampLimit(Proof.peer_expires_at, otp.PEER_PROOF_VALID_US),
-        TimestampLimit(Invite.expires_at, spans.invite_us),
+        TimestampLimit(Invite.expires_at, max_durations.invite_us),
     ]
 
 
-def _build_lifetime_limits(spans: MaxDurations) -> list[TimestampLimit]:
+def _build_lifetime_limits(max_durations: MaxDurations) -> list[TimestampLimit]:
     """Return the limits for timestamps that could cause data loss if brought forward, or are also records."""
     # This matches all uploads, but lets the database use the index.
     uploads = Upload.state.in_(("open", "committed", "abandoned"))
@@ -303,7 +303,7 @@ def _build_lifetime_limits(spans: MaxDurations) -> list[TimestampLimit]:
         TimestampLimit(NodeBackup.erased_at),
         TimestampLimit(ChangeLog.created_at),
         # An abandoned timeline would keep erased data on the nodes for too long.
-        TimestampLimit(AbandonedTimeline.expires_at, spans.grace_us),
+        TimestampLimit(AbandonedTimeline.expires_at, max_durations.grace_us),
         # A restored cluster would keep waiting for its nodes.
         TimestampLimit(Cluster.restored_at),
         # These two would delay a scrub.
@@ -314,21 +314,27 @@ def _build_lifetime_limits(spans: MaxDurations) -> list[TimestampLimit]:
         # The Campay search would cover the wrong days.
         TimestampLimit(Payment.created_at, rows=Payment.look_at.is_null(False)),
         # A session would expire late.
-        TimestampLimit(Session.expires_at, spans.session_us, Session.renewal_us == 0),
+        TimestampLimit(Session.expires_at, max_durations.session_us, Session.renewal_us == 0),
         TimestampLimit(
-            Session.expires_at, spans.lasting_session_us, Session.renewal_us.between(1, spans.lasting_session_us)
+            Session.expires_at,
+            max_durations.lasting_session_us,
+            Session.renewal_us.between(1, max_durations.lasting_session_us),
         ),
-        TimestampLimit(Session.expires_at, sessions.NO_EMAIL_SESSION_US, Session.renewal_us > spans.lasting_session_us),
+        TimestampLimit(
+            Session.expires_at, sessions.NO_EMAIL_SESSION_US, Session.renewal_us > max_durations.lasting_session_us
+        ),
         # Quota would stay reserved.
-        TimestampLimit(Upload.lease_until_at, spans.upload_us, uploads & ~Upload.is_resumable),
-        TimestampLimit(Upload.lease_until_at, spans.resumable_upload_us, uploads & Upload.is_resumable),
+        TimestampLimit(Upload.lease_until_at, max_durations.upload_us, uploads & ~Upload.is_resumable),
+        TimestampLimit(Upload.lease_until_at, max_durations.resumable_upload_us, uploads & Upload.is_resumable),
     ]
 
 
 def _prepare_exceeded_query(limits: list[TimestampLimit]) -> prepared.PreparedQuery[[int], list[tuple[int, ...]]]:
     @prepared.rows(tuple[int, ...])
     def query(latest: int) -> Any:
-        beyond = [one.column.model.select(SQL("1")).where(one.beyond(Cast(latest, "BIGINT"))) for one in limits]
+        beyond = [
+            limit.column.model.select(SQL("1")).where(limit.is_exceeded(Cast(latest, "BIGINT"))) for limit in limits
+        ]
         return Select(columns=[fn.EXISTS(one) for one in beyond]).bind(DATABASE)
 
     return query

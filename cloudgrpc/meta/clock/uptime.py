@@ -30,13 +30,13 @@ def record_downtime(seen_at: int, reading: ClockReading) -> None:
         Downtime.delete().where(Downtime.ended_at.not_in(kept)).execute()
 
 
-def elapsed_since(moment: int) -> int:
+def measure_since(moment: int) -> int:
     """Return the server's uptime since `moment`, in microseconds."""
     downtime_us = sum(ended_at - max(began_at, moment) for began_at, ended_at in _list_downtime_after(moment))
     return now() - moment - downtime_us
 
 
-def time_before(moment: int, span_us: int) -> int:
+def compute_time_before(moment: int, span_us: int) -> int:
     """Return the time that is `span_us` of uptime before `moment`."""
     earlier_at = moment - span_us
     for began_at, ended_at in _list_downtime_after(0):
@@ -46,7 +46,7 @@ def time_before(moment: int, span_us: int) -> int:
 
 
 @prepared.number
-def resumed_at() -> Any:
+def get_resumed_at() -> Any:
     """Return when the last downtime ended, or 0."""
     return Downtime.select(fn.COALESCE(fn.MAX(Downtime.ended_at), 0))
 

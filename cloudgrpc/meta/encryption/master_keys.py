@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.encryption.sealing import master_id
+from cloudgrpc.core.encryption.sealing import get_master_key_id
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
@@ -43,14 +43,14 @@ def list_usage() -> list[MasterKeyUsage]:
     key_id: Any = fn.SUBSTR(Account.wrapped_key, 1, ID_DIGITS)
     query = Account.select(key_id, fn.COUNT(Account.account_id)).where(Account.wrapped_key != "").group_by(key_id)
     account_counts: dict[str, int] = dict(rows(query))
-    ring = sealing.keyring()
-    ids = sorted(ring.ids | account_counts.keys(), key=lambda each: (each != ring.current, each))
+    keyring = sealing.keyring()
+    ids = sorted(keyring.ids | account_counts.keys(), key=lambda each: (each != keyring.current, each))
     return [
         MasterKeyUsage(
             master_key_id,
             account_counts.get(master_key_id, 0),
-            master_key_id == ring.current,
-            master_key_id in ring.ids,
+            master_key_id == keyring.current,
+            master_key_id in keyring.ids,
         )
         for master_key_id in ids
     ]
@@ -73,15 +73,15 @@ def rewrap(account_ids: Sequence[str]) -> tuple[int, int]:
     Return the number of keys rewrapped, and the number that failed because they're damaged or their old master key is
     missing.
     """
-    ring = sealing.keyring()
+    keyring = sealing.keyring()
     rewrapped = 0
     failed = 0
     for account_id in account_ids:
-        old = sealing.stored_key(account_id)
-        if not old or master_id(old) == ring.current:
+        old = sealing.read_wrapped_key(account_id)
+        if not old or get_master_key_id(old) == keyring.current:
             continue
         try:
-            new = ring.rewrap(old)
+            new = keyring.rewrap(old)
         except (MasterKeyMissing, KeyDamaged):
             failed += 1
         else:
@@ -89,7 +89,7 @@ def rewrap(account_ids: Sequence[str]) -> tuple[int, int]:
             # must.
             rewrapped += _rewrap(account_id, old, new)
     if rewrapped:
-        events.record(kinds.KeysRewrapped(key_id=ring.current, accounts=rewrapped), by="")
+        events.record(kinds.KeysRewrapped(key_id=keyring.current, accounts=rewrapped), by="")
     return rewrapped, failed
 
 

@@ -147,26 +147,35 @@ def assign_data_key(version_id: str) -> int:
     got a copy of the file before all the drives were locked, in which case the caller retries later. Raises:
     MasterKeyMissing, KeyDamaged.
     """
-    owners = {sharer.owner_id for sharer in _find_sharers(version_id)}
+    owners = {related_version.owner_id for related_version in _find_sharers(version_id)}
     tree.lock(owners)
-    sharers = _find_sharers(version_id)
-    if not {sharer.owner_id for sharer in sharers} <= owners:
+    related_versions = _find_sharers(version_id)
+    if not {related_version.owner_id for related_version in related_versions} <= owners:
         return 0
     # If one of the versions already has a data key that can be unwrapped, the others must get the same one.
-    keyed = next((sharer for sharer in sharers if sharer.wrapped_key and sharer.is_owned), None)
+    keyed = next(
+        (
+            related_version
+            for related_version in related_versions
+            if related_version.wrapped_key and related_version.is_owned
+        ),
+        None,
+    )
     data_key = sealing.unwrap_data_key(keyed.owners_key, keyed.wrapped_key) if keyed else secrets.token_bytes(KEY_BYTES)
     keys: dict[str, AccountKey] = {}
     assigned = 0
-    for sharer in sharers:
-        if sharer.wrapped_key:
+    for related_version in related_versions:
+        if related_version.wrapped_key:
             continue
-        if sharer.owner_id not in keys:
-            keys[sharer.owner_id] = _get_owner_key(sharer.owner_id, sharer.owners_key, is_owned=sharer.is_owned)
-        wrapped = keys[sharer.owner_id].wrap(data_key)
-        digest = ContentCipher(data_key).encrypt_digest(sharer.digest)
-        assigned += _set_version_key(sharer.version_id, wrapped_key=wrapped, digest=digest)
+        if related_version.owner_id not in keys:
+            keys[related_version.owner_id] = _get_owner_key(
+                related_version.owner_id, related_version.owners_key, is_owned=related_version.is_owned
+            )
+        wrapped = keys[related_version.owner_id].wrap(data_key)
+        digest = ContentCipher(data_key).encrypt_digest(related_version.digest)
+        assigned += _set_version_key(related_version.version_id, wrapped_key=wrapped, digest=digest)
         # Delete the thumbnail, because it isn't encrypted.
-        drop_thumbnail(sharer.version_id)
+        drop_thumbnail(related_version.version_id)
     return assigned
 
 
@@ -223,7 +232,9 @@ def plan_chunk(chunk_id: str, length: int, *, is_sealed: bool = True) -> None:
     _insert_planned_chunk(chunk_id, length, now(), is_sealed)
 
 
-def swap_chunk(plain: UnencryptedChunk, sealed: EncryptedChunk, copies: CopyRequirement, grace_us: int) -> bool:
+def swap_chunk(
+    unencrypted: UnencryptedChunk, encrypted: EncryptedChunk, requirement: CopyRequirement, grace_us: int
+) -> bool:
     """Replace an unencrypted chunk with its encrypted form in every version that uses it.
 
     Return whether the swap succeeded. If it didn't, garbage collection deletes the new chunk. All of these must be
@@ -236,28 +247,30 @@ def swap_chunk(plain: UnencryptedChunk, sealed: EncryptedChunk, copies: CopyRequ
 
     Raises: MasterKeyMissing, KeyDamaged.
     """
-    owners = {owner_id for *_, owner_id, _, _ in _find_chunk_references(plain.chunk_id)}
+    owners = {owner_id for *_, owner_id, _, _ in _find_chunk_references(unencrypted.chunk_id)}
     tree.lock(owners)
-    locked_chunks = {row[0]: row[1:] for row in _lock_chunks(plain.chunk_id, sealed.chunk_id)}
+    locked_chunks = {row[0]: row[1:] for row in _lock_chunks(unencrypted.chunk_id, encrypted.chunk_id)}
     # The new chunk has been unreferenced ever since `plan_chunk` recorded it, so `unreferenced_at` is the time it was
     # planned.
-    _, planned_at = locked_chunks.get(sealed.chunk_id, (True, None))
-    was_sealed, unreferenced_at = locked_chunks.get(plain.chunk_id, (True, None))
+    _, planned_at = locked_chunks.get(encrypted.chunk_id, (True, None))
+    was_sealed, unreferenced_at = locked_chunks.get(unencrypted.chunk_id, (True, None))
     if planned_at is None:
         return False
     # Record the copies even if the swap is rejected, so that garbage collection can delete them.
-    stored = record_copies(sealed)
+    stored = record_copies(encrypted)
     if was_sealed or unreferenced_at is not None or now() - planned_at >= grace_us:
         return False
-    readable = _count_readable_copies(plain.chunk_id)
-    if stored < max(copies.quorum, min(copies.wanted, readable)) or not _fits_all_versions(plain, owners):
+    readable = _count_readable_copies(unencrypted.chunk_id)
+    if stored < max(requirement.quorum, min(requirement.wanted, readable)) or not _fits_all_versions(
+        unencrypted, owners
+    ):
         return False
-    _replace_chunk_id(old_id=plain.chunk_id, new_id=sealed.chunk_id)
-    update_row(Chunk.chunk_id, sealed.chunk_id, unreferenced_at=None)
-    update_row(Chunk.chunk_id, plain.chunk_id, unreferenced_at=now())
-    if stored < copies.wanted:
+    _replace_chunk_id(old_id=unencrypted.chunk_id, new_id=encrypted.chunk_id)
+    update_row(Chunk.chunk_id, encrypted.chunk_id, unreferenced_at=None)
+    update_row(Chunk.chunk_id, unencrypted.chunk_id, unreferenced_at=now())
+    if stored < requirement.wanted:
         # Have the audit count these chunks soon, so that repair adds the missing copies.
-        audit.request_recount([plain.chunk_id, sealed.chunk_id])
+        audit.request_recount([unencrypted.chunk_id, encrypted.chunk_id])
     return True
 
 
@@ -276,7 +289,7 @@ def _find_sharers(version_id: str) -> list[_RelatedVersion]:
     from any that have already been deleted.
     """
     ids = {version_id, *_find_sharer_ids(version_id)}
-    version_rows = _sharer_rows(sorted(ids))
+    version_rows = _list_sharer_rows(sorted(ids))
     return [
         _RelatedVersion(sharer_id, digest, wrapped_key, owner_id, owners_key, root_id != "")
         for sharer_id, digest, wrapped_key, owner_id, owners_key, root_id in version_rows
@@ -319,33 +332,33 @@ def _find_holders(chunk_ids: Sequence[str]) -> dict[str, tuple[str, ...]]:
     return holders
 
 
-def record_copies(sealed: EncryptedChunk) -> int:
+def record_copies(encrypted: EncryptedChunk) -> int:
     """Record the copies of a new chunk, and return how many were recorded.
 
     Skip copies on removed nodes, and copies that a node has been told to delete.
     """
-    update_row(Chunk.chunk_id, sealed.chunk_id, checksum=sealed.checksum)
+    update_row(Chunk.chunk_id, encrypted.chunk_id, checksum=encrypted.checksum)
     stored = 0
-    for node_id in sealed.node_ids:
-        stored += _add_copy(sealed.chunk_id, node_id, now())
-        _delete_stray(sealed.chunk_id, node_id)
+    for node_id in encrypted.node_ids:
+        stored += _add_copy(encrypted.chunk_id, node_id, now())
+        _delete_stray(encrypted.chunk_id, node_id)
     return stored
 
 
-def _fits_all_versions(plain: UnencryptedChunk, owners: Iterable[str]) -> bool:
+def _fits_all_versions(unencrypted: UnencryptedChunk, owners: Iterable[str]) -> bool:
     """Return whether the chunk is in use and its encrypted form would fit every version that uses it.
 
     Each version must have the chunk at the same position, use the same data key, and belong to one of the locked
     `owners`.
     """
-    references = _find_chunk_references(plain.chunk_id)
+    references = _find_chunk_references(unencrypted.chunk_id)
     for position, wrapped_key, owner_id, owners_key, root_id in references:
-        if position != plain.position or owner_id not in owners:
+        if position != unencrypted.position or owner_id not in owners:
             return False
         # A removed account has no root folder. Its key has been deleted, so no one can read its data anyway.
         if not root_id:
             continue
-        if wrapped_key == "" or sealing.unwrap_data_key(owners_key, wrapped_key) != plain.data_key:
+        if wrapped_key == "" or sealing.unwrap_data_key(owners_key, wrapped_key) != unencrypted.data_key:
             return False
     return bool(references)
 
@@ -374,7 +387,7 @@ def _add_copy(chunk_id: str, node_id: str, moment: int) -> Any:
 
 
 @prepared.rows(tuple[str, str, str, str, str, str])
-def _sharer_rows(ids: Sequence[str]) -> Any:
+def _list_sharer_rows(ids: Sequence[str]) -> Any:
     return (
         Version.select(
             Version.version_id, Version.digest, Version.wrapped_key, Entry.account, Account.wrapped_key, Account.root_id

@@ -160,7 +160,7 @@ def account_key(account_id: str, wrapped: str | None = None) -> AccountKey:
 
 def get_wrapped_key(account_id: str) -> str:
     """Return the account's wrapped key, or "" if it has none. Raises: Missing."""
-    wrapped = stored_key(account_id)
+    wrapped = read_wrapped_key(account_id)
     if wrapped is None:
         raise Missing(what=f"Account {account_id}")
     return wrapped
@@ -185,8 +185,8 @@ def get_seal(account_wrapped: str, wrapped: str) -> ContentCipher | None:
 
 def decrypt_digest(account_wrapped: str, wrapped: str, digest: str) -> str:
     """Return the decrypted digest of a version or an upload. Raises: as `unwrap_data_key`."""
-    seal = get_seal(account_wrapped, wrapped)
-    return seal.decrypt_digest(digest) if seal and digest else digest
+    cipher = get_seal(account_wrapped, wrapped)
+    return cipher.decrypt_digest(digest) if cipher and digest else digest
 
 
 def decrypt_digest_or_empty(account_wrapped: str, wrapped: str, digest: str) -> str:
@@ -201,9 +201,9 @@ def decrypt_digest_or_empty(account_wrapped: str, wrapped: str, digest: str) -> 
         return ""
 
 
-def rewrap_data_key(wrapped: str, account_wrapped: str, to: AccountKey) -> str:
-    """Rewrap a data key with the account key `to`, or return "" if there isn't one. Raises: as `unwrap_data_key`."""
-    return to.wrap(unwrap_data_key(account_wrapped, wrapped)) if wrapped else ""
+def rewrap_data_key(wrapped: str, account_wrapped: str, target_key: AccountKey) -> str:
+    """Rewrap a data key with another account key, or return "" if there isn't one. Raises: as `unwrap_data_key`."""
+    return target_key.wrap(unwrap_data_key(account_wrapped, wrapped)) if wrapped else ""
 
 
 class Rewrapper:
@@ -235,7 +235,7 @@ def owner_key_subquery(account_id: Any) -> Any:
 
 
 @prepared.row(str)
-def stored_key(account_id: str) -> Any:
+def read_wrapped_key(account_id: str) -> Any:
     return Account.select(Account.wrapped_key).where(Account.account_id == account_id)
 
 

@@ -22,12 +22,12 @@ def check(*, with_files: bool) -> KeyCheck:
     """Try to unwrap every account's key and, if `with_files` is set, every version's key."""
     disable_timeouts()
 
-    def keys() -> Iterator[StoredKey]:
+    def iter_keys() -> Iterator[StoredKey]:
         yield from _iter_keys(ACCOUNT, Account.account_id, Account.account_id, Account.wrapped_key)
         if with_files:
             yield from _iter_keys(VERSION, Version.version_id, Version.owner_id, Version.wrapped_key)
 
-    return KeyCheck(sealing.keyring(), keys())
+    return KeyCheck(sealing.keyring(), iter_keys())
 
 
 def replace(replacements: dict[StoredKey, str]) -> None:

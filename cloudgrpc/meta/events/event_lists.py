@@ -16,7 +16,7 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.events.events import OPERATOR
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.prepared import records
+from cloudgrpc.meta.prepared import fetch_records
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -70,7 +70,7 @@ def find_number_before(moment: int) -> int:
     return number or 0
 
 
-def read_page(wanted: EventFilter, after: int, until: int, limit: int) -> tuple[list[EventRecord], int]:
+def read_page(event_filter: EventFilter, after: int, until: int, limit: int) -> tuple[list[EventRecord], int]:
     """Return up to `limit` matching events, and the last event number scanned.
 
     Only events numbered above `after` and up to `until` are included. Each call scans a limited number of events, so it
@@ -80,14 +80,14 @@ def read_page(wanted: EventFilter, after: int, until: int, limit: int) -> tuple[
     if first is None or first > until:
         return [], until
     end = min(until, first + WINDOW - 1)
-    query = _select_events().where((Event.number >= first) & (Event.number <= end) & (Event.at >= wanted.since))
-    if wanted.kinds is not None:
-        query = query.where(Event.kind.in_(sorted(wanted.kinds)))
-    if wanted.account_id:
-        query = query.where((Event.account_id == wanted.account_id) | (Event.actor_id == wanted.account_id))
-    matches = records(_to_record, query.order_by(Event.number).limit(limit))
+    query = _select_events().where((Event.number >= first) & (Event.number <= end) & (Event.at >= event_filter.since))
+    if event_filter.kinds is not None:
+        query = query.where(Event.kind.in_(sorted(event_filter.kinds)))
+    if event_filter.account_id:
+        query = query.where((Event.account_id == event_filter.account_id) | (Event.actor_id == event_filter.account_id))
+    matches = fetch_records(_to_record, query.order_by(Event.number).limit(limit))
     last_scanned = matches[-1].number if len(matches) == limit else end
-    return matches if wanted.account_id else _without_smoke_tests(matches), last_scanned
+    return matches if event_filter.account_id else _without_smoke_tests(matches), last_scanned
 
 
 def _without_smoke_tests(events: list[EventRecord]) -> list[EventRecord]:
@@ -113,7 +113,7 @@ def _was_created_for_smoke_test(account_id: str) -> bool:
 def list_for_account(account_id: str, limit: int) -> list[EventRecord]:
     """Return the events about an account, newest first."""
     query = _select_events().where(Event.account_id == account_id).order_by(Event.event_id.desc())
-    return records(_to_record, query.limit(limit))
+    return fetch_records(_to_record, query.limit(limit))
 
 
 def resolve_account_id(user: str) -> str:

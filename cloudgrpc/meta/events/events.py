@@ -44,7 +44,7 @@ def record(
     *,
     account_id: str = "",
     actor_id: str = "",
-    visitor: PeerInfo | None = None,
+    peer: PeerInfo | None = None,
     change: FolderHistoryChange | None = None,
     by: str | None = None,
     operator: str = "",
@@ -58,7 +58,7 @@ def record(
     happened.
 
     The event is attributed to the account's owner by default. To override this, set `by` to someone else's email
-    address ("" for the cluster itself), or set `operator` to the name of an admin key. `visitor` is the client that
+    address ("" for the cluster itself), or set `operator` to the name of an admin key. `peer` is the client that
     made the request.
 
     `access_key` is the name of the access key used to make the change.
@@ -70,8 +70,8 @@ def record(
         details["by"] = by
     if access_key:
         details["access_key"] = access_key
-    if visitor is not None:
-        details |= {"from": visitor.host, "client": visitor.client}
+    if peer is not None:
+        details |= {"from": peer.host, "client": peer.client}
     if seen:
         details |= {"seen": str(type(event)(**event.facts | seen)), "seen_facts": seen}
     insert(
@@ -98,7 +98,7 @@ def assign_numbers(limit: int) -> tuple[int, int]:
     _assign_numbers(last, limit)
     # Derive the count from the event numbers, because Python's sqlite3 doesn't return a row count for an UPDATE that
     # starts with WITH. If the last numbered event has been deleted, MAX is lower than `last`.
-    count = max(0, _highest_number() - last)
+    count = max(0, _get_highest_number() - last)
     if count:
         _set_last_number(last + count)
     return count, last + count
@@ -138,7 +138,7 @@ def _lock_last_number() -> Any:
 
 
 @prepared.number
-def _highest_number() -> Any:
+def _get_highest_number() -> Any:
     return Event.select(fn.MAX(Event.number))
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from peewee import JOIN, fn
 
-from cloudgrpc.core.files.folder_history import VisibleChange, entry_marker, view_from_folder, was_within
+from cloudgrpc.core.files.folder_history import VisibleChange, make_entry_marker, view_from_folder, was_within
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
@@ -17,7 +17,7 @@ from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.prepared import records
+from cloudgrpc.meta.prepared import fetch_records
 from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ class _FolderEventRow:
         return str(details.get("entry_id") or details.get("file_id") or details.get("folder_id"))
 
 
-def list_events(person: Principal, folder_id: str, before: int, limit: int) -> tuple[list[HistoryEvent], int | None]:
+def list_events(principal: Principal, folder_id: str, before: int, limit: int) -> tuple[list[HistoryEvent], int | None]:
     """Return a page of the folder's history, like `history.list_events`. Raises: Missing.
 
     A page may be short or empty even if more events follow.
@@ -54,7 +54,7 @@ def list_events(person: Principal, folder_id: str, before: int, limit: int) -> t
     For the time before the share was created, or while the folder was outside it, members only see who added or changed
     entries that are still there. The owner may have renamed or removed the others in order to hide them.
     """
-    folder = tree.resolve_folder(person, folder_id)
+    folder = tree.resolve_folder(principal, folder_id)
     top_id = folder.entry_id if folder.path_entries else ""
     share = Share.get_by_id(folder.share_id) if folder.share_id else None
     event_rows, last = _search(folder.owner_id, top_id, before, limit)
@@ -65,19 +65,23 @@ def list_events(person: Principal, folder_id: str, before: int, limit: int) -> t
         for row in event_rows
         if share and (row.at < share.created_at or not was_within(share.entry_id, top_id, row.change))
     }
-    current_paths = _current_paths(folder, list(unshared.values()))
+    current_paths = _read_current_paths(folder, list(unshared.values()))
     shown = []
     for row in event_rows:
-        seen = view_from_folder(top_id, row.change)
-        if seen and row.event_id in unshared:
-            path = current_paths.get(row.entry_id) if seen.action in {"added", "changed"} else None
-            seen = VisibleChange(seen.action, path) if path else None
-        if seen:
+        visible_change = view_from_folder(top_id, row.change)
+        if visible_change and row.event_id in unshared:
+            path = current_paths.get(row.entry_id) if visible_change.action in {"added", "changed"} else None
+            visible_change = VisibleChange(visible_change.action, path) if path else None
+        if visible_change:
             # A file uploaded through a link has no author, because the visitor doesn't have an account.
             author = "" if row.kind == "link.received" else row.email or ""
-            message = seen.format_message(folder.seen_path)
+            message = visible_change.format_message(folder.seen_path)
             name = (row.full_name or "") if author else ""
-            shown.append(HistoryEvent(row.event_id, row.at, row.kind, message, asdict(seen), author, seen.action, name))
+            shown.append(
+                HistoryEvent(
+                    row.event_id, row.at, row.kind, message, asdict(visible_change), author, visible_change.action, name
+                )
+            )
     # Truncate the page to fit in one response, based on each event's estimated size.
     count = count_fitting(3 * len(event.message.encode()) for event in shown)
     return shown[:count], shown[count - 1].event_id if count < len(shown) else last
@@ -96,13 +100,13 @@ def _search(owner_id: str, top_id: str, before: int, limit: int) -> tuple[list[_
     query = (
         newest_first.select_extend(Event.at, Event.kind, Event.change, Event.details, Account.email, Account.full_name)
         .join(Account, JOIN.LEFT_OUTER, on=(Account.account_id == author_id) & (Account.root_id != ""))
-        .where(Event.event_id >= (last or 0), Event.change.contains(entry_marker(top_id)))
+        .where(Event.event_id >= (last or 0), Event.change.contains(make_entry_marker(top_id)))
     )
-    event_rows = records(_FolderEventRow, query.limit(limit + 1))
+    event_rows = fetch_records(_FolderEventRow, query.limit(limit + 1))
     return event_rows[:limit], event_rows[limit - 1].event_id if len(event_rows) > limit else last
 
 
-def _current_paths(folder: AccessibleEntry, entry_ids: Sequence[str]) -> dict[str, str]:
+def _read_current_paths(folder: AccessibleEntry, entry_ids: Sequence[str]) -> dict[str, str]:
     """Return the paths, relative to the folder, of the entries that are currently inside it."""
     existing = Entry.select(Entry.entry_id)
     ids = [
@@ -112,4 +116,4 @@ def _current_paths(folder: AccessibleEntry, entry_ids: Sequence[str]) -> dict[st
     ]
     ancestry = Ancestry()
     ancestry.load(ids)
-    return {entry_id: "/".join(ancestry.relative_names(entry_id, folder.entry_id) or ()) for entry_id in ids}
+    return {entry_id: "/".join(ancestry.get_relative_names(entry_id, folder.entry_id) or ()) for entry_id in ids}

@@ -47,15 +47,16 @@ class HistoryEvent:
     by_name: str = ""
 
 
-def list_events(person: Principal, before: int, limit: int) -> tuple[list[HistoryEvent], int | None]:
+def list_events(principal: Principal, before: int, limit: int) -> tuple[list[HistoryEvent], int | None]:
     """Return the newest events with IDs below `before`, and the next page's `before` (None at the end)."""
     merged = heapq.merge(
-        *(query(before, limit + 1, person.account_id) for query in (_in_own_account, _in_other_accounts)), reverse=True
+        *(query(before, limit + 1, principal.account_id) for query in (_list_in_own_account, _list_in_other_accounts)),
+        reverse=True,
     )
     event_rows = list(merged)
-    other_ids = sorted({row[-1] for row in event_rows} - {"", person.account_id})
+    other_ids = sorted({row[-1] for row in event_rows} - {"", principal.account_id})
     names = dict(_select_names(other_ids)) if other_ids else {}
-    visible = [replace(_to_visible_event(person, row), by_name=names.get(row[-1], "")) for row in event_rows]
+    visible = [replace(_to_visible_event(principal, row), by_name=names.get(row[-1], "")) for row in event_rows]
     count = min(limit, count_fitting(len(event.message) + 2 * len(json.dumps(event.details)) for event in visible))
     return visible[:count], visible[count - 1].event_id if count < len(visible) else None
 
@@ -86,17 +87,17 @@ def _select_newest(condition: Any, before: int, limit: int) -> Any:
 
 
 @prepared.rows(_Row)
-def _in_own_account(before: int, limit: int, account_id: str) -> Any:
+def _list_in_own_account(before: int, limit: int, account_id: str) -> Any:
     return _select_newest(Event.account_id == account_id, before, limit)
 
 
 # `actor_id <> ''` must be written exactly as in the partial index, or SQLite won't use the index.
 @prepared.rows(_Row)
-def _in_other_accounts(before: int, limit: int, account_id: str) -> Any:
+def _list_in_other_accounts(before: int, limit: int, account_id: str) -> Any:
     return _select_newest((Event.actor_id == account_id) & SQL("actor_id <> ''"), before, limit)
 
 
-def _to_visible_event(person: Principal, row: _Row) -> HistoryEvent:
+def _to_visible_event(principal: Principal, row: _Row) -> HistoryEvent:
     """Convert a row to an event, including only what this person is allowed to see.
 
     For an event in someone else's drive, the stored "seen" and "seen_facts" replace the owner's message and facts. The
@@ -104,10 +105,10 @@ def _to_visible_event(person: Principal, row: _Row) -> HistoryEvent:
     """
     event_id, at, kind, code, message, packed, account_id, actor_id = row
     details = json.loads(packed)
-    by_email = details.pop("by", person.email)
+    by_email = details.pop("by", principal.email)
     seen = details.pop("seen", message)
     seen_facts = details.pop("seen_facts", {})
-    if account_id != person.account_id:
+    if account_id != principal.account_id:
         message = seen
         details = details | seen_facts
     details.pop("for_operators", None)
@@ -115,6 +116,6 @@ def _to_visible_event(person: Principal, row: _Row) -> HistoryEvent:
     if not code:
         code, facts = legacy_messages.parse_event(kind, message)
         details = facts | details
-    if (actor_id and actor_id != person.account_id) or by_email == OPERATOR:
+    if (actor_id and actor_id != principal.account_id) or by_email == OPERATOR:
         details = {name: value for name, value in details.items() if name not in CALLER_DETAILS}
     return HistoryEvent(event_id, at, kind, message, details, by_email, code)

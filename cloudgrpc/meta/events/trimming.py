@@ -52,7 +52,7 @@ def count_activity(after_id: int | None) -> tuple[list[AccountActivity], int]:
 
     If `after_id` is None, start from the newest event.
     """
-    newest_id = _newest_id()
+    newest_id = _get_newest_id()
     if after_id is None or after_id >= newest_id:
         return [], newest_id
     last_id = min(newest_id, after_id + BATCH_SIZE)
@@ -108,5 +108,5 @@ def _count_activity(after_id: int, last_id: int) -> Any:
 
 
 @prepared.number
-def _newest_id() -> Any:
+def _get_newest_id() -> Any:
     return Event.select(fn.MAX(Event.event_id))

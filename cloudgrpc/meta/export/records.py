@@ -42,7 +42,7 @@ def announce(account_id: str, operator: str) -> None:
     Account.update(exported_at=timestamp).where(Account.account_id == account_id).execute()
 
 
-def stored_pieces(chunk_ids: Sequence[str]) -> dict[str, VersionChunk]:
+def find_stored_chunks(chunk_ids: Sequence[str]) -> dict[str, VersionChunk]:
     """Return the chunks that exist, by ID. The pieces have no seal, so fetching returns the stored bytes."""
     holders = copies.get_holders(chunk_ids)
     query = Chunk.select(Chunk.chunk_id, Chunk.length, Chunk.checksum).where(Chunk.chunk_id.in_(list(chunk_ids)))

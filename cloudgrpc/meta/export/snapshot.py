@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, ClassVar, NamedTuple, TypeVar
 
 from cloudgrpc.core.backups.backup_format import BackupHeader, TableRows
 from cloudgrpc.core.files.exported_account import FORMAT, ExportedAccount, ExportedAlbum, ExportedCaption
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import LocalFile
 from cloudgrpc.meta.backups import restoring
 
@@ -262,7 +262,7 @@ class ExportSnapshot:
         """
         self._db.execute("INSERT INTO task (action, path) VALUES (?, ?)", (ExportAction.SET_ASIDE.value, path))
 
-    def obsolete_paths(self) -> Iterator[bytes]:
+    def iter_obsolete_paths(self) -> Iterator[bytes]:
         cursor = self._db.execute("SELECT path FROM task WHERE action = ?", [ExportAction.SET_ASIDE.value])
         return (path for (path,) in cursor)
 
@@ -293,25 +293,25 @@ class ExportSnapshot:
             cloudgrpc_export=FORMAT,
             address=owner.email,
             name=owner.full_name,
-            albums=[ExportedAlbum(name, self._members(owner, album_id)) for album_id, name in albums],
+            albums=[ExportedAlbum(name, self._list_album_paths(owner, album_id)) for album_id, name in albums],
             captions={path: ExportedCaption(text, people.splitlines()) for path, text, people in sorted(captions)},
             favourites=sorted(path for (path,) in favourites),
-            corrected_dates={path: rfc3339(taken_at) for path, taken_at in sorted(dates)},
+            corrected_dates={path: format_rfc3339(taken_at) for path, taken_at in sorted(dates)},
             hidden_days=sorted(day for (day,) in hidden_days),
             hidden={path: bool(is_hidden) for path, is_hidden in sorted(hidden)},
             hides_screenshots=bool(owner.hides_screenshots),
             original_names=dict(sorted(renamed)),
         )
 
-    def _members(self, owner: SnapshotAccount, album_id: str) -> list[str]:
+    def _list_album_paths(self, owner: SnapshotAccount, album_id: str) -> list[str]:
         query = """SELECT path FROM album_member CROSS JOIN place USING (entry_id)
             WHERE account_id = ? AND album_id = ? ORDER BY number"""
         return [path for (path,) in self._db.execute(query, [owner.account_id, album_id])]
 
-    def _insert(self, part: TableRows) -> None:
-        heading = part.heading
+    def _insert(self, batch: TableRows) -> None:
+        heading = batch.heading
         columns = [column for column in self.columns[heading.table].split(", ") if column in heading.columns]
         selected = itemgetter(*map(heading.columns.index, columns))
         placeholders = ", ".join("?" * len(columns))
         statement = f"INSERT INTO {heading.table} ({', '.join(columns)}) VALUES ({placeholders})"
-        self._db.executemany(statement, map(selected, part.rows))
+        self._db.executemany(statement, map(selected, batch.rows))

@@ -63,8 +63,8 @@ class TimelineFile:
         """Return the digest, or "" if it's unreadable or was only claimed by the uploader."""
         digest = "" if self.entry.claimed_by else self.entry.digest
         try:
-            seal = self.get_seal(keyring)
-            return seal.decrypt_digest(digest) if seal and digest.startswith(SEALED_PREFIX) else digest
+            cipher = self.get_seal(keyring)
+            return cipher.decrypt_digest(digest) if cipher and digest.startswith(SEALED_PREFIX) else digest
         except (MasterKeyMissing, KeyDamaged):
             return ""
 
@@ -134,11 +134,11 @@ class TimelineSnapshot(ExportSnapshot):
             mark = True
         return PathPart(entry.entry_id, entry.name, None if mark is None else bool(mark), bool(is_foreign))
 
-    def _insert(self, part: TableRows) -> None:
-        if part.heading.table == "event":
-            kind = part.heading.columns.index("kind")
-            part = replace(part, rows=[row for row in part.rows if row[kind] == FileRecovered.code])
-        super()._insert(part)
+    def _insert(self, batch: TableRows) -> None:
+        if batch.heading.table == "event":
+            kind = batch.heading.columns.index("kind")
+            batch = replace(batch, rows=[row for row in batch.rows if row[kind] == FileRecovered.code])
+        super()._insert(batch)
 
     def _exists(self, rows: str, value: str) -> bool:
         return self._db.execute(f"SELECT 1 FROM {rows}", [value]).fetchone() is not None

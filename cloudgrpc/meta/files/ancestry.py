@@ -30,7 +30,7 @@ class Ancestry:
                 parent for entry_id in missing if (parent := self._known[entry_id][1]) is not None
             } - self._known.keys()
 
-    def relative_names(self, entry_id: str, top_id: str) -> list[str] | None:
+    def get_relative_names(self, entry_id: str, top_id: str) -> list[str] | None:
         """Return the names on the path from `top_id` to the entry, excluding the name of `top_id` itself.
 
         Return None if the entry isn't inside `top_id`.
@@ -44,7 +44,7 @@ class Ancestry:
             entry_id = parent_id
         return names[::-1]
 
-    def ids_to_root(self, entry_id: str) -> list[str]:
+    def list_ids_to_root(self, entry_id: str) -> list[str]:
         """Return the entry's ID, followed by the IDs of its ancestors."""
         ids = [entry_id]
         while (parent_id := self._known[ids[-1]][1]) is not None:

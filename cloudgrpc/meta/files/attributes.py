@@ -14,13 +14,13 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Principal
 
 
-def set_attributes(person: Principal, entry_id: str, wanted: FileAttributes, expected_version: int | None) -> None:
+def set_attributes(principal: Principal, entry_id: str, desired: FileAttributes, expected_version: int | None) -> None:
     """Store the given time and mode without adding a version. Raises: Missing, ReadOnlyShare, VersionMoved."""
-    entry = lock_entry(person, entry_id).check_writable()
+    entry = lock_entry(principal, entry_id).check_writable()
     check_version(entry.version_id, entry.name, expected_version)
     row = Entry.get_by_id(entry.entry_id) if entry.is_folder else Version.get_by_id(entry.version_id)
     before = FileAttributes(row.modified_ns, row.mode)
-    after = wanted.apply_to(before)
+    after = desired.apply_to(before)
     if after == before:
         return
     row.modified_ns = after.modified_ns
@@ -38,4 +38,4 @@ def set_attributes(person: Principal, entry_id: str, wanted: FileAttributes, exp
         # events.
         return
     event = kinds.AttributesChanged(path=entry.owner_path, entry_id=entry.entry_id)
-    record(event, person, entry.owner_id, entry.seen_path)
+    record(event, principal, entry.owner_id, entry.seen_path)

@@ -25,12 +25,12 @@ _NO_ROW = SQL("1 = 0")
 
 def find_for_drive(account_id: str) -> dict[str, int]:
     """Map each entry in a drive that has audiences to the time when its newest audience gained access."""
-    return _newest_per_entry(_select_for_drive(account_id, now()))
+    return _find_newest_per_entry(_select_for_drive(account_id, now()))
 
 
 def find_for_entries(entry_ids: Sequence[str]) -> dict[str, int]:
     """Return the audiences of the given entries (usually one path), in the same form as `find_for_drive`."""
-    return _newest_per_entry(_select_for_entries(entry_ids, now()))
+    return _find_newest_per_entry(_select_for_entries(entry_ids, now()))
 
 
 def filter_shared(entry_ids: Sequence[str]) -> set[str]:
@@ -52,20 +52,20 @@ def is_any_newer(audiences: Mapping[str, int], entry_id: str, moment: int) -> bo
         return False
     if max(audiences.values()) > moment:
         return True
-    return not undo_log.path_ids_at(entry_id, moment).issuperset(audiences)
+    return not undo_log.find_path_ids_at(entry_id, moment).issuperset(audiences)
 
 
-def albums_linked_since(account_id: str, moment: int) -> set[str]:
+def find_albums_linked_since(account_id: str, moment: int) -> set[str]:
     """Return the IDs of a drive's albums that have a link that didn't yet give access at the given time."""
-    return set(_albums_linked_since(account_id, moment, now()))
+    return set(_list_albums_linked_since(account_id, moment, now()))
 
 
-def last_added_at(account_id: str) -> tuple[int, int]:
+def get_last_added_at(account_id: str) -> tuple[int, int]:
     """Return when a drive's newest share and newest link were created.
 
     Unlike `find_for_drive`, this is always cheap.
     """
-    return _last_share_at(account_id), _last_link_at(account_id)
+    return _get_last_share_at(account_id), _get_last_link_at(account_id)
 
 
 def share_has_audience(moment: int) -> Any:
@@ -76,7 +76,7 @@ def link_has_audience(moment: int) -> Any:
     return (Link.access != "drop") & is_unexpired(Link.until_at, moment)
 
 
-def _newest_per_entry(audiences: Iterable[tuple[str, int]]) -> dict[str, int]:
+def _find_newest_per_entry(audiences: Iterable[tuple[str, int]]) -> dict[str, int]:
     newest: dict[str, int] = {}
     for entry_id, since_at in audiences:
         newest[entry_id] = max(since_at, newest.get(entry_id, 0))
@@ -125,17 +125,17 @@ def _select_links(ids: Sequence[str], moment: int) -> Any:
 
 
 @prepared.rows(str)
-def _albums_linked_since(account_id: str, since_at: int, moment: int) -> Any:
+def _list_albums_linked_since(account_id: str, since_at: int, moment: int) -> Any:
     is_newer = _later(Link.created_at, Link.reopened_at) > since_at
     is_album_link = (Link.account == account_id) & Link.album.is_null(False)
     return Link.select(Link.album).where(is_album_link, link_has_audience(moment), is_newer)
 
 
 @prepared.number
-def _last_share_at(account_id: str) -> Any:
+def _get_last_share_at(account_id: str) -> Any:
     return Share.select(fn.MAX(Share.created_at)).where(Share.account == account_id)
 
 
 @prepared.number
-def _last_link_at(account_id: str) -> Any:
+def _get_last_link_at(account_id: str) -> Any:
     return Link.select(fn.MAX(Link.created_at)).where(Link.account == account_id)

@@ -12,7 +12,7 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.jobs import continuations
 from cloudgrpc.meta.jobs.continuations import Step
-from cloudgrpc.meta.models import ROWS_PER_STEP, first_rows
+from cloudgrpc.meta.models import ROWS_PER_STEP, limit_condition
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -23,16 +23,16 @@ if TYPE_CHECKING:
 REMOVED_AUTHOR = "removed"
 
 
-def visible_email(made_by: str | None, person: Principal | None) -> str:
+def get_visible_email(made_by: str | None, principal: Principal | None) -> str:
     """Return an author's email address, or "" if it's unknown.
 
     Link visitors, who have no email address themselves, always get "".
     """
-    return made_by if made_by and made_by != REMOVED_AUTHOR and person and person.email else ""
+    return made_by if made_by and made_by != REMOVED_AUTHOR and principal and principal.email else ""
 
 
 def get_names(emails: Iterable[str]) -> dict[str, str]:
-    """Return the current names for addresses that `visible_email` returned, keyed by address."""
+    """Return the current names for addresses that `get_visible_email` returned, keyed by address."""
     wanted = sorted(set(emails) - {""})
     return dict(_select_names(wanted)) if wanted else {}
 
@@ -48,7 +48,7 @@ def update_email(account_id: str, old_email: str) -> None:
     markers = Entry.select(Entry.entry_id).where(Entry.account == account_id, Entry.name_key == SQL("'.nomedia'"))
     is_outdated = Version.entry.in_(markers) & (Version.made_by.concat("") == old_email)
     email = Account.get_by_id(account_id).email
-    Version.update(made_by=email).where(first_rows(Version, is_outdated)).execute()
+    Version.update(made_by=email).where(limit_condition(Version, is_outdated)).execute()
     update_versions(account_id, old_email, until_at=None)
 
 
@@ -68,5 +68,5 @@ def update_versions(account_id: str, old_email: str, until_at: int | None) -> No
         # The versions in the removed account's own drive are about to be deleted.
         is_elsewhere = Entry.select(Entry.entry_id).where(Entry.entry_id == Version.entry, Entry.account != account_id)
         is_outdated &= fn.EXISTS(is_elsewhere)
-    if Version.update(made_by=author).where(first_rows(Version, is_outdated)).execute() == ROWS_PER_STEP:
+    if Version.update(made_by=author).where(limit_condition(Version, is_outdated)).execute() == ROWS_PER_STEP:
         continuations.add(Step.UPDATE_AUTHOR, account_id, old_email, until_at or now())

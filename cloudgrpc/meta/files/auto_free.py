@@ -29,14 +29,14 @@ if TYPE_CHECKING:
 MAX_QUEUED_PATH_LENGTH = 400
 
 
-def set_enabled(person: Principal, *, is_on: bool) -> None:
+def set_enabled(principal: Principal, *, is_on: bool) -> None:
     """Turn `auto_free` on or off for the person's drive, and record an event if the setting changed."""
     if (
         Account.update(auto_free=is_on)
-        .where(Account.account_id == person.account_id, Account.auto_free != is_on)
+        .where(Account.account_id == principal.account_id, Account.auto_free != is_on)
         .execute()
     ):
-        changes.record(kinds.AutoFreeChanged(enabled=is_on), person, person.account_id)
+        changes.record(kinds.AutoFreeChanged(enabled=is_on), principal, principal.account_id)
 
 
 def free_file_versions(owner_id: str, file_id: str) -> None:
@@ -49,7 +49,7 @@ def free_file_versions(owner_id: str, file_id: str) -> None:
         return
 
     # Return the shortest prefix of `versions` whose sizes cover the overdraft, or all of them if none does.
-    def enough(versions: list[tuple[str, int]]) -> list[tuple[str, int]]:
+    def take_enough(versions: list[tuple[str, int]]) -> list[tuple[str, int]]:
         return versions[: bisect_left(list(accumulate(size for _, size in versions)), balance.overdraft_bytes) + 1]
 
     previous = [
@@ -59,7 +59,7 @@ def free_file_versions(owner_id: str, file_id: str) -> None:
     ]
     # Take the oldest versions that cover the overdraft, then select again among those, newest first. If a large version
     # has to go anyway, this may spare smaller ones before it.
-    if chosen := enough(enough(previous)[::-1]):
+    if chosen := take_enough(take_enough(previous)[::-1]):
         size = changes.delete_versions(owner_id, [version_id for version_id, _ in chosen])
         event = kinds.VersionsDropped(
             path=tree.get_owner_path(file_id), file_id=file_id, versions=len(chosen), bytes=size
@@ -67,7 +67,7 @@ def free_file_versions(owner_id: str, file_id: str) -> None:
         events.record(event, account_id=owner_id, by="")
 
 
-def repay_overdraft(person: Principal, owner_id: str, path: str) -> None:
+def repay_overdraft(principal: Principal, owner_id: str, path: str) -> None:
     """Bring a locked drive back within its quota if the person's change at `path` has overdrawn it.
 
     This permanently deletes trash and previous versions, oldest first. It only applies to the owner's own changes, and
@@ -75,7 +75,7 @@ def repay_overdraft(person: Principal, owner_id: str, path: str) -> None:
     for a few seconds while later steps delete the rest.
     """
     balance = quota.get_balance(owner_id)
-    if person.account_id != owner_id or not balance.auto_free or not balance.overdraft_bytes:
+    if principal.account_id != owner_id or not balance.auto_free or not balance.overdraft_bytes:
         return
     items = trash_and_versions.find_oldest(owner_id, balance.overdraft_bytes, ITEMS_PER_STEP)
     is_covered = sum(item.size_bytes for item in items) >= balance.overdraft_bytes

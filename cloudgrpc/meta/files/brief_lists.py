@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import Folder
     from cloudgrpc.meta.files.tree import Principal
 
-# The columns returned by `_files_query`.
+# The columns returned by `_prepare_files_query`.
 BriefFile = tuple[str, str, int, int, int | None, str, int]
 
 
@@ -32,7 +32,7 @@ class BriefPage:
 
 
 def list_page(
-    person: Principal, folder_id: str, after: tuple[str, str, str] | None, limit: int, *, is_natural: bool = False
+    principal: Principal, folder_id: str, after: tuple[str, str, str] | None, limit: int, *, is_natural: bool = False
 ) -> BriefPage:
     """Return a page of a folder's subfolders and then its files, like `folder_lists.list_page` without trash.
 
@@ -42,29 +42,29 @@ def list_page(
 
     Raises: Missing.
     """
-    result = _read_page(person, folder_id, after, limit, is_natural)
+    result = _read_page(principal, folder_id, after, limit, is_natural)
     return (
-        replace(result, rename_count=folder_lists.rename_count(folder_id or person.root_id))
+        replace(result, rename_count=folder_lists.rename_count(folder_id or principal.root_id))
         if after or result.last
         else result
     )
 
 
 def _read_page(
-    person: Principal, folder_id: str, after: tuple[str, str, str] | None, limit: int, is_natural: bool
+    principal: Principal, folder_id: str, after: tuple[str, str, str] | None, limit: int, is_natural: bool
 ) -> BriefPage:
     """List the subfolders in full detail, and fill the rest of the page with plain file rows.
 
     `after` and the page's `last` are cursors: the kind, sort key and ID of the entry after which a page starts.
     """
     folder_page = folder_lists.list_page(
-        person, folder_id, with_trash=False, after=after, limit=limit, kinds=("folder",), is_natural=is_natural
+        principal, folder_id, with_trash=False, after=after, limit=limit, kinds=("folder",), is_natural=is_natural
     )
     if folder_page.last:
         return BriefPage(folder_page.folders, [], folder_page.last)
     remaining = limit - len(folder_page.folders)
     key = after[1] if after and after[0] == "file" else ""
-    rows = _files_query(is_natural)(folder_id or person.root_id, key, remaining + 1)
+    rows = _prepare_files_query(is_natural)(folder_id or principal.root_id, key, remaining + 1)
     if len(rows) <= remaining:
         return BriefPage(folder_page.folders, rows, None)
     make_key = sort_key if is_natural else name_key
@@ -79,7 +79,7 @@ def _read_page(
 
 
 @functools.cache
-def _files_query(is_natural: bool) -> prepared.PreparedQuery[[str, str, int], list[BriefFile]]:
+def _prepare_files_query(is_natural: bool) -> prepared.PreparedQuery[[str, str, int], list[BriefFile]]:
     order = folder_lists.order_column(is_natural=is_natural)
 
     @prepared.rows(BriefFile)

@@ -16,12 +16,12 @@ from peewee import Value, fn
 from cloudgrpc.core.sharing.consent import ACCEPTED, WAITING
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import leave_loop_if, now
+from cloudgrpc.meta.db import now, rerun_in_thread_if
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry, EntryChange, Version
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.sharing.models import Share, ShareName, is_unexpired
-from cloudgrpc.meta.sharing.share_names import owner_folder
+from cloudgrpc.meta.sharing.share_names import owner_folder_name
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Principal
@@ -52,7 +52,7 @@ class ReceivedShareState:
 
     @property
     def owner(self) -> str:
-        return owner_folder(self.owner_email)
+        return owner_folder_name(self.owner_email)
 
 
 def get_fingerprint() -> str:
@@ -68,20 +68,22 @@ def hash_state(*state: object) -> str:
     return hashlib.blake2s(repr(state).encode(), digest_size=16).hexdigest()
 
 
-def get_for_folder(person: Principal, folder_id: str) -> str:
+def get_for_folder(principal: Principal, folder_id: str) -> str:
     """Return a change token that covers a folder's path, its permission and everything under it.
 
     The root folder's token also covers the accepted shares and the newest pending share, but not their contents.
 
     Raises: Missing.
     """
-    folder = tree.resolve_folder(person, folder_id)
+    folder = tree.resolve_folder(principal, folder_id)
     shares = (
         []
         if folder.depth
-        else [(share.share_id, share.entry_id, share.name, share.permission) for share in list_received_shares(person)]
+        else [
+            (share.share_id, share.entry_id, share.name, share.permission) for share in list_received_shares(principal)
+        ]
     )
-    pending = [] if folder.depth else _get_newest_pending(person.email)
+    pending = [] if folder.depth else _get_newest_pending(principal.email)
     return hash_state(
         folder.entry_id, _read_token_state(folder.entry_id), folder.path, folder.permission, *shares, *pending
     )
@@ -92,12 +94,12 @@ def touch(entry_id: str | None) -> None:
     prepared.insert_row(EntryChange, entry_id=entry_id, added_bytes=0)
 
 
-def list_received_shares(person: Principal) -> list[ReceivedShareState]:
+def list_received_shares(principal: Principal) -> list[ReceivedShareState]:
     """Return the accepted shares that `sharing.list_received` lists, using a single query."""
-    if tree.is_confined(person):
+    if tree.is_confined(principal):
         return []
-    leave_loop_if(lambda: _has_many_shares(person.email))
-    return list_accepted_shares(person.email, now())
+    rerun_in_thread_if(lambda: _has_many_shares(principal.email))
+    return list_accepted_shares(principal.email, now())
 
 
 @prepared.rows(ReceivedShareState)

@@ -59,7 +59,7 @@ NO_CONDITIONS = DeleteConditions()
 
 
 def make_folder(
-    person: Principal, parent_id: str, name: str, limits: DriveLimits, attributes: FileAttributes = NO_ATTRIBUTES
+    principal: Principal, parent_id: str, name: str, limits: DriveLimits, attributes: FileAttributes = NO_ATTRIBUTES
 ) -> Folder:
     """Create a folder.
 
@@ -68,12 +68,12 @@ def make_folder(
 
     Raises: Missing (the parent), ReadOnlyShare, NameTaken, TooDeep, PathTooLong, TooManyEntries.
     """
-    parent = lock_entry(person, parent_id, "Folder").check_writable()
+    parent = lock_entry(principal, parent_id, "Folder").check_writable()
     if not parent.is_folder:
         raise Missing(what=f"Folder {parent_id}")
     tree.check_name_free(parent, name)
     tree.check_path_limits(parent, name, limits)
-    quota.add_items(parent.owner_id, item_limits.NEW_FOLDER, actor_id=person.account_id)
+    quota.add_items(parent.owner_id, item_limits.NEW_FOLDER, actor_id=principal.account_id)
     moment = now()
     entry = Entry.create(
         entry_id=new_id(),
@@ -89,12 +89,12 @@ def make_folder(
     )
     event = kinds.FolderCreated(path=join_path(parent.owner_path, name), folder_id=entry.entry_id)
     change = FolderHistoryChange("added", parent.path_entries_to(entry.entry_id, name))
-    record(event, person, parent.owner_id, join_path(parent.seen_path, name), change=change)
+    record(event, principal, parent.owner_id, join_path(parent.seen_path, name), change=change)
     return Folder(entry.entry_id, parent.entry_id, name, moment, moment)
 
 
 def move(
-    person: Principal, entry_id: str, to: MoveTarget, limits: DriveLimits, *, extra_updates: Sequence[Update] = ()
+    principal: Principal, entry_id: str, to: MoveTarget, limits: DriveLimits, *, extra_updates: Sequence[Update] = ()
 ) -> str:
     """Move or rename a file or folder. Return its new path as the person sees it.
 
@@ -103,47 +103,47 @@ def move(
     Raises: Missing, InvalidField for the root folder, ReadOnlyShare, OwnerOnly for the shared entry itself, OtherDrive,
     NameTaken, FolderCycle, VersionMoved, TooDeep, PathTooLong.
     """
-    moved = lock_entry(person, entry_id).check_movable("file_id")
+    moved = lock_entry(principal, entry_id).check_movable("file_id")
     if to.folder_id is None:
-        target = tree.resolve_folder(person, moved.parent_id or "")
+        target = tree.resolve_folder(principal, moved.parent_id or "")
     else:
-        target = tree.resolve_folder(person, to.folder_id).check_writable()
+        target = tree.resolve_folder(principal, to.folder_id).check_writable()
     if target.owner_id != moved.owner_id:
         raise OtherDrive(name=moved.name)
     check_version(moved.version_id, moved.name, to.expected_version)
     name = to.name or moved.name
-    if moved.is_folder and tree.is_within(moved.entry_id, target.entry_id):
+    if moved.is_folder and tree.is_ancestor_or_self(moved.entry_id, target.entry_id):
         raise FolderCycle(name=moved.name)
     existing = tree.find_live_child(target.entry_id, name)
     if existing is not None and existing.entry_id != moved.entry_id:
         raise NameTaken(name=name)
     _check_path_limits(moved, target, name, limits)
-    entry_updates.apply([MoveEntry(person, moved, target, name), *extra_updates])
+    entry_updates.apply([MoveEntry(principal, moved, target, name), *extra_updates])
     event = kinds.EntryMoved(source=moved.owner_path, path=join_path(target.owner_path, name), entry_id=moved.entry_id)
     change = FolderHistoryChange("moved", target.path_entries_to(moved.entry_id, name), moved.path_entries)
-    record(event, person, moved.owner_id, join_path(target.seen_path, name), moved.seen_path, change=change)
+    record(event, principal, moved.owner_id, join_path(target.seen_path, name), moved.seen_path, change=change)
     return join_path(target.path, name)
 
 
-def trash(person: Principal, entry_id: str, conditions: DeleteConditions = NO_CONDITIONS) -> bool:
+def trash(principal: Principal, entry_id: str, conditions: DeleteConditions = NO_CONDITIONS) -> bool:
     """Move a file or folder, with its contents, to its owner's trash. Return False if it was purged instead.
 
     Raises: Missing (including when the entry is already in the trash), InvalidField for the root folder, ReadOnlyShare,
     OwnerOnly, VersionMoved, FolderNotEmpty, PreconditionFailed.
     """
-    entry = lock_entry(person, entry_id, conditions.kind_label).check_movable("file_id")
+    entry = lock_entry(principal, entry_id, conditions.kind_label).check_movable("file_id")
     # A backup access key bypasses the trash in its owner's drive.
-    if tree.is_history_disabled(person, entry.owner_id):
-        purge(person, entry_id, conditions)
+    if tree.is_history_disabled(principal, entry.owner_id):
+        purge(principal, entry_id, conditions)
         return False
     check_removal(Entry.get_by_id(entry.entry_id), conditions)
-    entry_updates.apply([TrashEntry(person, entry)])
+    entry_updates.apply([TrashEntry(principal, entry)])
     event = kinds.EntryTrashed(path=entry.owner_path, entry_id=entry.entry_id)
-    record(event, person, entry.owner_id, entry.seen_path, change=FolderHistoryChange("deleted", entry.path_entries))
+    record(event, principal, entry.owner_id, entry.seen_path, change=FolderHistoryChange("deleted", entry.path_entries))
     return True
 
 
-def purge(person: Principal, entry_id: str, conditions: DeleteConditions = NO_CONDITIONS) -> int:
+def purge(principal: Principal, entry_id: str, conditions: DeleteConditions = NO_CONDITIONS) -> int:
     """Permanently delete an entry and its contents, whether or not it's in the trash. Return the bytes freed.
 
     The freed storage is available immediately. The `purging` module deletes the rows later in small batches, after
@@ -151,9 +151,9 @@ def purge(person: Principal, entry_id: str, conditions: DeleteConditions = NO_CO
 
     Raises: the same errors as `trash`, and OwnerOnly if the entry belongs to someone else.
     """
-    tree.lock([person.account_id])
-    if tree.find_trashed_root(person, entry_id) is None:
-        live = tree.resolve_entry(person, entry_id, conditions.kind_label).check_own().check_movable("file_id")
+    tree.lock([principal.account_id])
+    if tree.find_trashed_root(principal, entry_id) is None:
+        live = tree.resolve_entry(principal, entry_id, conditions.kind_label).check_own().check_movable("file_id")
         path = live.owner_path
         change = FolderHistoryChange("deleted", live.path_entries)
     else:
@@ -161,8 +161,8 @@ def purge(person: Principal, entry_id: str, conditions: DeleteConditions = NO_CO
         path = tree.get_owner_path(entry_id)
         change = None
     check_removal(Entry.get_by_id(entry_id), conditions)
-    size = entry_updates.apply([PurgeEntry(person, entry_id, live)])[entry_id]
-    record(kinds.EntryPurged(path=path, entry_id=entry_id, bytes=size), person, person.account_id, change=change)
+    size = entry_updates.apply([PurgeEntry(principal, entry_id, live)])[entry_id]
+    record(kinds.EntryPurged(path=path, entry_id=entry_id, bytes=size), principal, principal.account_id, change=change)
     return size
 
 
@@ -204,15 +204,15 @@ def delete_versions(owner_id: str, version_ids: Sequence[str]) -> int:
         size = size + sum(size_bytes for (size_bytes,) in counted)
         Version.update(entry=purged_entry.entry_id, is_extra=False).where(chosen).execute()
     quota.release(owner_id, size)
-    quota.count(owner_id, item_limits.ItemCounts(versions=-count))
+    quota.adjust_item_counts(owner_id, item_limits.ItemCounts(versions=-count))
     return size
 
 
-def lock_entry(person: Principal, entry_id: str, what: str = "File") -> AccessibleEntry:
+def lock_entry(principal: Principal, entry_id: str, what: str = "File") -> AccessibleEntry:
     """Lock the drive that contains an entry, and return the entry's current state. Raises: Missing."""
-    owner_id = tree.resolve_entry(person, entry_id, what).owner_id
+    owner_id = tree.resolve_entry(principal, entry_id, what).owner_id
     tree.lock([owner_id])
-    return tree.resolve_entry(person, entry_id, what)
+    return tree.resolve_entry(principal, entry_id, what)
 
 
 def join_path(folder_path: str, name: str) -> str:
@@ -234,7 +234,7 @@ def check_version(version_id: str | None, name: str, expected: int | None) -> No
 
 def record(
     event: kinds.AccountEvent,
-    person: Principal,
+    principal: Principal,
     owner_id: str,
     seen_path: str = "",
     seen_source: str = "",
@@ -242,7 +242,7 @@ def record(
     change: FolderHistoryChange | None = None,
     by: str | None = None,
 ) -> None:
-    """Record an event in the owner's drive, caused by `person`, who may be a share member.
+    """Record an event in the owner's drive, caused by `principal`, who may be a share member.
 
     A member sees `seen_path` and `seen_source` in place of the event's `path` and `source` fields, because only the
     owner may see the folders above the shared entry.
@@ -250,15 +250,17 @@ def record(
     `change` is what appears in the history of the entry's ancestor folders. For the owner's own changes, `by` overrides
     the author named in the event.
     """
-    if change and person.key:
+    if change and principal.key:
         change = change.without_temporary_files()
-    if person.account_id == owner_id:
+    if principal.account_id == owner_id:
         events.record(
-            event, account_id=owner_id, change=change, by=by, access_key=person.key.name if person.key else ""
+            event, account_id=owner_id, change=change, by=by, access_key=principal.key.name if principal.key else ""
         )
     else:
         seen = {"path": seen_path} | ({"source": seen_source} if seen_source else {})
-        events.record(event, account_id=owner_id, actor_id=person.account_id, change=change, by=person.email, seen=seen)
+        events.record(
+            event, account_id=owner_id, actor_id=principal.account_id, change=change, by=principal.email, seen=seen
+        )
 
 
 def _check_path_limits(moved: AccessibleEntry, target: AccessibleEntry, name: str, limits: DriveLimits) -> None:
@@ -281,6 +283,6 @@ def check_removal(entry: Entry, conditions: DeleteConditions) -> None:
     if conditions.is_of_folder and entry.kind != "folder":
         raise Missing(what=f"{conditions.kind_label} {entry.entry_id}")
     check_version(entry.version_id, entry.name, conditions.expected_version)
-    preconditions.check(conditions.if_match, lambda: preconditions.entry_token(entry.entry_id), entry.name)
+    preconditions.check(conditions.if_match, lambda: preconditions.read_entry_token(entry.entry_id), entry.name)
     if conditions.only_empty and Entry.get_or_none(Entry.parent == entry.entry_id) is not None:
         raise FolderNotEmpty(name=entry.name)

@@ -71,7 +71,7 @@ def list_claims_to_verify() -> list[str]:
     An owner's own uploads aren't verified until the owner shares something. Until then, their bytes never pass through
     the gateway. Versions whose job is running, or is waiting to retry after a failure, are omitted.
     """
-    return _claims_to_verify(now())
+    return _select_claims_to_verify(now())
 
 
 def start_verification(version_id: str) -> queue.JobAttempt | None:
@@ -98,8 +98,8 @@ def store_computed(version_id: str, digest: str, checksums: str) -> None:
     Raises: Missing, KeyDamaged, MasterKeyMissing.
     """
     row = _get_row(version_id)
-    seal = sealing.get_seal(row.owners_key, row.wrapped_key)
-    stored_digest, stored_checksums = (seal.encrypt_digest(text) if seal else text for text in (digest, checksums))
+    cipher = sealing.get_seal(row.owners_key, row.wrapped_key)
+    stored_digest, stored_checksums = (cipher.encrypt_digest(text) if cipher else text for text in (digest, checksums))
     # In the meantime, another gateway may have verified the version or given it a key.
     is_unchanged = (Version.wrapped_key == row.wrapped_key) & (Version.claimed_by == row.claimed_by)
     update = Version.update(
@@ -120,7 +120,7 @@ def _get_row(version_id: str) -> _ChecksumRow:
 
 
 @prepared.rows(str)
-def _claims_to_verify(moment: int) -> Any:
+def _select_claims_to_verify(moment: int) -> Any:
     """Return the versions with a claimed digest that a member uploaded, or whose owner shares anything."""
     # Written exactly as in the partial index. SQLite won't match the index if a parameter is used.
     is_claimed = Version.claimed_by != SQL("''")

@@ -48,17 +48,17 @@ class VersionChunk:
     seal: ContentCipher | None = field(default=None, repr=False, compare=False)
 
 
-def list_chunks(version_id: str, after: int, limit: int, seal: ContentCipher | None = None) -> list[VersionChunk]:
+def list_chunks(version_id: str, after: int, limit: int, cipher: ContentCipher | None = None) -> list[VersionChunk]:
     """Return up to `limit` chunks of a version in order, starting after position `after` (-1 for the start).
 
-    `seal` is the version's cipher, or None if the version wasn't encrypted when the file was looked up. If it has been
-    encrypted since then, its cipher is loaded here.
+    `cipher` is the version's cipher, or None if the version wasn't encrypted when the file was looked up. If it has
+    been encrypted since then, its cipher is loaded here.
     """
-    rows = _copies_between(version_id, after, last=after + limit)
-    if seal is None and any(is_sealed for *_, is_sealed, _node_id, _state in rows):
+    rows = _list_copies_between(version_id, after, last=after + limit)
+    if cipher is None and any(is_sealed for *_, is_sealed, _node_id, _state in rows):
         owners_key, wrapped_key = _select_keys(version_id)[0]
-        seal = sealing.get_seal(owners_key, wrapped_key)
-    return [piece for _, piece in _rows_to_chunks(rows, {version_id: seal})]
+        cipher = sealing.get_seal(owners_key, wrapped_key)
+    return [chunk for _, chunk in _rows_to_chunks(rows, {version_id: cipher})]
 
 
 def get_chunks_at(position: int, seals: Mapping[str, ContentCipher | None]) -> dict[str, VersionChunk]:
@@ -67,7 +67,7 @@ def get_chunks_at(position: int, seals: Mapping[str, ContentCipher | None]) -> d
     Both `seals` (the versions' ciphers) and the result are keyed by version ID. This function never loads a cipher. A
     caller that only fetches the stored bytes passes None, so it isn't affected by damaged keys.
     """
-    return dict(_rows_to_chunks(_copies_at(position, list(seals)), seals))
+    return dict(_rows_to_chunks(_list_copies_at(position, list(seals)), seals))
 
 
 def _rows_to_chunks(
@@ -76,8 +76,8 @@ def _rows_to_chunks(
     """Yield each chunk with its version ID. The rows for one chunk must be consecutive."""
     for chunk_columns, copies in itertools.groupby(rows, key=lambda row: row[:6]):
         version_id, position, chunk_id, length, checksum, is_sealed = chunk_columns
-        seal = seals[version_id] if is_sealed else None
-        yield version_id, VersionChunk(position, chunk_id, length, checksum, _to_holders(copies), seal)
+        cipher = seals[version_id] if is_sealed else None
+        yield version_id, VersionChunk(position, chunk_id, length, checksum, _to_holders(copies), cipher)
 
 
 def _copies_query() -> Any:
@@ -90,13 +90,13 @@ def _copies_query() -> Any:
 
 
 @prepared.rows(_CopyRow)
-def _copies_between(version_id: str, after: int, last: int) -> Any:
+def _list_copies_between(version_id: str, after: int, last: int) -> Any:
     query = _copies_query().where(Extent.version == version_id, Extent.position > after, Extent.position <= last)
     return query.order_by(Extent.position)
 
 
 @prepared.rows(_CopyRow)
-def _copies_at(position: int, version_ids: Sequence[str]) -> Any:
+def _list_copies_at(position: int, version_ids: Sequence[str]) -> Any:
     return _copies_query().where(Extent.version.in_(version_ids), Extent.position == position).order_by(Extent.version)
 
 

@@ -53,19 +53,19 @@ class CandidateVersion:
 class VersionFinder:
     """A cached version lookup for one person. Only valid within one transaction."""
 
-    def __init__(self, person: Principal) -> None:
-        self._person = person
+    def __init__(self, principal: Principal) -> None:
+        self._principal = principal
         self._ancestry = Ancestry()
         self._candidates_by_size: dict[tuple[int, int, int | None], list[CandidateVersion]] = {}
         self._digests: dict[str, str] = {}
 
     @cached_property
     def owners_key(self) -> str:
-        return sealing.get_wrapped_key(self._person.account_id)
+        return sealing.get_wrapped_key(self._principal.account_id)
 
     def find_by_id(self, version_ids: Sequence[str]) -> dict[str, CandidateVersion]:
-        versions = _select_by_id(version_ids, self._person.account_id)
-        return {holder.version_id: holder for holder in self._filter_readable(versions)}
+        versions = _select_by_id(version_ids, self._principal.account_id)
+        return {candidate.version_id: candidate for candidate in self._filter_readable(versions)}
 
     def find_by_size(
         self, size_bytes: int, limit: int = NO_LIMIT, modified_ns: int | None = None
@@ -81,37 +81,41 @@ class VersionFinder:
         if key not in self._candidates_by_size:
             # Files outside an access key's folder must not use up the limit, or the response would reveal that they
             # exist.
-            max_count = NO_LIMIT if tree.is_confined(self._person) else limit
+            max_count = NO_LIMIT if tree.is_confined(self._principal) else limit
             if second is None:
-                versions = _select_by_size(self._person.account_id, size_bytes, max_count)
+                versions = _select_by_size(self._principal.account_id, size_bytes, max_count)
             else:
                 versions = _select_by_size_and_time(
-                    self._person.account_id, size_bytes, max_count, *_nanosecond_range(second)
+                    self._principal.account_id, size_bytes, max_count, *_nanosecond_range(second)
                 )
             self._candidates_by_size[key] = self._filter_readable(versions)[:limit]
         return self._candidates_by_size[key]
 
-    def get_digest(self, holder: CandidateVersion) -> str:
+    def get_digest(self, candidate: CandidateVersion) -> str:
         """Return a version's digest, or "" if the person must not rely on it."""
-        if not digests.is_trusted(holder.claimed_by, self._person):
+        if not digests.is_trusted(candidate.claimed_by, self._principal):
             return ""
-        if holder.version_id not in self._digests:
-            decrypted = sealing.decrypt_digest_or_empty(self.owners_key, holder.wrapped_key, holder.stored_digest)
-            self._digests[holder.version_id] = decrypted
-        return self._digests[holder.version_id]
+        if candidate.version_id not in self._digests:
+            decrypted = sealing.decrypt_digest_or_empty(self.owners_key, candidate.wrapped_key, candidate.stored_digest)
+            self._digests[candidate.version_id] = decrypted
+        return self._digests[candidate.version_id]
 
     def _filter_readable(self, versions: Sequence[CandidateVersion]) -> list[CandidateVersion]:
         """Set `is_live` on each version, and return those that are live or in a trash the person can open."""
-        self._ancestry.load(holder.parent_id for holder in versions if holder.parent_id)
-        for holder in versions:
-            names = holder.parent_id and self._ancestry.relative_names(holder.parent_id, self._person.root_id)
-            holder.is_live = names is not None
-        return [holder for holder in versions if holder.is_live or self._is_in_trash(holder)]
+        self._ancestry.load(candidate.parent_id for candidate in versions if candidate.parent_id)
+        for candidate in versions:
+            names = candidate.parent_id and self._ancestry.get_relative_names(
+                candidate.parent_id, self._principal.root_id
+            )
+            candidate.is_live = names is not None
+        return [candidate for candidate in versions if candidate.is_live or self._is_in_trash(candidate)]
 
-    def _is_in_trash(self, holder: CandidateVersion) -> bool:
+    def _is_in_trash(self, candidate: CandidateVersion) -> bool:
         """Return whether a version that is not live is in a trash that the person can open."""
-        is_purged = self._ancestry.is_purged(holder.parent_id) if holder.parent_id else holder.purged_at is not None
-        return not is_purged and not tree.is_confined(self._person)
+        is_purged = (
+            self._ancestry.is_purged(candidate.parent_id) if candidate.parent_id else candidate.purged_at is not None
+        )
+        return not is_purged and not tree.is_confined(self._principal)
 
 
 def _nanosecond_range(second: int) -> tuple[int, int]:

@@ -57,7 +57,7 @@ class EntryCopyResult:
     size_bytes: int
 
 
-def copy(person: Principal, entry_id: str, to: CopyTarget, limits: DriveLimits, keep: int) -> EntryCopyResult:
+def copy(principal: Principal, entry_id: str, to: CopyTarget, limits: DriveLimits, keep: int) -> EntryCopyResult:
     """Copy a file, or a folder with everything in it. Only the newest version of each file is copied.
 
     If the copy replaces an existing file, `keep` is the maximum number of versions that file can have.
@@ -66,17 +66,17 @@ def copy(person: Principal, entry_id: str, to: CopyTarget, limits: DriveLimits, 
     CopyInterrupted, QuotaExceeded, TooDeep, PathTooLong, InvalidField, TooManyEntries, TooManyVersions, and anything
     `access_check.check_copy` raises.
     """
-    tree.lock([tree.resolve_entry(person, entry_id).owner_id, tree.resolve_folder(person, to.folder_id).owner_id])
-    source = tree.resolve_entry(person, entry_id)
+    tree.lock([tree.resolve_entry(principal, entry_id).owner_id, tree.resolve_folder(principal, to.folder_id).owner_id])
+    source = tree.resolve_entry(principal, entry_id)
     # A member who joined through an invitation link must not copy content that an admin has taken down.
-    access_check.check_copy(person, source)
+    access_check.check_copy(principal, source)
     if to.is_for_sharing and to.earlier_copy_id:
-        earlier_copy = tree.resolve_entry(person, to.earlier_copy_id).check_own()
-        _record_shared_copy(person, source)
+        earlier_copy = tree.resolve_entry(principal, to.earlier_copy_id).check_own()
+        _record_shared_copy(principal, source)
         return EntryCopyResult(earlier_copy.entry_id, files=0, folders=0, size_bytes=0)
-    target = tree.resolve_folder(person, to.folder_id).check_writable()
+    target = tree.resolve_folder(principal, to.folder_id).check_writable()
     name = to.name or source.name
-    if source.is_folder and tree.is_within(source.entry_id, target.entry_id):
+    if source.is_folder and tree.is_ancestor_or_self(source.entry_id, target.entry_id):
         raise FolderCycle(name=source.name or "The root folder")
     if not name:
         raise InvalidField(field="new_name", reason="is required when copying a root folder")
@@ -85,23 +85,23 @@ def copy(person: Principal, entry_id: str, to: CopyTarget, limits: DriveLimits, 
     if to.draft:
         copied = attach_draft(to.draft, source, target, name, limits)
     elif existing is not None:
-        copied = _replace_file(person, source, existing, target, keep)
+        copied = _replace_file(principal, source, existing, target, keep)
     else:
         height, longest = tree.measure_subtree(source.entry_id) if source.is_folder else (0, 0)
         tree.check_path_limits(target, name, limits, height, longest)
         if source.is_folder:
-            copied = _copy_folder(person, source, target, name, is_move=to.is_move)
+            copied = _copy_folder(principal, source, target, name, is_move=to.is_move)
         else:
-            copied = _copy_file(person, source, target, name)
-    _record_copy(person, source, target, name, copied, action="changed" if existing else "added")
+            copied = _copy_file(principal, source, target, name)
+    _record_copy(principal, source, target, name, copied, action="changed" if existing else "added")
     if to.is_for_sharing:
-        _record_shared_copy(person, source)
+        _record_shared_copy(principal, source)
     # With `auto_free`, the copy may have exceeded the quota. If so, delete the oldest trash and versions to make room.
-    auto_free.repay_overdraft(person, target.owner_id, join_path(target.owner_path, name))
+    auto_free.repay_overdraft(principal, target.owner_id, join_path(target.owner_path, name))
     return copied
 
 
-def copy_onto(person: Principal, source: AccessibleEntry, file: AccessibleEntry, keep: int) -> None:
+def copy_onto(principal: Principal, source: AccessibleEntry, file: AccessibleEntry, keep: int) -> None:
     """Overwrite a file with another file's content, even if the person has no access to its folder.
 
     The caller must have locked both drives and checked access. Afterwards, the caller prunes the versions and repays
@@ -109,13 +109,13 @@ def copy_onto(person: Principal, source: AccessibleEntry, file: AccessibleEntry,
 
     Raises: QuotaExceeded.
     """
-    access_check.check_copy(person, source)
-    _, size_bytes = _add_version(person, source, file, file, keep)
-    _record_copy(person, source, file, "", EntryCopyResult(file.entry_id, 1, 0, size_bytes), action="changed")
+    access_check.check_copy(principal, source)
+    _, size_bytes = _add_version(principal, source, file, file, keep)
+    _record_copy(principal, source, file, "", EntryCopyResult(file.entry_id, 1, 0, size_bytes), action="changed")
 
 
 def _record_copy(
-    person: Principal,
+    principal: Principal,
     source: AccessibleEntry,
     target: AccessibleEntry,
     name: str,
@@ -143,39 +143,45 @@ def _record_copy(
         bytes=copied.size_bytes,
     )
     change = FolderHistoryChange(action, target.path_entries_to(copied.entry_id, name) if name else target.path_entries)
-    record(event, person, target.owner_id, seen_path, source.seen_path, change=change)
+    record(event, principal, target.owner_id, seen_path, source.seen_path, change=change)
 
 
-def _record_shared_copy(person: Principal, source: AccessibleEntry) -> None:
+def _record_shared_copy(principal: Principal, source: AccessibleEntry) -> None:
     """Record in the original's drive that a member shared a copy."""
     if not source.is_own:
         event = kinds.CopyShared(path=source.owner_path, entry_id=source.entry_id)
         change = FolderHistoryChange("copy_shared", source.path_entries)
-        record(event, person, source.owner_id, source.seen_path, change=change)
+        record(event, principal, source.owner_id, source.seen_path, change=change)
 
 
-def _check_existing(source: AccessibleEntry, existing: ChildEntry | None, to: CopyTarget, name: str) -> None:
+def _check_existing(source: AccessibleEntry, existing: ChildEntry | None, target: CopyTarget, name: str) -> None:
     """Check that the existing entry with this name, if any, may be replaced. Raises: NameTaken, VersionMoved."""
     if existing is not None:
-        can_replace = to.replace and {source.kind, existing.kind} == {"file"} and existing.entry_id != source.entry_id
+        can_replace = (
+            target.replace and {source.kind, existing.kind} == {"file"} and existing.entry_id != source.entry_id
+        )
         if not can_replace:
             raise NameTaken(name=name)
     version = versions.get_newest_number(existing.entry_id) if existing else 0
-    if to.expected_version is not None and version != to.expected_version:
-        raise VersionMoved(name=name, version=version, expected=to.expected_version)
+    if target.expected_version is not None and version != target.expected_version:
+        raise VersionMoved(name=name, version=version, expected=target.expected_version)
 
 
 def _replace_file(
-    person: Principal, source: AccessibleEntry, existing: ChildEntry, target: AccessibleEntry, keep: int
+    principal: Principal, source: AccessibleEntry, existing: ChildEntry, target: AccessibleEntry, keep: int
 ) -> EntryCopyResult:
-    number, size_bytes = _add_version(person, source, existing, target, keep)
-    keep = versions.get_limit(person, target.owner_id, keep)
+    number, size_bytes = _add_version(principal, source, existing, target, keep)
+    keep = versions.get_limit(principal, target.owner_id, keep)
     versions.prune(target.owner_id, existing.entry_id, join_path(target.owner_path, existing.name), number, keep)
     return EntryCopyResult(existing.entry_id, 1, 0, size_bytes)
 
 
 def _add_version(
-    person: Principal, source: AccessibleEntry, file: ChildEntry | AccessibleEntry, target: AccessibleEntry, keep: int
+    principal: Principal,
+    source: AccessibleEntry,
+    file: ChildEntry | AccessibleEntry,
+    target: AccessibleEntry,
+    keep: int,
 ) -> tuple[int, int]:
     """Add the source's content to `file` as its newest version. Return that version's number and size.
 
@@ -185,13 +191,13 @@ def _add_version(
     """
     version = Version.get_by_id(source.version_id)
     owner_id = target.owner_id
-    freed = versions.get_bytes_freed_by_next(owner_id, file.entry_id, person, keep)
-    quota.add_items(owner_id, item_limits.NEW_VERSION, replaces_version=freed > 0, actor_id=person.account_id)
-    is_overdrawn = quota.charge(person, owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
+    freed = versions.get_bytes_freed_by_next(owner_id, file.entry_id, principal, keep)
+    quota.add_items(owner_id, item_limits.NEW_VERSION, replaces_version=freed > 0, actor_id=principal.account_id)
+    is_overdrawn = quota.charge(principal, owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
     wrapped_key = Rewrapper(source.owner_id, owner_id).rewrap(version.wrapped_key)
     is_foreign = _is_foreign(source, target)
     number = versions.add(
-        person, owner_id, file.entry_id, version.version_id, wrapped_key, source=source, is_foreign=is_foreign
+        principal, owner_id, file.entry_id, version.version_id, wrapped_key, source=source, is_foreign=is_foreign
     )
     added = Version.get(entry=file.entry_id, number=number)
     versions.inherit_mode(added, Version.get_by_id(file.version_id))
@@ -208,37 +214,37 @@ def _is_foreign(source: AccessibleEntry, target: AccessibleEntry) -> bool:
     return not (source.is_own and target.is_own)
 
 
-def _copy_file(person: Principal, source: AccessibleEntry, target: AccessibleEntry, name: str) -> EntryCopyResult:
+def _copy_file(principal: Principal, source: AccessibleEntry, target: AccessibleEntry, name: str) -> EntryCopyResult:
     """Charge the target's quota, and create a file in `target` from the source's newest version."""
     version = Version.get_by_id(source.version_id)
-    quota.add_items(target.owner_id, item_limits.NEW_FILE, actor_id=person.account_id)
-    quota.charge(person, target.owner_id, name, version.size_bytes)
+    quota.add_items(target.owner_id, item_limits.NEW_FILE, actor_id=principal.account_id)
+    quota.charge(principal, target.owner_id, name, version.size_bytes)
     entry_id = _create_top_entry(source, target, name, target.entry_id)
     wrapped_key = Rewrapper(source.owner_id, target.owner_id).rewrap(version.wrapped_key)
     is_foreign = _is_foreign(source, target)
     versions.add(
-        person, target.owner_id, entry_id, version.version_id, wrapped_key, source=source, is_foreign=is_foreign
+        principal, target.owner_id, entry_id, version.version_id, wrapped_key, source=source, is_foreign=is_foreign
     )
     captions.copy_if_missing(source.entry_id, entry_id)
     return EntryCopyResult(entry_id, 1, 0, version.size_bytes)
 
 
 def _copy_folder(
-    person: Principal, source: AccessibleEntry, target: AccessibleEntry, name: str, *, is_move: bool
+    principal: Principal, source: AccessibleEntry, target: AccessibleEntry, name: str, *, is_move: bool
 ) -> EntryCopyResult:
     """Copy a small folder into `target`, with the newest version of each file in it. Raises: CopyNeedsSteps."""
     folder = Entry.get_by_id(source.entry_id)
     is_foreign = _is_foreign(source, target)
-    request = FolderCopy(person, source, target, name, is_foreign, now(), folder.stamp, folder.total_bytes, is_move)
+    request = FolderCopy(principal, source, target, name, is_foreign, now(), folder.stamp, folder.total_bytes, is_move)
     if folder_copies.needs_steps(request):
         # Reject a copy that won't fit before doing any work. The charge is rolled back.
-        quota.charge(person, target.owner_id, name, request.source_bytes)
+        quota.charge(principal, target.owner_id, name, request.source_bytes)
         raise CopyNeedsSteps(request)
-    quota.add_items(target.owner_id, item_limits.NEW_FOLDER, actor_id=person.account_id)
+    quota.add_items(target.owner_id, item_limits.NEW_FOLDER, actor_id=principal.account_id)
     draft = Draft(request, _create_top_entry(source, target, name, target.entry_id))
     for batch in folder_copies.list_originals(source).batches():
         draft.add(folder_copies.fill(draft, batch))
-    return _result_of(draft)
+    return _build_result(draft)
 
 
 def begin_draft(request: FolderCopy, listing: Listing) -> Draft:
@@ -249,11 +255,11 @@ def begin_draft(request: FolderCopy, listing: Listing) -> Draft:
     # The steps add the contents to the item count. Here we only check the limit, so that a copy that won't fit fails
     # immediately.
     quota.add_items(
-        owner_id, item_limits.ItemCounts(entries=listing.entry_count + 1), actor_id=request.person.account_id
+        owner_id, item_limits.ItemCounts(entries=listing.entry_count + 1), actor_id=request.principal.account_id
     )
-    quota.count(owner_id, item_limits.ItemCounts(entries=-listing.entry_count))
+    quota.adjust_item_counts(owner_id, item_limits.ItemCounts(entries=-listing.entry_count))
     # The drive may have filled up, or the source grown, while the request was waiting for its turn.
-    may_overdraw = quota.charge(request.person, owner_id, request.name, listing.size_bytes)
+    may_overdraw = quota.charge(request.principal, owner_id, request.name, listing.size_bytes)
     quota.release(owner_id, listing.size_bytes)
     top_id = _create_top_entry(request.source, request.target, request.name, parent_id=None)
     folder_copies.postpone_discarding(top_id)
@@ -266,17 +272,17 @@ def attach_draft(
     """Make a finished draft visible. Raises: TooDeep, PathTooLong, and see `folder_copies.attach`."""
     tree.check_path_limits(target, name, limits, *tree.measure_subtree(draft.top_id))
     folder_copies.attach(draft, source, target, name)
-    return _result_of(draft)
+    return _build_result(draft)
 
 
-def _result_of(draft: Draft) -> EntryCopyResult:
+def _build_result(draft: Draft) -> EntryCopyResult:
     return EntryCopyResult(draft.top_id, draft.file_count, len(draft.folder_ids) + 1, draft.size_bytes)
 
 
 def _create_top_entry(source: AccessibleEntry, target: AccessibleEntry, name: str, parent_id: str | None) -> str:
     """Create the empty entry for the copied file or top-level folder, and return its ID."""
     moment = now()
-    original = provenance.original_for_copy(source.entry_id)
+    original = provenance.get_original_for_copy(source.entry_id)
     entry = Entry.create(
         entry_id=new_id(),
         account=target.owner_id,

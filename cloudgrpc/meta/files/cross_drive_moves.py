@@ -13,19 +13,21 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import DriveLimits, Principal
 
 
-def move(person: Principal, entry_id: str, to: MoveTarget, limits: DriveLimits, draft: Draft | None) -> tuple[str, str]:
+def move(
+    principal: Principal, entry_id: str, target: MoveTarget, limits: DriveLimits, draft: Draft | None
+) -> tuple[str, str]:
     """Atomically copy an entry and move the original to its owner's trash. Return the copy's ID and path.
 
     Raises: see `copying.copy` and `changes.trash`.
     """
-    folder_id = to.folder_id or ""
-    tree.lock([tree.resolve_entry(person, entry_id).owner_id, tree.resolve_folder(person, folder_id).owner_id])
-    source = tree.resolve_entry(person, entry_id).check_movable("file_id")
-    changes.check_version(source.version_id, source.name, to.expected_version)
+    folder_id = target.folder_id or ""
+    tree.lock([tree.resolve_entry(principal, entry_id).owner_id, tree.resolve_folder(principal, folder_id).owner_id])
+    source = tree.resolve_entry(principal, entry_id).check_movable("file_id")
+    changes.check_version(source.version_id, source.name, target.expected_version)
     # While a large folder was being copied, a file may have been added, which would end up only in the trash, or
     # deleted, which would arrive anyway.
     if draft:
         folder_copies.check_source_unchanged(draft)
-    copy = saves.copy(person, entry_id, CopyTarget(folder_id, to.name, draft=draft, is_move=True), limits)
-    saves.delete_original(person, source, copy.entry_id, limits)
-    return copy.entry_id, tree.resolve_entry(person, copy.entry_id).path
+    copy = saves.copy(principal, entry_id, CopyTarget(folder_id, target.name, draft=draft, is_move=True), limits)
+    saves.delete_original(principal, source, copy.entry_id, limits)
+    return copy.entry_id, tree.resolve_entry(principal, copy.entry_id).path

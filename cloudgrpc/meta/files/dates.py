@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Principal
 
 
-def get_history(person: Principal, file: File) -> DateHistory:
+def get_history(principal: Principal, file: File) -> DateHistory:
     """Return the date history of a file that the person has access to.
 
     The history contains the dates of the file's versions with different content, and the time of the drive's last
@@ -32,7 +32,9 @@ def get_history(person: Principal, file: File) -> DateHistory:
     owner_id = Entry.select(Entry.account).where(Entry.entry_id == file.file_id).scalar()
     owners_key = sealing.get_wrapped_key(owner_id)
     others = [
-        version for version in versions.values() if not digests.have_same_content(version, current, owners_key, person)
+        version
+        for version in versions.values()
+        if not digests.have_same_content(version, current, owners_key, principal)
     ]
     # The web app shows when a version was stored, while WebDAV shows the time reported by the uploader.
     dates = {version.created_at // 10**6 for version in others}

@@ -71,11 +71,11 @@ class DeletableFile:
         return self.has_link or self.is_shared or self.older_version_count > 0
 
 
-def describe(person: Principal, file_ids: list[str]) -> list[DeletableFile]:
+def describe(principal: Principal, file_ids: list[str]) -> list[DeletableFile]:
     """Describe live files in the person's own drive, in the order of `file_ids`."""
-    root = tree.resolve_folder(person, "")
-    files = file_search.get_files_by_id(person, root, file_ids)
-    version_counts = dict(_version_counts(file_ids))
+    root = tree.resolve_folder(principal, "")
+    files = file_search.get_files_by_id(principal, root, file_ids)
+    version_counts = dict(_count_versions(file_ids))
     freed_bytes: dict[str, int] = {}
     for batch in tree.split_batches(file_ids):
         freed_bytes |= tree.sum_subtree_bytes(Entry.entry_id.in_(batch))
@@ -83,7 +83,7 @@ def describe(person: Principal, file_ids: list[str]) -> list[DeletableFile]:
     # A link, share or album also applies to a file through any of the file's ancestors.
     ancestry = Ancestry()
     ancestry.load(file_ids)
-    chains = {file_id: ancestry.ids_to_root(file_id) for file_id in file_ids}
+    chains = {file_id: ancestry.list_ids_to_root(file_id) for file_id in file_ids}
     entry_ids = sorted({entry_id for chain in chains.values() for entry_id in chain})
     linked_ids = audiences.filter_linked(entry_ids)
     shared_ids = audiences.filter_shared(entry_ids)
@@ -93,7 +93,7 @@ def describe(person: Principal, file_ids: list[str]) -> list[DeletableFile]:
     return [
         DeletableFile(
             file=files[file_id],
-            path="/" + "/".join(ancestry.relative_names(file_id, root.entry_id) or []),
+            path="/" + "/".join(ancestry.get_relative_names(file_id, root.entry_id) or []),
             freed_bytes=freed_bytes[file_id],
             older_version_count=version_counts[file_id] - 1,
             has_link=not linked_ids.isdisjoint(chains[file_id]),
@@ -106,7 +106,7 @@ def describe(person: Principal, file_ids: list[str]) -> list[DeletableFile]:
 
 
 @prepared.rows(tuple[str, int])
-def _version_counts(ids: Sequence[str]) -> Any:
+def _count_versions(ids: Sequence[str]) -> Any:
     query = Version.select(Version.entry, fn.COUNT(Version.number))
     return query.where(Version.entry.in_(ids)).group_by(Version.entry)
 

@@ -70,7 +70,7 @@ class File:
     # Only set for pictures, videos and PDFs.
     media: MediaInfo | None = None
     entry_number: int = 0
-    # The author's email address, as filtered by `authors.visible_email`.
+    # The author's email address, as filtered by `authors.get_visible_email`.
     made_by: str = ""
     # The author's name, unless the author is the caller. Only set in lists; see `add_author_names`.
     made_by_name: str = ""
@@ -189,7 +189,7 @@ def version_query(version: peewee.Expression, join: str = JOIN.INNER, *, with_di
 
 
 def convert_rows(
-    rows: Sequence[ListedEntryRow], person: Principal | None, *, is_own: bool
+    rows: Sequence[ListedEntryRow], principal: Principal | None, *, is_own: bool
 ) -> tuple[list[Folder], list[File]]:
     """Convert rows of the `entries_query` query to folders and files.
 
@@ -199,64 +199,64 @@ def convert_rows(
     file_rows = [row for row in rows if row["kind"] == "file"]
 
     # Look up these details for all rows together, to avoid one query per row.
-    counts = child_counts([row["entry_id"] for row in folder_rows])
+    counts = count_children([row["entry_id"] for row in folder_rows])
     shared: set[str] = set()
     if is_own:
-        shared = _shared_ids([row["entry_id"] for row in rows])
-    mark_favourites(rows, person)
+        shared = _find_shared_ids([row["entry_id"] for row in rows])
+    mark_favourites(rows, principal)
 
-    folders = [to_folder(row, counts, shared, person) for row in folder_rows]
-    files = [to_file(row, shared, person) for row in file_rows]
-    add_author_names(files, person)
+    folders = [to_folder(row, counts, shared, principal) for row in folder_rows]
+    files = [to_file(row, shared, principal) for row in file_rows]
+    add_author_names(files, principal)
     return folders, files
 
 
-def add_author_names(entries: Sequence[File | Folder], person: Principal | None) -> None:
+def add_author_names(entries: Sequence[File | Folder], principal: Principal | None) -> None:
     """Set `made_by_name` on the files that someone else last changed. If there are none, this needs no query."""
-    own_email = person.email if person else ""
+    own_email = principal.email if principal else ""
     by_others = [entry for entry in entries if isinstance(entry, File) and entry.made_by not in {"", own_email}]
     names = authors.get_names(file.made_by for file in by_others)
     for file in by_others:
         file.made_by_name = names.get(file.made_by, "")
 
 
-def to_unsealed_file(row: ListedEntryRow, person: Principal, *, is_top: bool = False) -> File:
+def to_unsealed_file(row: ListedEntryRow, principal: Principal, *, is_top: bool = False) -> File:
     """Convert a `entries_query` row to a file, like `files.get_readable`. The caller must have checked access."""
-    seal = sealing.get_seal(row["owners_key"], row["wrapped_key"])
-    count = chunking.chunk_count(row["size_bytes"])
-    return to_file(row, set(), person, is_top=is_top, chunk_count=count, seal=seal)
+    cipher = sealing.get_seal(row["owners_key"], row["wrapped_key"])
+    count = chunking.count_chunks(row["size_bytes"])
+    return to_file(row, set(), principal, is_top=is_top, chunk_count=count, cipher=cipher)
 
 
-def to_readable_file(row: ListedEntryRow, shared: set[str], person: Principal, *, is_top: bool = False) -> File:
+def to_readable_file(row: ListedEntryRow, shared: set[str], principal: Principal, *, is_top: bool = False) -> File:
     """Return a file with its seal, so that its content can be read.
 
     Raises: MasterKeyMissing, KeyDamaged, Missing.
     """
-    seal = sealing.get_seal(row["owners_key"], row["wrapped_key"])
-    return to_file(row, shared, person, is_top=is_top, chunk_count=count_chunks(row["version_id"]), seal=seal)
+    cipher = sealing.get_seal(row["owners_key"], row["wrapped_key"])
+    return to_file(row, shared, principal, is_top=is_top, chunk_count=count_chunks(row["version_id"]), cipher=cipher)
 
 
 def to_file(
     row: ListedEntryRow,
     shared: set[str],
-    person: Principal | None,
+    principal: Principal | None,
     *,
     is_top: bool = False,
     chunk_count: int = 0,
-    seal: ContentCipher | None = None,
+    cipher: ContentCipher | None = None,
 ) -> File:
     """Convert a `entries_query` row to a `File`, with only the details that the person may see.
 
     `shared` contains the IDs of the entries to mark as shared. `is_top` is True if the file itself was shared with the
-    person, in which case its folder is hidden. Only callers that read the content pass `chunk_count` and `seal` (the
+    person, in which case its folder is hidden. Only callers that read the content pass `chunk_count` and `cipher` (the
     file's key). An unverified digest claimed by someone else goes in `claimed_digest` instead of `digest`.
     """
     digest = row.get("digest", "")
-    if seal:
-        digest = seal.decrypt_digest(digest)
+    if cipher:
+        digest = cipher.decrypt_digest(digest)
     elif digest:
         digest = sealing.decrypt_digest_or_empty(row["owners_key"], row["wrapped_key"], digest)
-    is_trusted = digests.is_trusted(row.get("claimed_by", ""), person)
+    is_trusted = digests.is_trusted(row.get("claimed_by", ""), principal)
     return File(
         file_id=row["entry_id"],
         parent_id=_visible_parent_id(row, is_top=is_top),
@@ -271,13 +271,13 @@ def to_file(
         is_trashed=row["trashed_at"] is not None,
         is_shared=row["entry_id"] in shared,
         is_favourite=row.get("is_favourite", False),
-        is_hidden=bool(row["is_hidden"]) and _is_owner(row, person),
+        is_hidden=bool(row["is_hidden"]) and _is_owner(row, principal),
         version_id=row["version_id"],
         chunk_count=chunk_count,
-        seal=seal,
-        attributes=_to_attributes(row, person),
+        seal=cipher,
+        attributes=_to_attributes(row, principal),
         media=media.info_from_row(row),
-        made_by=authors.visible_email(row["made_by"], person),
+        made_by=authors.get_visible_email(row["made_by"], principal),
         owner_id=row["owner_id"],
         entry_number=row["entry_number"],
     )
@@ -287,13 +287,13 @@ def to_folder(
     row: ListedEntryRow,
     counts: dict[tuple[str, str], int],
     shared: set[str],
-    person: Principal | None,
+    principal: Principal | None,
     *,
     is_top: bool = False,
 ) -> Folder:
     """Convert a `entries_query` row to a `Folder`, with only the details that the person may see.
 
-    `counts` is the result of `child_counts`, and `shared` contains the IDs of the entries to mark as shared. `is_top`
+    `counts` is the result of `count_children`, and `shared` contains the IDs of the entries to mark as shared. `is_top`
     is True if the folder is the person's root or the shared folder itself, in which case its parent is hidden.
     """
     return Folder(
@@ -302,21 +302,23 @@ def to_folder(
         name=row["name"],
         created_at=row["created_at"],
         modified_at=row["modified_at"],
-        attributes=_to_attributes(row, person),
+        attributes=_to_attributes(row, principal),
         entry_number=row["entry_number"],
         size_bytes=row["total_bytes"],
-        stamp=change_tokens.hash_state(row["fingerprint"], row["entry_id"], row["stamp"], person and person.account_id),
+        stamp=change_tokens.hash_state(
+            row["fingerprint"], row["entry_id"], row["stamp"], principal and principal.account_id
+        ),
         file_count=counts.get((row["entry_id"], "file"), 0),
         folder_count=counts.get((row["entry_id"], "folder"), 0),
         is_trashed=row["trashed_at"] is not None,
         is_shared=row["entry_id"] in shared,
         is_favourite=row.get("is_favourite", False),
-        is_hidden=bool(row["is_hidden"]) and _is_owner(row, person),
+        is_hidden=bool(row["is_hidden"]) and _is_owner(row, principal),
     )
 
 
-def mark_favourites(rows: Sequence[ListedEntryRow], person: Principal | None) -> None:
-    favourite_ids = favourites.filter_ids(person, [row["entry_id"] for row in rows])
+def mark_favourites(rows: Sequence[ListedEntryRow], principal: Principal | None) -> None:
+    favourite_ids = favourites.filter_ids(principal, [row["entry_id"] for row in rows])
     for row in rows:
         row["is_favourite"] = row["entry_id"] in favourite_ids
 
@@ -326,23 +328,23 @@ def count_chunks(version_id: str) -> Any:
     return Extent.select(fn.COUNT(Extent.position)).where(Extent.version == version_id, IS_CONTENT)
 
 
-def child_counts(folder_ids: Sequence[str]) -> dict[tuple[str, str], int]:
+def count_children(folder_ids: Sequence[str]) -> dict[tuple[str, str], int]:
     """Count the direct children of folders, keyed by folder ID and entry kind."""
     return {(parent_id, kind): count for parent_id, kind, count in _count_children(folder_ids)}
 
 
-def shared_ids_if_owner(entry: AccessibleEntry) -> set[str]:
-    """Return the equivalent of `_shared_ids` for one entry, or an empty set if the person doesn't own it."""
+def find_shared_ids_if_owner(entry: AccessibleEntry) -> set[str]:
+    """Return the equivalent of `_find_shared_ids` for one entry, or an empty set if the person doesn't own it."""
     return {entry.entry_id} if entry.is_own and _is_shared(entry.entry_id, now()) else set()
 
 
-def _is_owner(row: ListedEntryRow, person: Principal | None) -> bool:
+def _is_owner(row: ListedEntryRow, principal: Principal | None) -> bool:
     # A link visitor has the owner's account ID, but no email address.
-    return person is not None and person.email != "" and person.account_id == row["owner_id"]
+    return principal is not None and principal.email != "" and principal.account_id == row["owner_id"]
 
 
-def _to_attributes(row: ListedEntryRow, person: Principal | None) -> FileAttributes:
-    is_foreign = row["is_foreign"] or not _is_owner(row, person)
+def _to_attributes(row: ListedEntryRow, principal: Principal | None) -> FileAttributes:
+    is_foreign = row["is_foreign"] or not _is_owner(row, principal)
     return FileAttributes(row["modified_ns"], row["mode"], row["link_target"] or "", is_foreign, row["creation_s"])
 
 
@@ -350,7 +352,7 @@ def _visible_parent_id(row: ListedEntryRow, *, is_top: bool) -> str:
     return "" if is_top else row["parent"] or ""
 
 
-def _shared_ids(entry_ids: Sequence[str]) -> set[str]:
+def _find_shared_ids(entry_ids: Sequence[str]) -> set[str]:
     """Return the IDs of the given entries that are currently shared, with someone or through a public link."""
     return set(_select_shared(now(), entry_ids))
 

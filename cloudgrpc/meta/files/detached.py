@@ -17,6 +17,6 @@ if TYPE_CHECKING:
     from cloudgrpc.core.jobs import JobKind
 
 
-def entry_ids(*kinds: JobKind) -> Any:
+def select_entry_ids(*kinds: JobKind) -> Any:
     """Return a query for the IDs of the entries that have a job of these kinds, in all drives."""
     return Job.select(Job.subject).where(Job.kind.in_([kind.name for kind in kinds]))

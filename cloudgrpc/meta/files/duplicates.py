@@ -58,7 +58,9 @@ class LeftBehind:
     linked_album: bool
 
 
-def list_page(person: Principal, start: SizeCursor, limit: int) -> tuple[list[list[DeletableFile]], SizeCursor | None]:
+def list_page(
+    principal: Principal, start: SizeCursor, limit: int
+) -> tuple[list[list[DeletableFile]], SizeCursor | None]:
     """Return groups of duplicates among the person's own files, largest files first.
 
     The first file in each group is the best one to keep. Once the page has `limit` files, it ends after the current
@@ -66,23 +68,23 @@ def list_page(person: Principal, start: SizeCursor, limit: int) -> tuple[list[li
     more pages follow.
     """
     prefer_indexes()
-    is_compared, next_start = _select_next_batch(person.account_id, start)
+    is_compared, next_start = _select_next_batch(principal.account_id, start)
     if is_compared is None:
         return [], None
 
-    owners_key = sealing.get_wrapped_key(person.account_id)
+    owners_key = sealing.get_wrapped_key(principal.account_id)
     groups: list[list[str]] = []
-    candidates = _candidates_by_size(person, is_compared)
+    candidates = _group_candidates_by_size(principal, is_compared)
     for size_bytes in sorted(candidates, reverse=True):
         if sum(map(len, groups)) >= limit:
             next_start = SizeCursor(size_bytes)
             break
-        groups += _group_by_digest(candidates[size_bytes], owners_key, person)
+        groups += _group_by_digest(candidates[size_bytes], owners_key, principal)
 
-    return _describe_groups(person, groups), next_start
+    return _describe_groups(principal, groups), next_start
 
 
-def trash(person: Principal, file_id: str, kept_file_id: str) -> LeftBehind:
+def trash(principal: Principal, file_id: str, kept_file_id: str) -> LeftBehind:
     """Move a file to the trash, but only if the person has another live, readable file with its content.
 
     The kept file inherits the deleted file's date and marks, and its albums that have no link. It also inherits the
@@ -94,20 +96,20 @@ def trash(person: Principal, file_id: str, kept_file_id: str) -> LeftBehind:
 
     Raises: Missing (the file to delete), OwnerOnly, LastCopy, AlbumFull.
     """
-    tree.lock([person.account_id])
-    file = tree.resolve_file(person, file_id).check_own()
+    tree.lock([principal.account_id])
+    file = tree.resolve_file(principal, file_id).check_own()
     try:
-        kept = tree.resolve_file(person, kept_file_id)
+        kept = tree.resolve_file(principal, kept_file_id)
     except Missing as error:
         raise LastCopy(name=file.name) from error
-    if not _can_replace(person, kept, file) or live_photos.filter_paired_videos([file.entry_id]):
+    if not _can_replace(principal, kept, file) or live_photos.filter_paired_videos([file.entry_id]):
         raise LastCopy(name=file.name)
 
     # Find all the pairs first, because changing a date separates a picture from its video.
-    kept_videos = _get_live_photo_videos(person, kept)
+    kept_videos = _get_live_photo_videos(principal, kept)
     replacements = [(file, kept)]
-    for video in _get_live_photo_videos(person, file):
-        matches = [kept_video for kept_video in kept_videos if _can_replace(person, kept_video, video)]
+    for video in _get_live_photo_videos(principal, file):
+        matches = [kept_video for kept_video in kept_videos if _can_replace(principal, kept_video, video)]
         if not matches:
             raise LastCopy(name=video.name)
         replacements.append((video, matches[0]))
@@ -116,10 +118,10 @@ def trash(person: Principal, file_id: str, kept_file_id: str) -> LeftBehind:
         if _would_reveal_caption(deleted, survivor):
             keeps_caption = True
         else:
-            captions.merge(person, deleted.entry_id, survivor.entry_id)
-        changes.trash(person, deleted.entry_id)
+            captions.merge(principal, deleted.entry_id, survivor.entry_id)
+        changes.trash(principal, deleted.entry_id)
         leaves_linked_album |= albums.transfer_memberships(deleted, survivor)
-        _transfer_marks(person, deleted, survivor)
+        _transfer_marks(principal, deleted, survivor)
     for survivor in (kept, *kept_videos):
         photo_dates.copy_if_better(file.version_id or "", survivor.version_id or "")
     return LeftBehind(keeps_caption, leaves_linked_album)
@@ -129,36 +131,36 @@ def _would_reveal_caption(file: AccessibleEntry, kept: AccessibleEntry) -> bool:
     if not captions.filter_captioned([file.entry_id]):
         return False
     kept_caption = captions.get_for_file(kept.entry_id)
-    if kept_caption.joined(captions.get_for_file(file.entry_id)) == kept_caption:
+    if kept_caption.merge(captions.get_for_file(file.entry_id)) == kept_caption:
         return False
     return reveals_captions(readers.list_grants(kept), readers.list_grants(file))
 
 
-def _get_live_photo_videos(person: Principal, picture: AccessibleEntry) -> list[AccessibleEntry]:
-    return [tree.resolve_file(person, video_id) for _, video_id in live_photos.find_videos([picture.entry_id])]
+def _get_live_photo_videos(principal: Principal, picture: AccessibleEntry) -> list[AccessibleEntry]:
+    return [tree.resolve_file(principal, video_id) for _, video_id in live_photos.find_videos([picture.entry_id])]
 
 
-def _transfer_marks(person: Principal, file: AccessibleEntry, kept: AccessibleEntry) -> None:
-    if favourites.filter_ids(person, [file.entry_id]):
-        favourites.mark(person, kept.entry_id, is_favourite=True)
+def _transfer_marks(principal: Principal, file: AccessibleEntry, kept: AccessibleEntry) -> None:
+    if favourites.filter_ids(principal, [file.entry_id]):
+        favourites.mark(principal, kept.entry_id, is_favourite=True)
     # Only transfer the file's own hidden mark. Otherwise, cleaning up a hidden folder of old backups would hide all the
     # originals.
     if hidden_photos.filter_marked([file.entry_id]):
-        hidden_photos.set_hidden(person, [kept.entry_id], is_hidden=True)
+        hidden_photos.set_hidden(principal, [kept.entry_id], is_hidden=True)
 
 
-def _can_replace(person: Principal, kept: AccessibleEntry, file: AccessibleEntry) -> bool:
+def _can_replace(principal: Principal, kept: AccessibleEntry, file: AccessibleEntry) -> bool:
     """Return whether `kept` is a duplicate of `file` that the person owns and that is currently readable."""
     if kept.entry_id == file.entry_id or not kept.is_own:
         return False
-    holders = VersionFinder(person)
-    versions = holders.find_by_id([kept.version_id or "", file.version_id or ""])
+    finder = VersionFinder(principal)
+    versions = finder.find_by_id([kept.version_id or "", file.version_id or ""])
     kept_version = versions[kept.version_id or ""]
     deleted_version = versions[file.version_id or ""]
 
     # The digest is "" if it's only someone else's claim, or if its key is damaged. An empty digest proves nothing.
-    digest = holders.get_digest(kept_version)
-    is_equal = digest != "" and digest == holders.get_digest(deleted_version)
+    digest = finder.get_digest(kept_version)
+    is_equal = digest != "" and digest == finder.get_digest(deleted_version)
     has_equal_size = kept_version.size_bytes == deleted_version.size_bytes
 
     # An offline node may never come back, so a file that depends on one can't serve as the kept copy.
@@ -172,7 +174,7 @@ def _select_next_batch(owner_id: str, start: SizeCursor) -> tuple[Any, SizeCurso
     sizes are left, and the position is None if no versions remain.
     """
     # Each repeated size has at least two versions, so this many sizes are more than enough to fill a page.
-    repeated = _repeated_sizes(owner_id, start.size_bytes, limit=MAX_VERSIONS_PER_PAGE // 2 + 1)
+    repeated = _list_repeated_sizes(owner_id, start.size_bytes, limit=MAX_VERSIONS_PER_PAGE // 2 + 1)
     if not repeated:
         return None, None
     first_size_bytes, first_count = repeated[0]
@@ -211,40 +213,40 @@ def _select_same_size_batch(owner_id: str, start: SizeCursor, count: int) -> tup
     return Version.version_id.in_(batch), next_start
 
 
-def _candidates_by_size(person: Principal, is_compared: Any) -> dict[int, list[_Candidate]]:
+def _group_candidates_by_size(principal: Principal, is_compared: Any) -> dict[int, list[_Candidate]]:
     """Return the live files whose newest version matches a condition, grouped by size. Skip symbolic links."""
     columns = Entry.entry_id, Version.size_bytes, Version.digest, Version.wrapped_key, Version.claimed_by
-    query = largest_files.live_files_query(person, *columns).where(is_compared, Version.link_target == "")
+    query = largest_files.live_files_query(principal, *columns).where(is_compared, Version.link_target == "")
     candidates = defaultdict(list)
-    for candidate in prepared.records(_Candidate, query):
+    for candidate in prepared.fetch_records(_Candidate, query):
         candidates[candidate.size_bytes].append(candidate)
     return candidates
 
 
-def _group_by_digest(candidates: list[_Candidate], owners_key: str, person: Principal) -> list[list[str]]:
+def _group_by_digest(candidates: list[_Candidate], owners_key: str, principal: Principal) -> list[list[str]]:
     """Group the IDs of same-size files by digest, omitting files that have no duplicate."""
     if len(candidates) == 1:
         return []
     by_digest = defaultdict(list)
     for file in candidates:
-        if digests.is_trusted(file.claimed_by, person):
+        if digests.is_trusted(file.claimed_by, principal):
             by_digest[sealing.decrypt_digest_or_empty(owners_key, file.wrapped_key, file.digest)].append(file.entry_id)
 
     # Files with damaged keys all have the digest "", but aren't known to be identical.
     return [file_ids for digest, file_ids in by_digest.items() if digest and len(file_ids) > 1]
 
 
-def _describe_groups(person: Principal, groups: list[list[str]]) -> list[list[DeletableFile]]:
+def _describe_groups(principal: Principal, groups: list[list[str]]) -> list[list[DeletableFile]]:
     """Describe groups of duplicates, treating each Live Photo as one item.
 
     Two Live Photos are only duplicates if their videos are identical too.
     """
-    items = _describe_items(person, [file_id for group in groups for file_id in group])
-    holders = VersionFinder(person)
-    videos = holders.find_by_id([video.version_id for item in items.values() for video in item.motions])
+    items = _describe_items(principal, [file_id for group in groups for file_id in group])
+    finder = VersionFinder(principal)
+    videos = finder.find_by_id([video.version_id for item in items.values() for video in item.motions])
     # A video with an unknown digest never matches another video.
-    video_digests = {version_id: holders.get_digest(video) or version_id for version_id, video in videos.items()}
-    hidden_ids = set(hidden_photos.filter_in_hidden_folders(person.account_id, list(items)))
+    video_digests = {version_id: finder.get_digest(video) or version_id for version_id, video in videos.items()}
+    hidden_ids = set(hidden_photos.filter_in_hidden_folders(principal.account_id, list(items)))
     captioned_ids = set(captions.filter_captioned([file_id for file_id, item in items.items() if not item.is_shared]))
 
     described = []
@@ -254,7 +256,7 @@ def _describe_groups(person: Principal, groups: list[list[str]]) -> list[list[De
         for item in filter(None, map(items.get, group)):
             by_videos[frozenset(video_digests[video.version_id] for video in item.motions)].append(item)
         described += [sorted(matches, key=rank) for matches in by_videos.values() if len(matches) > 1]
-    starred_ids = set(_starred_by_others(list(items), person.account_id))
+    starred_ids = set(_list_starred_by_others(list(items), principal.account_id))
     return [[_flag_if_needed(item, group[0], starred_ids) for item in group] for group in described]
 
 
@@ -267,7 +269,7 @@ def _flag_if_needed(duplicate: DeletableFile, kept: DeletableFile, starred_ids: 
     return replace(duplicate, is_needed_by_members=is_starred or not duplicate.shared_ids <= kept.shared_ids)
 
 
-def _describe_items(person: Principal, file_ids: list[str]) -> dict[str, DeletableFile]:
+def _describe_items(principal: Principal, file_ids: list[str]) -> dict[str, DeletableFile]:
     """Describe files, keyed by ID.
 
     A Live Photo's video is attached to its picture rather than listed separately. Sidecar files are omitted too,
@@ -275,7 +277,7 @@ def _describe_items(person: Principal, file_ids: list[str]) -> dict[str, Deletab
     """
     item_ids = sorted(set(file_ids).difference(live_photos.filter_paired_videos(file_ids)))
     pairs = live_photos.find_videos(item_ids)
-    described = deletion_effects.describe(person, [*item_ids, *(video_id for _, video_id in pairs)])
+    described = deletion_effects.describe(principal, [*item_ids, *(video_id for _, video_id in pairs)])
     files = {item.file.file_id: item for item in described}
     for still_id, video_id in pairs:
         files[still_id] = files[still_id].with_motion(files[video_id])
@@ -289,7 +291,7 @@ def _describe_items(person: Principal, file_ids: list[str]) -> dict[str, Deletab
 def _count_entries(folder_ids: list[str]) -> Counter[str]:
     """Count the entries in each folder. To its owner, a folder that contains only sidecar files is empty."""
     counts = Counter[str]()
-    for (folder_id, _), count in descriptions.child_counts(folder_ids).items():
+    for (folder_id, _), count in descriptions.count_children(folder_ids).items():
         counts[folder_id] += count
     return counts - sidecar_files.count_per_folder(
         [entry_id for entry_id in folder_ids if counts[entry_id] <= MAX_SIDECAR_SCAN_ENTRIES]
@@ -297,7 +299,7 @@ def _count_entries(folder_ids: list[str]) -> Counter[str]:
 
 
 @prepared.rows(str)
-def _starred_by_others(ids: Sequence[str], owner_id: str) -> Any:
+def _list_starred_by_others(ids: Sequence[str], owner_id: str) -> Any:
     return Favourite.select(Favourite.entry).where(Favourite.entry.in_(ids), Favourite.account != owner_id)
 
 
@@ -324,7 +326,7 @@ def _keep_priority(
 
 
 @prepared.rows(tuple[int, int])
-def _repeated_sizes(owner_id: str, max_bytes: int, limit: int) -> Any:
+def _list_repeated_sizes(owner_id: str, max_bytes: int, limit: int) -> Any:
     """Return each size shared by several of a drive's versions, with the version count, largest first.
 
     Previous versions and the trash are included, so that the query only needs to read the index.

@@ -32,7 +32,7 @@ from cloudgrpc.meta.files import audiences, large_deletions, mass_changes, tree,
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.links import albums, withdrawals
-from cloudgrpc.meta.models import first_rows
+from cloudgrpc.meta.models import limit_condition
 from cloudgrpc.meta.photos import hidden_filter, media
 from cloudgrpc.meta.sharing import shared_versions
 
@@ -46,7 +46,7 @@ if TYPE_CHECKING:
 class MoveEntry:
     """Move or rename a live entry within its drive."""
 
-    person: Principal
+    principal: Principal
     entry: AccessibleEntry
     folder: AccessibleEntry
     name: str
@@ -56,7 +56,7 @@ class MoveEntry:
 class TrashEntry:
     """Move a live entry to its owner's trash."""
 
-    person: Principal
+    principal: Principal
     entry: AccessibleEntry
 
 
@@ -64,7 +64,7 @@ class TrashEntry:
 class RestoreEntry:
     """Move an entry from the trash, or from a folder in the trash, to a live folder."""
 
-    person: Principal
+    principal: Principal
     entry: Entry
     folder: AccessibleEntry
     name: str
@@ -115,7 +115,7 @@ class VersionCause(Enum):
 class SetVersion:
     """Make a new version the newest of its file."""
 
-    person: Principal
+    principal: Principal
     owner_id: str
     file_id: str
     version_id: str
@@ -156,14 +156,14 @@ class RewindVersion:
 
 @dataclass(frozen=True)
 class AbsorbFile:
-    """Give a file the only version of `carrier`, and delete the carrier.
+    """Give a file the only version of `replacement`, and delete the carrier.
 
     A carrier is a file that an editor created only to deliver the new content. The caller has moved the version's row.
     """
 
-    person: Principal
+    principal: Principal
     file: AccessibleEntry
-    carrier: AccessibleEntry
+    replacement: AccessibleEntry
 
 
 @dataclass(frozen=True)
@@ -174,7 +174,7 @@ class TakePlace:
     must absorb it (`AbsorbFile`) or drop it in the same transaction.
     """
 
-    person: Principal
+    principal: Principal
     document: Entry
     # None if the document is in the trash.
     live_document: AccessibleEntry | None
@@ -185,7 +185,7 @@ class TakePlace:
 class AttachCopy:
     """Attach the finished copy of a large folder to its target. Rewinds treat it as not existing until now."""
 
-    person: Principal
+    principal: Principal
     entry_id: str
     folder: AccessibleEntry
     name: str
@@ -264,16 +264,16 @@ class _Batch:
         """Return the batch's timestamp. The clock is read lazily, because that costs a query on PostgreSQL."""
         return self.given_time or now()
 
-    def record_state(self, person: Principal, entry_id: str, *, is_loss: bool = False) -> None:
+    def record_state(self, principal: Principal, entry_id: str, *, is_loss: bool = False) -> None:
         """Record an entry's state for a rewind. Call this before writing the entry's row."""
         if entry_id not in self.recorded_ids:
             self.recorded_ids.add(entry_id)
-            undo_log.record_state(person, entry_id, self.moment, is_loss=is_loss)
+            undo_log.record_state(principal, entry_id, self.moment, is_loss=is_loss)
 
-    def record_loss(self, person: Principal, owner_id: str, entry_id: str, *, is_folder: bool = False) -> None:
+    def record_loss(self, principal: Principal, owner_id: str, entry_id: str, *, is_folder: bool = False) -> None:
         """Record an entry's state before it's deleted or overwritten, and watch for a mass change."""
-        self.record_state(person, entry_id, is_loss=True)
-        mass_changes.record_loss(person, owner_id, is_folder=is_folder)
+        self.record_state(principal, entry_id, is_loss=True)
+        mass_changes.record_loss(principal, owner_id, is_folder=is_folder)
 
 
 def _apply_one(update: Update, batch: _Batch) -> None:  # noqa: C901, PLR0912 - one case for each kind
@@ -300,7 +300,7 @@ def _apply_one(update: Update, batch: _Batch) -> None:  # noqa: C901, PLR0912 - 
         case TakePlace():
             _take_place(update, batch)
         case AttachCopy():
-            batch.record_state(update.person, update.entry_id)
+            batch.record_state(update.principal, update.entry_id)
             _make_live(update.entry_id, update.folder.entry_id, update.name, _Placement())
         case RepairName():
             columns = name_columns(update.name)
@@ -316,11 +316,11 @@ def _apply_one(update: Update, batch: _Batch) -> None:  # noqa: C901, PLR0912 - 
 def _move(update: MoveEntry, batch: _Batch) -> None:
     entry = update.entry
     _record_audience_change(entry.entry_id, entry.parent_id, entry, update.folder)
-    batch.record_state(update.person, entry.entry_id)
+    batch.record_state(update.principal, entry.entry_id)
     # A file keeps its modification time, which records when its content last changed.
     modified_at = batch.moment if entry.is_folder else entry.modified_at
     columns = name_columns(update.name)
-    placement = _placement(update, entry.parent_id)
+    placement = _build_placement(update, entry.parent_id)
     prepared.update_row(
         Entry.entry_id, entry.entry_id, parent=update.folder.entry_id, modified_at=modified_at, **columns, **placement
     )
@@ -332,7 +332,7 @@ def _trash(update: TrashEntry, batch: _Batch) -> None:
     entry = update.entry
     withdrawals.record_deletion(entry)
     # The undo record ends exactly at `trashed_at`, so it shows where the entry was deleted from.
-    batch.record_loss(update.person, entry.owner_id, entry.entry_id, is_folder=entry.is_folder)
+    batch.record_loss(update.principal, entry.owner_id, entry.entry_id, is_folder=entry.is_folder)
     prepared.update_row(
         Entry.entry_id,
         entry.entry_id,
@@ -340,8 +340,8 @@ def _trash(update: TrashEntry, batch: _Batch) -> None:
         trashed_at=batch.moment,
         trashed_from_id=entry.parent_id,
         trashed_path="/" + "/".join(entry.owner_names[:-1]),
-        trashed_by=tree.get_device_id(update.person),
-        deleted_by="" if entry.is_own else update.person.account_id,
+        trashed_by=tree.get_device_id(update.principal),
+        deleted_by="" if entry.is_own else update.principal.account_id,
     )
 
 
@@ -350,10 +350,10 @@ def _restore(update: RestoreEntry, batch: _Batch) -> None:
     former_folder_id = entry.parent_id or entry.trashed_from_id or ""
     _record_audience_change(entry.entry_id, former_folder_id, None, update.folder)
     if not update.stays_in_albums:
-        for album_id in audiences.albums_linked_since(entry.account_id, update.trashed_at):
+        for album_id in audiences.find_albums_linked_since(entry.account_id, update.trashed_at):
             albums.remove_subtree(album_id, entry)
-    batch.record_state(update.person, entry.entry_id)
-    _make_live(entry.entry_id, update.folder.entry_id, update.name, _placement(update, former_folder_id))
+    batch.record_state(update.principal, entry.entry_id)
+    _make_live(entry.entry_id, update.folder.entry_id, update.name, _build_placement(update, former_folder_id))
     if update.is_displaced:
         hidden_filter.keep_hidden(entry.account_id, entry.entry_id, former_folder_id)
     if update.name != entry.name:
@@ -365,30 +365,30 @@ def _take_place(update: TakePlace, batch: _Batch) -> None:
     folder_id = update.successor.parent_id or ""
     former_folder_id = document.parent_id or document.trashed_from_id
     if former_folder_id != folder_id:
-        folder = tree.resolve_folder(update.person, folder_id)
+        folder = tree.resolve_folder(update.principal, folder_id)
         _record_audience_change(document.entry_id, former_folder_id, update.live_document, folder)
-    batch.record_state(update.person, document.entry_id)
+    batch.record_state(update.principal, document.entry_id)
     prepared.update_row(Entry.entry_id, update.successor.entry_id, parent=None)
     _make_live(document.entry_id, folder_id, update.successor.name, _Placement())
 
 
 def _record_audience_change(
-    entry_id: str, from_id: str | None, live_entry: AccessibleEntry | None, to: AccessibleEntry
+    entry_id: str, from_id: str | None, live_entry: AccessibleEntry | None, destination: AccessibleEntry
 ) -> None:
     """Record which shares an entry enters, and which links and shares it leaves. Call this before it moves.
 
     `live_entry` is None for an entry in the trash, which left its links and shares when it was deleted.
     """
-    shared_versions.record_move(entry_id, from_id, to)
+    shared_versions.record_move(entry_id, from_id, destination)
     if live_entry:
-        withdrawals.record_move(live_entry, to)
+        withdrawals.record_move(live_entry, destination)
 
 
 class _Placement(TypedDict, total=False):
     is_foreign: bool
 
 
-def _placement(update: MoveEntry | RestoreEntry, former_folder_id: str | None) -> _Placement:
+def _build_placement(update: MoveEntry | RestoreEntry, former_folder_id: str | None) -> _Placement:
     """Return the column update that records who chose an entry's name and folder, or nothing if unchanged."""
     has_new_place = (update.folder.entry_id, update.name) != (former_folder_id, update.entry.name)
     if update.entry.kind == "file" and has_new_place:
@@ -441,22 +441,22 @@ def _drop(update: DropEntries, batch: _Batch) -> None:
 
 def _set_version(update: SetVersion, batch: _Batch) -> None:
     if update.cause in {VersionCause.UPLOAD, VersionCause.OVERWRITE}:
-        batch.record_loss(update.person, update.owner_id, update.file_id)
+        batch.record_loss(update.principal, update.owner_id, update.file_id)
     elif update.cause is VersionCause.RESTORE:
-        batch.record_state(update.person, update.file_id)
-    _write_version(update.file_id, update.version_id, batch.moment, _hiding_source_id(update))
+        batch.record_state(update.principal, update.file_id)
+    _write_version(update.file_id, update.version_id, batch.moment, _get_hidden_source_id(update))
     if update.cause is not VersionCause.UPLOAD:
         media.add_if_needed(update.version_id)
 
 
-def _hiding_source_id(update: SetVersion) -> str:
+def _get_hidden_source_id(update: SetVersion) -> str:
     """Return the ID of the source file whose `is_hidden` flag is inherited with its content, or "".
 
     If a share member overwrites the owner's photo with a file from another drive, that file's flag must not hide the
     photo.
     """
     source = update.source
-    if source and update.owner_id in {source.owner_id, update.person.account_id}:
+    if source and update.owner_id in {source.owner_id, update.principal.account_id}:
         return source.entry_id
     return ""
 
@@ -467,7 +467,7 @@ def _rewind_version(update: RewindVersion, batch: _Batch) -> None:
         # An extra version (one kept beyond the version limit) counts towards the quota once it's the newest again.
         # Extra versions only occupy unused quota, so it always fits. Releasing a negative size charges it.
         quota.release(update.owner.account_id, -update.size_bytes)
-        quota.count(update.owner.account_id, item_limits.NEW_VERSION)
+        quota.adjust_item_counts(update.owner.account_id, item_limits.NEW_VERSION)
     prepared.update_row(
         Version.version_id, update.version_id, number=update.new_number, created_at=batch.moment, is_extra=False
     )
@@ -481,13 +481,15 @@ def _rewind_version(update: RewindVersion, batch: _Batch) -> None:
 
 def _absorb(update: AbsorbFile, batch: _Batch) -> None:
     file = update.file
-    carrier = update.carrier
-    if carrier.parent_id != file.parent_id:
-        withdrawals.record_move(carrier, file)
-    version_id = carrier.version_id or ""
-    overwrite = SetVersion(update.person, file.owner_id, file.entry_id, version_id, VersionCause.OVERWRITE, carrier)
+    replacement = update.replacement
+    if replacement.parent_id != file.parent_id:
+        withdrawals.record_move(replacement, file)
+    version_id = replacement.version_id or ""
+    overwrite = SetVersion(
+        update.principal, file.owner_id, file.entry_id, version_id, VersionCause.OVERWRITE, replacement
+    )
     _set_version(overwrite, batch)
-    _drop(DropEntries(file.owner_id, [carrier.entry_id]), batch)
+    _drop(DropEntries(file.owner_id, [replacement.entry_id]), batch)
 
 
 @prepared.change
@@ -511,5 +513,5 @@ def _mark_purged(moment: int, ids: Sequence[str]) -> Any:
 def _mark_drive_purged(account_id: str, root_id: str, moment: int) -> None:
     """Mark the root folder and the top-level trash entries as purged, which deletes everything in them."""
     is_trashed = (Entry.account == account_id) & Entry.trashed_at.is_null(False)
-    tops = (Entry.entry_id == root_id) | first_rows(Entry, is_trashed)
+    tops = (Entry.entry_id == root_id) | limit_condition(Entry, is_trashed)
     _purge_query(moment).where(tops).execute()

@@ -42,12 +42,12 @@ def _select_marks(ids: Sequence[str]) -> Any:
     return Favourite.select(Favourite.account, Favourite.entry).where(Favourite.entry.in_(ids))
 
 
-def mark(person: Principal, entry_id: str, *, is_favourite: bool) -> None:
+def mark(principal: Principal, entry_id: str, *, is_favourite: bool) -> None:
     """Add an entry to the person's favourites, or remove it. View permission is enough. Raises: Missing."""
-    tree.lock([person.account_id, tree.resolve_entry(person, entry_id).owner_id])
+    tree.lock([principal.account_id, tree.resolve_entry(principal, entry_id).owner_id])
     # Look up the entry again, because it may have been deleted before the lock was acquired.
-    entry = tree.resolve_entry(person, entry_id)
-    (_add if is_favourite else _remove)(person.account_id, entry.entry_id)
+    entry = tree.resolve_entry(principal, entry_id)
+    (_add if is_favourite else _remove)(principal.account_id, entry.entry_id)
 
 
 def follow_move(copy_ids: Mapping[str, str], destination_id: str) -> None:
@@ -69,22 +69,22 @@ def follow_transfer(copy_ids: Mapping[str, str]) -> None:
         _add(account_id, copy_ids[entry_id])
 
 
-def filter_ids(person: Principal | None, entry_ids: Sequence[str]) -> set[str]:
+def filter_ids(principal: Principal | None, entry_ids: Sequence[str]) -> set[str]:
     """Return the IDs of the given entries that are among the person's favourites."""
     # A link visitor has the owner's account ID but no email address, and must not see the owner's favourites.
-    if person is None or not person.email:
+    if principal is None or not principal.email:
         return set()
-    return set(_select_favourites(person.account_id, entry_ids))
+    return set(_select_favourites(principal.account_id, entry_ids))
 
 
-def list_accessible(person: Principal, after: str, limit: int) -> tuple[list[AccessibleEntry], str]:
+def list_accessible(principal: Principal, after: str, limit: int) -> tuple[list[AccessibleEntry], str]:
     """Read the next `limit` favourites in ID order, and return those that the person can currently access.
 
     The second value is the `after` for the next call, or "" on the last page.
     """
-    ids = _select_page(person.account_id, after, limit=limit + 1)
+    ids = _select_page(principal.account_id, after, limit=limit + 1)
     entries = []
     for entry_id in ids[:limit]:
         with suppress(Missing):
-            entries.append(tree.resolve_entry(person, entry_id))
+            entries.append(tree.resolve_entry(principal, entry_id))
     return entries, ids[limit - 1] if len(ids) > limit else ""

@@ -92,7 +92,7 @@ class SearchPage:
 
 
 def search(
-    person: Principal, folder_id: str, wanted: SearchFilter, after: str, limit: int
+    principal: Principal, folder_id: str, search_filter: SearchFilter, after: str, limit: int
 ) -> tuple[list[SearchHit], str]:
     """Return up to `limit` matching entries under a folder, ordered by ID and starting after `after`.
 
@@ -101,21 +101,21 @@ def search(
 
     Raises: Missing.
     """
-    folder = tree.resolve_folder(person, folder_id)
+    folder = tree.resolve_folder(principal, folder_id)
     prefer_indexes()
-    entry_ids, last = _find_candidates(folder, wanted, after)
+    entry_ids, last = _find_candidates(folder, search_filter, after)
     paths: dict[str, str] = {}
-    for entry_id, names in _iter_matches(folder, entry_ids, wanted):
+    for entry_id, names in _iter_matches(folder, entry_ids, search_filter):
         paths[entry_id] = f"{folder.path.rstrip('/')}/{'/'.join(names)}"
         if len(paths) > limit:
             break
     count = min(limit, count_fitting(len(path.encode()) for path in paths.values()))
     page_ids = list(paths)[:count]
-    return load_results(person, page_ids, paths, is_own=folder.is_own), page_ids[-1] if count < len(paths) else last
+    return load_results(principal, page_ids, paths, is_own=folder.is_own), page_ids[-1] if count < len(paths) else last
 
 
 def list_recent(
-    person: Principal, after: tuple[int, str] | None, limit: int
+    principal: Principal, after: tuple[int, str] | None, limit: int
 ) -> tuple[list[SearchHit], tuple[int, str] | None]:
     """Return a page of the user's own files, most recently stored first, in the format of `build_dated_page`.
 
@@ -123,21 +123,21 @@ def list_recent(
     """
     columns = Entry.modified_at, Entry.entry_id, Entry.parent, Entry.name
     query = Entry.select(*columns).where(
-        Entry.account == person.account_id, Entry.kind == SQL("'file'"), Entry.parent.is_null(False)
+        Entry.account == principal.account_id, Entry.kind == SQL("'file'"), Entry.parent.is_null(False)
     )
-    query = query.where(is_not_hidden(person.account_id))
+    query = query.where(is_not_hidden(principal.account_id))
     prefer_indexes(for_order=True)
     return build_dated_page(
-        person, tree.resolve_folder(person, ""), rows(paginate_by_time(query, after, limit + 1)), limit
+        principal, tree.resolve_folder(principal, ""), rows(paginate_by_time(query, after, limit + 1)), limit
     )
 
 
-def list_favourites(person: Principal, after: str, limit: int) -> tuple[list[SearchHit], str]:
+def list_favourites(principal: Principal, after: str, limit: int) -> tuple[list[SearchHit], str]:
     """Return a page of the user's favourites, including those in other drives, in the format of `search`."""
-    accessible, last = favourites.list_accessible(person, after, limit)
+    accessible, last = favourites.list_accessible(principal, after, limit)
     shown = accessible[: count_fitting(len(entry.seen_path.encode()) for entry in accessible)]
-    results = [SearchHit(files.locate(entry, person).entry, entry.seen_path, entry.permission) for entry in shown]
-    descriptions.add_author_names([result.entry for result in results], person)
+    results = [SearchHit(files.locate(entry, principal).entry, entry.seen_path, entry.permission) for entry in shown]
+    descriptions.add_author_names([result.entry for result in results], principal)
     return results, shown[-1].entry_id if len(shown) < len(accessible) else last
 
 
@@ -151,7 +151,7 @@ def paginate_by_time(query: Any, after: tuple[int, str] | None, count: int) -> A
 
 
 def build_dated_page(
-    person: Principal, folder: AccessibleEntry, dated_rows: list[DatedRow], limit: int
+    principal: Principal, folder: AccessibleEntry, dated_rows: list[DatedRow], limit: int
 ) -> tuple[list[SearchHit], tuple[int, str] | None]:
     """Build a page from the first `limit` rows of a `paginate_by_time` query, keeping only the files under the folder.
     `dated_rows` has `limit` + 1 rows if more follow. The second return value is the `after` for the next page, or None
@@ -167,7 +167,7 @@ def build_dated_page(
     positions = {file_id: position for position, file_id in enumerate(file_ids)}
     # Skip the digests. They would account for most of the time it takes to read a list, and half of its size on the
     # wire.
-    results = load_results(person, list(positions), paths, is_own=folder.is_own, with_digests=False)
+    results = load_results(principal, list(positions), paths, is_own=folder.is_own, with_digests=False)
     results.sort(key=lambda result: positions[cast("File", result.entry).file_id])
 
     if len(page_rows) == len(dated_rows):
@@ -182,19 +182,19 @@ def _get_paths_below(folder: AccessibleEntry, rows: list[DatedRow]) -> dict[str,
     ancestry.load(parent_id for _, _, parent_id, _ in rows)
     paths = {}
     for _, entry_id, parent_id, name in rows:
-        folder_names = ancestry.relative_names(parent_id, folder.entry_id)
+        folder_names = ancestry.get_relative_names(parent_id, folder.entry_id)
         if folder_names is not None:
             paths[entry_id] = "/".join([folder.path.rstrip("/"), *folder_names, name])
     return paths
 
 
-def get_files_by_id(person: Principal, folder: AccessibleEntry, file_ids: list[str]) -> dict[str, File]:
+def get_files_by_id(principal: Principal, folder: AccessibleEntry, file_ids: list[str]) -> dict[str, File]:
     """Return files under the folder with the same details as `build_dated_page`, but without their paths."""
-    results = load_results(person, file_ids, dict.fromkeys(file_ids, ""), is_own=folder.is_own, with_digests=False)
+    results = load_results(principal, file_ids, dict.fromkeys(file_ids, ""), is_own=folder.is_own, with_digests=False)
     return {cast("File", result.entry).file_id: cast("File", result.entry) for result in results}
 
 
-def _find_candidates(folder: AccessibleEntry, wanted: SearchFilter, after: str) -> tuple[list[str], str]:
+def _find_candidates(folder: AccessibleEntry, search_filter: SearchFilter, after: str) -> tuple[list[str], str]:
     """Return the sorted entry IDs to examine in this call, and the last of them ("" if no more remain).
 
     If the folder contains few entries, only those are read. Otherwise, to bound the duration of the call, read the next
@@ -203,7 +203,7 @@ def _find_candidates(folder: AccessibleEntry, wanted: SearchFilter, after: str) 
     descendant_ids = None if folder.depth == 0 else _list_descendant_ids(folder.entry_id)
     if descendant_ids is not None:
         return sorted(entry_id for entry_id in descendant_ids if entry_id > after), ""
-    like = "%".join(["", *(wanted.name.key_parts if wanted.name else ()), ""])
+    like = "%".join(["", *(search_filter.name.key_parts if search_filter.name else ()), ""])
     ids = _list_ids_by_name(folder.owner_id, after, like, limit=LOOKED_AT)
     return ids, ids[-1] if len(ids) == LOOKED_AT else ""
 
@@ -247,38 +247,40 @@ def is_hidden_photo(owner_id: str) -> Any:
 
 
 def _iter_matches(
-    folder: AccessibleEntry, entry_ids: list[str], wanted: SearchFilter
+    folder: AccessibleEntry, entry_ids: list[str], search_filter: SearchFilter
 ) -> Iterator[tuple[str, list[str]]]:
     """Yield the ID and path components of each matching entry under a folder, ordered by ID."""
     query = Entry.select(Entry.entry_id, Entry.parent, Entry.name)
     query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id)).where(
-        build_condition(wanted)
+        build_condition(search_filter)
     )
-    if wanted.without_hidden_photos:
+    if search_filter.without_hidden_photos:
         query = query.where(is_not_hidden(folder.owner_id))
     ancestry = Ancestry()
     for batch in tree.split_batches(entry_ids):
         candidates = rows(query.where(Entry.entry_id.in_(batch)).order_by(Entry.entry_id))
-        matching = [row for row in candidates if wanted.matches_name(row[2])]
+        matching = [row for row in candidates if search_filter.matches_name(row[2])]
         ancestry.load(parent_id for _, parent_id, _ in matching)
         for entry_id, parent_id, name in matching:
-            names = ancestry.relative_names(parent_id, folder.entry_id)
+            names = ancestry.get_relative_names(parent_id, folder.entry_id)
             if names is not None:
                 yield entry_id, [*names, name]
 
 
-def build_condition(wanted: SearchFilter) -> Any:
+def build_condition(search_filter: SearchFilter) -> Any:
     """Convert the search filter to a condition on `Entry` and `Version`, except the parts checked in Python."""
     condition = Entry.parent.is_null(False)
-    if wanted.kind:
-        condition &= Entry.kind == wanted.kind
-    if wanted.mime_type:
-        condition &= fn.LOWER(fn.SUBSTR(Version.mime_type, 1, len(wanted.mime_type))) == wanted.mime_type
-    if wanted.larger_than is not None:
-        condition &= Version.size_bytes > wanted.larger_than
-    if wanted.category:
-        condition &= may_have_extension(categories.EXTENSIONS[wanted.category])
-    return condition & wanted.build_date_condition(fn.COALESCE(descriptions.MODIFIED_NS / 1000, Entry.modified_at))
+    if search_filter.kind:
+        condition &= Entry.kind == search_filter.kind
+    if search_filter.mime_type:
+        condition &= fn.LOWER(fn.SUBSTR(Version.mime_type, 1, len(search_filter.mime_type))) == search_filter.mime_type
+    if search_filter.larger_than is not None:
+        condition &= Version.size_bytes > search_filter.larger_than
+    if search_filter.category:
+        condition &= may_have_extension(categories.EXTENSIONS[search_filter.category])
+    return condition & search_filter.build_date_condition(
+        fn.COALESCE(descriptions.MODIFIED_NS / 1000, Entry.modified_at)
+    )
 
 
 def may_have_extension(extensions: Iterable[str]) -> Any:
@@ -289,7 +291,7 @@ def may_have_extension(extensions: Iterable[str]) -> Any:
 
 
 def load_results(
-    person: Principal, entry_ids: list[str], paths: dict[str, str], *, is_own: bool, with_digests: bool = True
+    principal: Principal, entry_ids: list[str], paths: dict[str, str], *, is_own: bool, with_digests: bool = True
 ) -> list[SearchHit]:
     """Load the entries' details and pair each with its path from `paths`. The order isn't preserved.
 
@@ -298,7 +300,7 @@ def load_results(
     results = []
     for batch in tree.split_batches(entry_ids):
         listed = (_load_details if with_digests else _load_details_without_digests)(batch)
-        folders, found_files = descriptions.convert_rows(listed, person, is_own=is_own)
+        folders, found_files = descriptions.convert_rows(listed, principal, is_own=is_own)
         results += [SearchHit(folder, paths[folder.folder_id]) for folder in folders]
         results += [SearchHit(file, paths[file.file_id]) for file in found_files]
     return results

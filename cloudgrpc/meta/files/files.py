@@ -12,7 +12,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files import descriptions, tree
 from cloudgrpc.meta.files.descriptions import File, Folder, ListedEntryRow
 from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.prepared import records
+from cloudgrpc.meta.prepared import fetch_records
 from cloudgrpc.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
@@ -29,31 +29,31 @@ class LocatedEntry:
     reached: AccessibleEntry
 
 
-def find_file(person: Principal, file_id: str, version: int = 0) -> File:
+def find_file(principal: Principal, file_id: str, version: int = 0) -> File:
     """Return the given version of a file that isn't in the trash. Version 0 means the newest.
 
     Raises: Missing, VersionUnknown.
     """
-    reached = tree.resolve_file(person, file_id)
-    rows = _select_version(version, reached.entry_id) if version else _select_newest(reached.entry_id)
+    accessible = tree.resolve_file(principal, file_id)
+    rows = _select_version(version, accessible.entry_id) if version else _select_newest(accessible.entry_id)
     if not rows:
-        raise VersionUnknown(version=version, name=reached.name)
-    is_previous = version != 0 and rows[0]["version_id"] != reached.version_id
+        raise VersionUnknown(version=version, name=accessible.name)
+    is_previous = version != 0 and rows[0]["version_id"] != accessible.version_id
     # A share member must not find out that there are versions from before the file was shared.
-    if is_previous and version < shared_versions.first_visible_number(person, reached):
-        raise VersionUnknown(version=version, name=reached.name)
-    descriptions.mark_favourites(rows, person)
+    if is_previous and version < shared_versions.get_first_visible_number(principal, accessible):
+        raise VersionUnknown(version=version, name=accessible.name)
+    descriptions.mark_favourites(rows, principal)
     return descriptions.to_readable_file(
-        rows[0], descriptions.shared_ids_if_owner(reached), person, is_top=reached.is_top
+        rows[0], descriptions.find_shared_ids_if_owner(accessible), principal, is_top=accessible.is_top
     )
 
 
-def get_readable(file: AccessibleEntry, person: Principal) -> File:
+def get_readable(file: AccessibleEntry, principal: Principal) -> File:
     """Return a file like `find_file`, but without its sharing status."""
-    return descriptions.to_unsealed_file(_select_newest(file.entry_id)[0], person, is_top=file.is_top)
+    return descriptions.to_unsealed_file(_select_newest(file.entry_id)[0], principal, is_top=file.is_top)
 
 
-def find_in_accessible_folders(person: Principal, file_ids: Sequence[str]) -> dict[str, File]:
+def find_in_accessible_folders(principal: Principal, file_ids: Sequence[str]) -> dict[str, File]:
     """Return the files whose folders the person can access, keyed by ID, in the same form as `get_readable`.
 
     The files in a batch usually share a few folders, so access is checked once per folder. Files with an unusable key
@@ -61,35 +61,35 @@ def find_in_accessible_folders(person: Principal, file_ids: Sequence[str]) -> di
     """
     rows = _select_newest_batch([tree.replace_nul(file_id) for file_id in file_ids])
     parent_ids = {row["parent"] for row in rows if row["parent"]}
-    accessible_ids = {parent_id for parent_id in parent_ids if _can_access(person, parent_id)}
+    accessible_ids = {parent_id for parent_id in parent_ids if _can_access(principal, parent_id)}
     files = {}
     for row in rows:
         if row["kind"] == "file" and row["parent"] in accessible_ids:
             with suppress(KeyDamaged, MasterKeyMissing, Missing):
-                files[row["entry_id"]] = descriptions.to_unsealed_file(row, person)
+                files[row["entry_id"]] = descriptions.to_unsealed_file(row, principal)
     return files
 
 
-def describe(entry: AccessibleEntry, person: Principal | None = None) -> File | Folder:
+def describe(entry: AccessibleEntry, principal: Principal | None = None) -> File | Folder:
     """Return an entry as it appears in a listing, but without child counts or sharing status."""
     row = _select_newest(entry.entry_id)[0]
     is_top = entry.is_top
     if entry.is_folder:
-        return descriptions.to_folder(row, {}, set(), person, is_top=is_top)
-    return descriptions.to_file(row, set(), person, is_top=is_top)
+        return descriptions.to_folder(row, {}, set(), principal, is_top=is_top)
+    return descriptions.to_file(row, set(), principal, is_top=is_top)
 
 
-def find_including_trash(person: Principal, file_id: str) -> File:
+def find_including_trash(principal: Principal, file_id: str) -> File:
     """Return a file with its newest version, even if it is in the person's trash. Raises: Missing."""
-    if tree.find_trashed_root(person, file_id) is None:
-        return find_file(person, file_id)
+    if tree.find_trashed_root(principal, file_id) is None:
+        return find_file(principal, file_id)
     row = descriptions.version_query(descriptions.IS_NEWEST).where(Entry.entry_id == tree.replace_nul(file_id)).first()
     if row is None:
         raise Missing(what=f"File {file_id}")
-    return replace(descriptions.to_readable_file(row, set(), person), is_trashed=True)
+    return replace(descriptions.to_readable_file(row, set(), principal), is_trashed=True)
 
 
-def resolve(person: Principal, folder_id: str, names: Iterable[str], *, loosely: bool = False) -> LocatedEntry:
+def resolve(principal: Principal, folder_id: str, names: Iterable[str], *, loosely: bool = False) -> LocatedEntry:
     """Return the entry at a path. The path starts at `folder_id`, which may be a file if `names` is empty.
 
     With `loosely`, a name that isn't found also matches one that differs only in its kinds of spaces or in text
@@ -97,9 +97,9 @@ def resolve(person: Principal, folder_id: str, names: Iterable[str], *, loosely:
 
     Raises: Missing, with the path up to the first name that wasn't found. InvalidField if several entries match.
     """
-    reached = tree.resolve_entry(person, folder_id, "Folder")
-    entry_id = reached.entry_id
-    kind = reached.kind
+    accessible = tree.resolve_entry(principal, folder_id, "Folder")
+    entry_id = accessible.entry_id
+    kind = accessible.kind
     path = ""
     for name in names:
         path += f"/{name}"
@@ -110,22 +110,26 @@ def resolve(person: Principal, folder_id: str, names: Iterable[str], *, loosely:
             raise Missing(what=path)
         entry_id = child.entry_id
         kind = child.kind
-    return locate(tree.resolve_entry(person, entry_id) if path else reached, person)
+    return locate(tree.resolve_entry(principal, entry_id) if path else accessible, principal)
 
 
-def locate(reached: AccessibleEntry, person: Principal) -> LocatedEntry:
+def locate(accessible: AccessibleEntry, principal: Principal) -> LocatedEntry:
     """Return an entry with all its details."""
-    row = _select_newest(reached.entry_id)[0]
-    shared = descriptions.shared_ids_if_owner(reached)
-    descriptions.mark_favourites([row], person)
-    if reached.is_folder:
-        if reached.path == "/":
+    row = _select_newest(accessible.entry_id)[0]
+    shared = descriptions.find_shared_ids_if_owner(accessible)
+    descriptions.mark_favourites([row], principal)
+    if accessible.is_folder:
+        if accessible.path == "/":
             # An access key's folder is presented like any other root folder, so it has no name.
             row["name"] = ""
-        counts = descriptions.child_counts([reached.entry_id])
-        return LocatedEntry(descriptions.to_folder(row, counts, shared, person, is_top=reached.is_top), reached)
+        counts = descriptions.count_children([accessible.entry_id])
+        return LocatedEntry(
+            descriptions.to_folder(row, counts, shared, principal, is_top=accessible.is_top), accessible
+        )
     count = descriptions.count_chunks(row["version_id"])
-    return LocatedEntry(descriptions.to_file(row, shared, person, is_top=reached.is_top, chunk_count=count), reached)
+    return LocatedEntry(
+        descriptions.to_file(row, shared, principal, is_top=accessible.is_top, chunk_count=count), accessible
+    )
 
 
 @prepared.rows(ListedEntryRow)
@@ -145,9 +149,9 @@ def _select_version(number: int, entry_id: str) -> Any:
     )
 
 
-def _can_access(person: Principal, folder_id: str) -> bool:
+def _can_access(principal: Principal, folder_id: str) -> bool:
     try:
-        tree.resolve_entry(person, folder_id)
+        tree.resolve_entry(principal, folder_id)
     except Missing:
         return False
     return True
@@ -158,13 +162,13 @@ def _find_lookalike(folder_id: str, name: str) -> tree.ChildEntry | None:
 
     Raises: InvalidField if several entries match.
     """
-    key = paths.loose_key(name)
+    key = paths.make_loose_key(name)
     # Let the database filter out most names in a large folder: those that don't have the same letters in the same
     # order.
     pattern = "".join(f"%{letter}" for letter in key if letter.isalnum()) + "%"
     query = Entry.select(*tree.CHILD_COLUMNS).where((Entry.parent == folder_id) & Entry.name_key.ilike(pattern))
-    similar = records(tree.ChildEntry, query)
-    matches = [child for child in similar if paths.loose_key(child.name) == key]
+    similar = fetch_records(tree.ChildEntry, query)
+    matches = [child for child in similar if paths.make_loose_key(child.name) == key]
     if len(matches) > 1:
         raise InvalidField(
             field="path", reason=f"{len(matches)} items have a name that looks like {name}; use an ID instead"

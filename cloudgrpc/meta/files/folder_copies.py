@@ -53,7 +53,7 @@ ABANDONED_US = 60_000_000
 class FolderCopy:
     """A validated request to copy the folder `source` into the folder `target`."""
 
-    person: Principal
+    principal: Principal
     source: AccessibleEntry
     target: AccessibleEntry
     name: str
@@ -64,13 +64,13 @@ class FolderCopy:
     source_bytes: int
     # See `CopyTarget.is_move`.
     is_move: bool = False
-    # The source's owner, if the copy transfers the folder's ownership to `person`. The source is then read with this
+    # The source's owner, if the copy transfers the folder's ownership to `principal`. The source is then read with this
     # owner's access, because their account may be disabled, and the files keep their authors and dates.
     former_owner: Principal | None = None
 
     def check_source_readable(self) -> None:
         """Raises: Missing."""
-        tree.resolve_entry(self.former_owner or self.person, self.source.entry_id)
+        tree.resolve_entry(self.former_owner or self.principal, self.source.entry_id)
 
 
 class CopyNeedsSteps(Exception):
@@ -149,12 +149,14 @@ class _PresentEntry:
 
 
 def needs_steps(request: FolderCopy) -> bool:
-    return request.source_bytes > BYTES_PER_STEP or tree.contain_more_than([request.source.entry_id], ENTRIES_PER_STEP)
+    return request.source_bytes > BYTES_PER_STEP or tree.has_more_descendants_than(
+        [request.source.entry_id], ENTRIES_PER_STEP
+    )
 
 
 def list_originals(source: AccessibleEntry) -> Listing:
     """Return everything inside a folder, parents before their children. Raises: CopyTooLarge."""
-    if tree.contain_more_than([source.entry_id], MAX_ENTRIES):
+    if tree.has_more_descendants_than([source.entry_id], MAX_ENTRIES):
         raise CopyTooLarge(name=source.name, most=MAX_ENTRIES)
     prefer_indexes()
     found = tree.subtree_cte(Entry.entry_id == source.entry_id)
@@ -188,21 +190,23 @@ def fill(draft: Draft, originals: Sequence[Original]) -> StepResult:
     Raises: CopyInterrupted, QuotaExceeded, TooManyEntries.
     """
     request = draft.request
-    person = request.person
+    principal = request.principal
     owner_id = request.target.owner_id
-    twins, result = _choose_twins(draft, originals)
-    quota.add_items(owner_id, ItemCounts(entries=len(twins), versions=result.file_count), actor_id=person.account_id)
+    clones, result = _choose_twins(draft, originals)
+    quota.add_items(
+        owner_id, ItemCounts(entries=len(clones), versions=result.file_count), actor_id=principal.account_id
+    )
     if draft.may_overdraw:
         quota.release(owner_id, -result.size_bytes)
     else:
-        quota.charge(person, owner_id, request.name, result.size_bytes)
+        quota.charge(principal, owner_id, request.name, result.size_bytes)
     # Each copy also cleans up rows of permanently deleted entries. Otherwise, a loop that copies and deletes would
     # outrun maintenance. The number is doubled because the sweep processes each folder twice.
     purging.sweep_for_copy(owner_id, 2 * (len(originals) + 1))
     if request.former_owner:
-        add_transferred(twins, owner_id, now())
+        add_transferred(clones, owner_id, now())
     else:
-        add_copies(twins, owner_id, person.email, now(), is_foreign=request.is_foreign)
+        add_copies(clones, owner_id, principal.email, now(), is_foreign=request.is_foreign)
     if request.is_move:
         favourites.follow_move(result.copy_ids, request.target.entry_id)
     return result
@@ -217,7 +221,7 @@ def take_step(draft: Draft, originals: Sequence[Original]) -> StepResult:
     tree.lock([request.source.owner_id, request.target.owner_id])
     _check_not_discarded(draft)
     request.check_source_readable()
-    tree.resolve_folder(request.person, request.target.entry_id).check_writable()
+    tree.resolve_folder(request.principal, request.target.entry_id).check_writable()
     postpone_discarding(draft.top_id)
     return fill(draft, originals)
 
@@ -239,8 +243,8 @@ def attach(draft: Draft, source: AccessibleEntry, target: AccessibleEntry, name:
         raise CopyInterrupted(name=request.source.name)
     # Charge again, so that an overdraft is handled exactly as it is for a small copy.
     quota.release(target.owner_id, draft.size_bytes)
-    quota.charge(request.person, target.owner_id, name, draft.size_bytes)
-    entry_updates.apply([AttachCopy(request.person, draft.top_id, target, name)])
+    quota.charge(request.principal, target.owner_id, name, draft.size_bytes)
+    entry_updates.apply([AttachCopy(request.principal, draft.top_id, target, name)])
     queue.remove(jobs.COPY, draft.top_id)
 
 
@@ -282,13 +286,13 @@ def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[Ent
     copy.
     """
     source = draft.request.source
-    kept = _kept_entries(originals)
+    kept = _find_remaining_entries(originals)
     version_ids = [original.version_id for original in originals if original.version_id]
-    keys = {(entry_id, version_id): key for entry_id, version_id, key in _wrapped_keys(version_ids)}
+    keys = {(entry_id, version_id): key for entry_id, version_id, key in _list_wrapped_keys(version_ids)}
     rewrapper = Rewrapper(source.owner_id, draft.request.target.owner_id)
     new_folder_ids: dict[str, str] = {}
     folder_ids: Mapping[str, str] = ChainMap(new_folder_ids, draft.folder_ids, {source.entry_id: draft.top_id})
-    twins = []
+    clones = []
     size_bytes = 0
     for original in originals:
         if original.entry_id not in kept:
@@ -296,7 +300,7 @@ def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[Ent
         key = keys.get((original.entry_id, original.version_id)) if original.version_id else ""
         if key is None or original.parent_id not in folder_ids:
             raise CopyInterrupted(name=source.name)
-        twin = EntryClone(
+        clone = EntryClone(
             entry_id=new_id(),
             like_version_id=original.version_id,
             version_id=new_id() if original.version_id else None,
@@ -305,32 +309,32 @@ def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[Ent
             parent_id=folder_ids[original.parent_id],
         )
         if kept[original.entry_id].name != original.name:
-            twin = replace(twin, **name_columns(original.name))
-        twins.append(twin)
+            clone = replace(clone, **name_columns(original.name))
+        clones.append(clone)
         size_bytes += original.size_bytes
         if original.version_id is None:
-            new_folder_ids[original.entry_id] = twin.entry_id
-    copy_ids = {twin.like_id: twin.entry_id for twin in twins if twin.like_id}
-    return twins, StepResult(len(twins) - len(new_folder_ids), size_bytes, new_folder_ids, copy_ids)
+            new_folder_ids[original.entry_id] = clone.entry_id
+    copy_ids = {clone.like_id: clone.entry_id for clone in clones if clone.like_id}
+    return clones, StepResult(len(clones) - len(new_folder_ids), size_bytes, new_folder_ids, copy_ids)
 
 
-def _kept_entries(originals: Sequence[Original]) -> dict[str, _PresentEntry]:
+def _find_remaining_entries(originals: Sequence[Original]) -> dict[str, _PresentEntry]:
     """Return the current state of the originals that are still live or in the trash, keyed by ID."""
     is_folder_kept = cache(tree.is_retained)
     return {
         entry.entry_id: entry
-        for entry in _present_entries([original.entry_id for original in originals])
+        for entry in _list_present_entries([original.entry_id for original in originals])
         if (is_folder_kept(entry.parent_id) if entry.parent_id else entry.purged_at is None)
     }
 
 
 @prepared.rows(_PresentEntry)
-def _present_entries(ids: Sequence[str]) -> Any:
+def _list_present_entries(ids: Sequence[str]) -> Any:
     return Entry.select(Entry.entry_id, Entry.parent, Entry.name, Entry.purged_at).where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(tuple[str, str, str])
-def _wrapped_keys(ids: Sequence[str]) -> Any:
+def _list_wrapped_keys(ids: Sequence[str]) -> Any:
     return Version.select(Version.entry, Version.version_id, Version.wrapped_key).where(Version.version_id.in_(ids))
 
 

@@ -45,7 +45,7 @@ class FolderPage:
 
 
 def list_page(
-    person: Principal,
+    principal: Principal,
     folder_id: str,
     *,
     with_trash: bool,
@@ -68,8 +68,8 @@ def list_page(
 
     Raises: Missing.
     """
-    folder = tree.resolve_folder(person, folder_id)
-    include_trash = with_trash and folder.is_own and not tree.is_confined(person)
+    folder = tree.resolve_folder(principal, folder_id)
+    include_trash = with_trash and folder.is_own and not tree.is_confined(principal)
     prefix_key = paths.name_key(prefix)
     end_key = prefix_key + LAST_CHARACTER
     order: Literal["sort_key", "name_key"] = "sort_key" if is_natural else "name_key"
@@ -87,7 +87,7 @@ def list_page(
         # order, so few rows are read.
         rows_of_kind: list[ListedEntryRow] = []
         for in_trash in (False, True) if include_trash else (False,):
-            query = _page_query(kind, in_trash, bool(prefix), with_digests, is_natural)
+            query = _prepare_page_query(kind, in_trash, bool(prefix), with_digests, is_natural)
             rows_of_kind += query(folder.entry_id, *start, end_key, fetch_count)
         rows += sorted(rows_of_kind, key=lambda row: (row[order], row["entry_id"]))
         if len(rows) > limit:
@@ -95,11 +95,11 @@ def list_page(
 
     has_more = len(rows) > limit
     rows = rows[:limit]
-    folders, files = descriptions.convert_rows(rows, person, is_own=folder.is_own)
+    folders, files = descriptions.convert_rows(rows, principal, is_own=folder.is_own)
     last = (rows[-1]["kind"], rows[-1][order], rows[-1]["entry_id"]) if has_more else None
     is_only_page = after is None and not has_more
     renames = 0 if is_only_page else rename_count(folder.entry_id)
-    sidecar_ids = set() if with_side_files else sidecar_files.owners_among(files)
+    sidecar_ids = set() if with_side_files else sidecar_files.find_hidden_ids(files)
     visible_files = [file for file in files if file.file_id not in sidecar_ids]
     return FolderPage(folders, visible_files, last, rename_count=renames, side_file_count=len(sidecar_ids))
 
@@ -114,7 +114,7 @@ def rename_count(folder_id: str) -> Any:
 
 
 @functools.cache
-def _page_query(kind: str, in_trash: bool, has_end: bool, with_digests: bool, is_natural: bool) -> _PageQuery:
+def _prepare_page_query(kind: str, in_trash: bool, has_end: bool, with_digests: bool, is_natural: bool) -> _PageQuery:
     """Return a query for a folder's entries of one kind, sorted by name, after `key` and `entry_id`."""
 
     @prepared.rows(ListedEntryRow)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files.paths import name_key
-from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US, MAX_WAIT_US, freed_name_time_range
+from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US, MAX_WAIT_US, compute_freed_name_window
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
@@ -15,25 +15,25 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Principal
 
 
-def add(person: Principal, file_id: str, folder_id: str, name: str) -> None:
+def add(principal: Principal, file_id: str, folder_id: str, name: str) -> None:
     """Record that a file has freed a name.
 
     If a different key or a session moved or deleted the file, the names it freed earlier are forgotten.
     """
-    name_and_key = folder_id, name_key(name), tree.get_key_id(person)
+    name_and_key = folder_id, name_key(name), tree.get_key_id(principal)
     _clear(file_id, now() - MAX_WAIT_US, *name_and_key)
-    if person.key:
+    if principal.key:
         _add(file_id, now(), *name_and_key)
 
 
-def find(person: Principal, folder_id: str, name: str, filled_at: int) -> tuple[str, bool] | None:
+def find(principal: Principal, folder_id: str, name: str, filled_at: int) -> tuple[str, bool] | None:
     """Return (file ID, `is_retry`) if the user's key freed this name just before `filled_at`, or None."""
-    return _find(folder_id, name_key(name), tree.get_key_id(person), *freed_name_time_range(filled_at, now()))
+    return _find(folder_id, name_key(name), tree.get_key_id(principal), *compute_freed_name_window(filled_at, now()))
 
 
 def has_any(key_id: str, filled_at: int) -> bool:
     """Return whether `find` could return a result for this key at `filled_at` or later."""
-    return _has_recent(key_id, *freed_name_time_range(filled_at, now()))
+    return _has_recent(key_id, *compute_freed_name_window(filled_at, now()))
 
 
 def set_successor(folder_id: str, name: str, file_id: str) -> None:
@@ -41,14 +41,14 @@ def set_successor(folder_id: str, name: str, file_id: str) -> None:
     FreedName.update(successor_id=file_id).where(is_match).execute()
 
 
-def find_successor(person: Principal, file_id: str) -> str:
+def find_successor(principal: Principal, file_id: str) -> str:
     """Return the ID of the file that the user's key has just put at this file's previous name, or "".
 
     An editor renames a document to make a backup, writes the successor, and then deletes the backup. `saves.delete`
     uses this function to recognise that last step. The successor only counts as long as it still has that name.
     """
     candidates = _list_with_successor(
-        file_id, tree.get_key_id(person), *freed_name_time_range(now(), now(), MAX_SAVE_DURATION_US)
+        file_id, tree.get_key_id(principal), *compute_freed_name_window(now(), now(), MAX_SAVE_DURATION_US)
     )
     for folder_id, name, successor_id in candidates:
         child = tree.find_live_child(folder_id, name)

@@ -69,5 +69,5 @@ def _select_subtree_counts(ids: Sequence[str]) -> Any:
 
 @prepared.rows(_Row)
 def _select_drive_counts(ids: Sequence[str]) -> Any:
-    is_counted = Entry.purged_at.is_null() | Entry.entry_id.in_(detached.entry_ids(jobs.DELETION))
+    is_counted = Entry.purged_at.is_null() | Entry.entry_id.in_(detached.select_entry_ids(jobs.DELETION))
     return _counts_query(Entry.account.in_(ids) & Entry.parent.is_null() & is_counted)

@@ -40,17 +40,17 @@ class DeletedContents:
 
 def subtract(owner_id: str, entry_ids: Sequence[str]) -> None:
     """Subtract entries being deleted from a locked drive, or queue jobs to do it if they contain too much."""
-    if tree.contain_more_than(entry_ids, MAX_COUNTED_BY_WRITER):
+    if tree.has_more_descendants_than(entry_ids, MAX_COUNTED_BY_WRITER):
         for entry_id in entry_ids:
             queue.add(jobs.DELETION, entry_id)
     else:
-        quota.count(owner_id, -item_counts.count_subtrees(entry_ids))
+        quota.adjust_item_counts(owner_id, -item_counts.count_subtrees(entry_ids))
         totals.subtract(owner_id, totals.count_subtrees(entry_ids))
 
 
 def limit_batch(entry_ids: list[str]) -> list[str]:
     """Return as many entries from the start of the list as one transaction should delete, but at least one."""
-    while len(entry_ids) > 1 and tree.contain_more_than(entry_ids, MAX_COUNTED_BY_WRITER):
+    while len(entry_ids) > 1 and tree.has_more_descendants_than(entry_ids, MAX_COUNTED_BY_WRITER):
         entry_ids = entry_ids[: (len(entry_ids) + 3) // 4]
     return entry_ids
 
@@ -60,7 +60,7 @@ def count_next(owner_id: str = "") -> DeletedContents | None:
 
     Call this in a read transaction.
     """
-    found = _next_queued(owner_id)
+    found = _find_next_queued(owner_id)
     if found is None:
         return None
     its_owner_id, entry_id = found
@@ -78,12 +78,12 @@ def finish(contents: DeletedContents) -> None:
     queue.remove(jobs.DELETION, contents.entry_id)
     # If the account was removed, its counters have already been reset.
     if Account.get_by_id(contents.owner_id).root_id:
-        quota.count(contents.owner_id, -contents.items)
+        quota.adjust_item_counts(contents.owner_id, -contents.items)
         totals.subtract(contents.owner_id, contents.totals)
 
 
 @prepared.row(tuple[str, str])
-def _next_queued(owner_id: str) -> Any:
-    is_queued = Entry.entry_id.in_(detached.entry_ids(jobs.DELETION))
+def _find_next_queued(owner_id: str) -> Any:
+    is_queued = Entry.entry_id.in_(detached.select_entry_ids(jobs.DELETION))
     query = Entry.select(Entry.account, Entry.entry_id)
     return query.where(is_queued, cast("Any", owner_id).in_(["", Entry.account])).limit(1)

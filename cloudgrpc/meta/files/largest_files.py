@@ -34,7 +34,7 @@ START = SizeCursor(size_bytes=(1 << 63) - 1)
 
 
 def list_largest(
-    person: Principal, start: SizeCursor, limit: int, *, only_videos: bool
+    principal: Principal, start: SizeCursor, limit: int, *, only_videos: bool
 ) -> tuple[list[DeletableFile], SizeCursor | None]:
     """Return up to `limit` of the person's own files, largest first, by the size of their newest version.
 
@@ -42,7 +42,7 @@ def list_largest(
     """
     prefer_indexes(for_order=True)
     query = order_by_size(
-        live_files_query(person, Version.size_bytes, Entry.entry_id), person.account_id, start.size_bytes
+        live_files_query(principal, Version.size_bytes, Entry.entry_id), principal.account_id, start.size_bytes
     )
     if only_videos:
         query = query.where(_IS_VIDEO)
@@ -50,7 +50,7 @@ def list_largest(
     # Fetch one extra row to find out whether there is another page.
     fetched = rows(query.offset(start.skipped_count).limit(limit + 1))
     page_rows = fetched[:limit]
-    files = deletion_effects.describe(person, [file_id for _, file_id in page_rows])
+    files = deletion_effects.describe(principal, [file_id for _, file_id in page_rows])
     if len(fetched) <= limit:
         return files, None
 
@@ -70,7 +70,7 @@ def order_by_size(query: Any, owner_id: str, max_bytes: int) -> Any:
     return query.order_by(Version.owner_id.desc(), Version.size_bytes.desc())
 
 
-def live_files_query(person: Principal, *columns: Any) -> Any:
+def live_files_query(principal: Principal, *columns: Any) -> Any:
     """Return a query for `columns` of the person's live files, each joined with its newest version.
 
     The caller must add a condition that restricts `Version` to the person's drive.
@@ -78,4 +78,4 @@ def live_files_query(person: Principal, *columns: Any) -> Any:
     # CROSS JOIN forces SQLite to read the versions first.
     query = Version.select(*columns).join(Entry, JOIN.CROSS)
     query = query.where(Entry.entry_id == Version.entry, Entry.version_id == Version.version_id)
-    return tree.filter_live(query, person.account_id, person.root_id)
+    return tree.filter_live(query, principal.account_id, principal.root_id)

@@ -30,31 +30,33 @@ class Loss:
     version_count: int = 0
 
 
-def preview_entries(person: Principal, entry_ids: Sequence[str]) -> list[Loss]:
+def preview_entries(principal: Principal, entry_ids: Sequence[str]) -> list[Loss]:
     """Count each entry with its contents. Entries that are gone or belong to someone else are left out."""
     prefer_indexes()
     losses = []
     for entry_id in dict.fromkeys(entry_ids):
         with suppress(Missing, OwnerOnly):
-            if tree.find_trashed_root(person, entry_id) is None:
-                tree.resolve_entry(person, entry_id).check_own()
-            token = preconditions.entry_token(entry_id)
+            if tree.find_trashed_root(principal, entry_id) is None:
+                tree.resolve_entry(principal, entry_id).check_own()
+            token = preconditions.read_entry_token(entry_id)
             losses.append(_from_totals(entry_id, token, totals.count_subtrees([entry_id])))
     return losses
 
 
-def preview_trash(person: Principal) -> Loss:
+def preview_trash(principal: Principal) -> Loss:
     """Count the person's own trash. Raises: AccessKeyConfined."""
-    trash.check_unconfined(person)
+    trash.check_unconfined(principal)
     prefer_indexes()
-    return _from_totals("", preconditions.trash_token(person.account_id), totals.count_trash(person.account_id))
+    return _from_totals(
+        "", preconditions.read_trash_token(principal.account_id), totals.count_trash(principal.account_id)
+    )
 
 
-def preview_previous_versions(person: Principal, entry_id: str) -> Loss:
+def preview_previous_versions(principal: Principal, entry_id: str) -> Loss:
     """Count the previous versions of a file, or of all files below a folder. Raises: Missing, OwnerOnly."""
-    previous = versions.list_previous(person, entry_id)
+    previous = versions.list_previous(principal, entry_id)
     size_bytes = sum(version.size_bytes for version in previous if not version.is_extra)
-    return Loss(entry_id, versions.previous_token(previous), size_bytes, version_count=len(previous))
+    return Loss(entry_id, versions.make_previous_versions_token(previous), size_bytes, version_count=len(previous))
 
 
 def _from_totals(entry_id: str, change_token: str, sums: totals.DriveSums) -> Loss:

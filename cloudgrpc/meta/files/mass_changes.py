@@ -102,16 +102,16 @@ class _Tally:
         return self.change.entry_count + self.change.overwritten_count + self.refused_count
 
 
-def record_loss(person: Principal, owner_id: str, *, is_folder: bool) -> None:
+def record_loss(principal: Principal, owner_id: str, *, is_folder: bool) -> None:
     """Schedule a count of the deletions and overwrites by the person's device, and start a hold on a burst.
 
     The caller must have locked the drive and recorded the entry's previous state.
     """
-    key_id = tree.get_device_id(person)
-    if not key_id or tree.is_history_disabled(person, owner_id):
+    key_id = tree.get_device_id(principal)
+    if not key_id or tree.is_history_disabled(principal, owner_id):
         return
     moment = now()
-    device = _device_name(person, owner_id)
+    device = _get_device_name(principal, owner_id)
     _upsert_device(account_id=owner_id, key_id=key_id, device=device, moment=moment)
     ((began_at, held_at, counts_from_at),) = _select_device_state(owner_id, key_id)
     _schedule_check(owner_id, key_id, min(moment + DEBOUNCE_US, (began_at or moment) + MAX_WAIT_US))
@@ -122,19 +122,19 @@ def record_loss(person: Principal, owner_id: str, *, is_folder: bool) -> None:
     burst_at = max(since_at, moment - BURST_US)
     # A deleted folder may contain any number of files, so it counts as a burst by itself. The hold extends back to the
     # device's first change in the window.
-    if is_folder or len(_first_losses(owner_id, key_id, burst_at)) == BURST_ENTRIES:
-        _start_hold(owner_id, key_id, _first_change_at(owner_id, key_id, since_at) or None)
+    if is_folder or len(_list_first_losses(owner_id, key_id, burst_at)) == BURST_ENTRIES:
+        _start_hold(owner_id, key_id, _get_first_change_at(owner_id, key_id, since_at) or None)
 
 
-def record_rejected_upload(person: Principal, folder_id: str, name: str) -> None:
+def record_rejected_upload(principal: Principal, folder_id: str, name: str) -> None:
     """Count an upload rejected for lack of storage, if it would overwrite a file during its device's hold.
 
     A hold stops a full drive from deleting previous versions, so such uploads are rejected. They still count towards
     the mass change, because they would go ahead as soon as the hold is released.
     """
-    key_id = tree.get_device_id(person)
+    key_id = tree.get_device_id(principal)
     try:
-        folder = tree.resolve_folder(person, folder_id)
+        folder = tree.resolve_folder(principal, folder_id)
     except Missing:
         return
     if tree.find_live_child(folder.entry_id, name):
@@ -143,7 +143,7 @@ def record_rejected_upload(person: Principal, folder_id: str, name: str) -> None
         DeletingKey.update(refused_count=DeletingKey.refused_count + 1).where(is_held).execute()
 
 
-def job_subject(account_id: str, key_id: str) -> str:
+def make_job_subject(account_id: str, key_id: str) -> str:
     """Return the subject of the job that calls `check` for a drive and a device."""
     return f"{account_id} {key_id}"
 
@@ -174,7 +174,7 @@ def check(account_id: str, key_id: str, counted: Mapping[str, FolderCount]) -> N
     row = DeletingKey.get_or_none(_is_device(account_id, key_id))
     if row is None:
         # A backup includes the job, but not the row.
-        queue.remove(jobs.MASS_CHANGE, job_subject(account_id, key_id))
+        queue.remove(jobs.MASS_CHANGE, make_job_subject(account_id, key_id))
         return
     # `since_at` is the time of the first change reported to the owner, and `began_at` is the time of the first change
     # not yet counted. Each is None if there is no such change.
@@ -190,25 +190,29 @@ def check(account_id: str, key_id: str, counted: Mapping[str, FolderCount]) -> N
 
 def recount(account_id: str, rewound_to: int | None = None) -> None:
     """Close each report whose changes have nearly all been undone, or were undone by a whole-drive rewind."""
-    for report in _all_reports(account_id):
+    for report in _list_reports(account_id):
         if rewound_to is not None and rewound_to <= report.since_at:
             _close_report(account_id, report.key_id, now())
         else:
             check(account_id, report.key_id, counted={})
 
 
-def dismiss(person: Principal, key_id: str) -> None:
+def dismiss(principal: Principal, key_id: str) -> None:
     """Close a report because the change was intentional. The device's changes are then ignored for a while."""
-    tree.lock([person.account_id])
-    _close_report(person.account_id, tree.replace_nul(key_id), now() + WINDOW_US)
+    tree.lock([principal.account_id])
+    _close_report(principal.account_id, tree.replace_nul(key_id), now() + WINDOW_US)
 
 
-def list_open_reports(person: Principal) -> list[MassChangeReport]:
+def list_open_reports(principal: Principal) -> list[MassChangeReport]:
     """Return the person's open mass change reports. Access keys always get an empty list.
 
     A report about deletions is no longer open once none of the deleted entries is in the trash.
     """
-    return [] if person.key else [_build_report(person.account_id, one) for one in _open_reports(person.account_id)]
+    return (
+        []
+        if principal.key
+        else [_build_report(principal.account_id, change) for change in _open_reports(principal.account_id)]
+    )
 
 
 def _build_report(account_id: str, change: MassChange) -> MassChangeReport:
@@ -218,13 +222,13 @@ def _build_report(account_id: str, change: MassChange) -> MassChangeReport:
     return MassChangeReport(**asdict(change), moved_to=sorted(names), is_all_moved=is_all_moved)
 
 
-def _device_name(person: Principal, owner_id: str) -> str:
-    if person.account_id != owner_id:
-        return person.email
-    if person.key:
-        return person.key.name
+def _get_device_name(principal: Principal, owner_id: str) -> str:
+    if principal.account_id != owner_id:
+        return principal.email
+    if principal.key:
+        return principal.key.name
     # The session may have ended during an upload.
-    return _session_client(tree.get_shell_id(person)) or "shell"
+    return _get_session_client(tree.get_shell_id(principal)) or "shell"
 
 
 def _get_window_start(row: DeletingKey) -> int | None:
@@ -298,7 +302,7 @@ def _close_report(account_id: str, key_id: str, counts_from_at: int) -> None:
     needed_until_at = counts_from_at + WINDOW_US
     if needed_until_at <= now():
         DeletingKey.delete().where(_is_device(account_id, key_id)).execute()
-        queue.remove(jobs.MASS_CHANGE, job_subject(account_id, key_id))
+        queue.remove(jobs.MASS_CHANGE, make_job_subject(account_id, key_id))
         return
     update = DeletingKey.update(
         began_at=None,
@@ -312,7 +316,7 @@ def _close_report(account_id: str, key_id: str, counts_from_at: int) -> None:
 
 
 def _schedule_check(account_id: str, key_id: str, due_at: int) -> None:
-    queue.schedule(jobs.MASS_CHANGE, job_subject(account_id, key_id), due_at, account_id=account_id)
+    queue.schedule(jobs.MASS_CHANGE, make_job_subject(account_id, key_id), due_at, account_id=account_id)
 
 
 def _build_notification(account_id: str, change: MassChange) -> Notification:
@@ -351,7 +355,7 @@ def _count_changes(row: DeletingKey, since_at: int, counted: Mapping[str, Folder
     change = MassChange(
         key_id=row.key_id,
         device=row.device,
-        since_at=_first_change_at(row.account_id, row.key_id, since_at) or since_at,
+        since_at=_get_first_change_at(row.account_id, row.key_id, since_at) or since_at,
         entry_count=file_count + sum(folder.entry_count for folder in folders),
         size_bytes=int(file_bytes or 0) + sum(folder.size_bytes for folder in folders),
         overwritten_count=overwritten_count,
@@ -411,7 +415,7 @@ def _reports_query(account_id: str) -> Any:
 
 
 @prepared.rows(MassChange)
-def _all_reports(account_id: str) -> Any:
+def _list_reports(account_id: str) -> Any:
     return _reports_query(account_id)
 
 
@@ -457,7 +461,7 @@ def _count_overwritten(account_id: str, key_id: str, since_at: int) -> Any:
 
 
 @prepared.row(str)
-def _session_client(session_id: str) -> Any:
+def _get_session_client(session_id: str) -> Any:
     return Session.select(Session.client).where(Session.session_id == session_id)
 
 
@@ -468,13 +472,13 @@ def _select_device_state(account_id: str, key_id: str) -> Any:
 
 
 @prepared.rows(str)
-def _first_losses(account_id: str, key_id: str, since_at: int) -> Any:
+def _list_first_losses(account_id: str, key_id: str, since_at: int) -> Any:
     query = FormerState.select(FormerState.entry_id).distinct()
     return query.where(_is_changed_by(account_id, key_id, since_at), FormerState.is_loss).limit(BURST_ENTRIES)
 
 
 @prepared.number
-def _first_change_at(account_id: str, key_id: str, since_at: int) -> Any:
+def _get_first_change_at(account_id: str, key_id: str, since_at: int) -> Any:
     return FormerState.select(fn.MIN(FormerState.ended_at)).where(_is_changed_by(account_id, key_id, since_at))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE, type_by_name
+from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE, guess_type
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.files.models import Entry, Version
 
@@ -24,7 +24,7 @@ def fill() -> None:
     while batch := rows(untyped.where(Version.version_id > after)):
         by_type = defaultdict(list)
         for version_id, name in batch:
-            by_type[type_by_name(name)].append(version_id)
+            by_type[guess_type(name)].append(version_id)
         by_type.pop(UNKNOWN_TYPE, None)
         for mime_type, version_ids in by_type.items():
             Version.update(mime_type=mime_type).where(Version.version_id.in_(version_ids)).execute()

@@ -33,9 +33,9 @@ class Whereabouts:
     deletion_marks: list[str]
 
 
-def mark(person: Principal, original: AccessibleEntry, copy_id: str) -> None:
+def mark(principal: Principal, original: AccessibleEntry, copy_id: str) -> None:
     """Record that an entry that has just gone to the trash was moved to `copy_id`."""
-    device_id = tree.get_device_id(person)
+    device_id = tree.get_device_id(principal)
     if not device_id:
         return
     copy = actors.find_entry(original.owner_id, copy_id)

@@ -123,16 +123,16 @@ def _build_copy_statement(key: Any, *, is_transfer: bool = False) -> CopyStateme
     def build(owner_id: str, made_by: str, moment: int, number: int, is_foreign: bool, *ids: str | None) -> Any:
         twin = ValuesList(list(chunked(ids, len(_COLUMNS)))).cte("twin", columns=_COLUMNS)
         values_by_table = {
-            Entry: _entry_values(twin, owner_id, moment, is_foreign=is_foreign),
-            Version: _version_values(twin, owner_id, made_by, moment, number, is_foreign=is_foreign),
+            Entry: _build_entry_values(twin, owner_id, moment, is_foreign=is_foreign),
+            Version: _build_version_values(twin, owner_id, made_by, moment, number, is_foreign=is_foreign),
             Extent: _keep_values(get_fields(Extent)) | {Extent.version: twin.c.version_id},
-            Media: media.values_for_copy(twin.c.version_id, owner_id),
-            StoredCaption: captions.values_for_copy(twin.c.entry_id, owner_id),
+            Media: media.build_copy_values(twin.c.version_id, owner_id),
+            StoredCaption: captions.build_copy_values(twin.c.entry_id, owner_id),
             SideFile: _keep_values(get_fields(SideFile)) | {SideFile.version: twin.c.version_id},
         }
         values = values_by_table[table]
         if is_transfer:
-            values |= {column: value for column, value in _transfer_values().items() if column.model is table}
+            values |= {column: value for column, value in _build_transfer_values().items() if column.model is table}
         original_id = twin.c.like_id if table in {Entry, StoredCaption} else twin.c.like_version_id
         originals = table.select(*values.values()).join(twin, on=(original_id == key)).with_cte(twin)
         if table is SideFile:
@@ -143,7 +143,7 @@ def _build_copy_statement(key: Any, *, is_transfer: bool = False) -> CopyStateme
     return build
 
 
-def _entry_values(copy: Any, owner_id: str, moment: int, *, is_foreign: bool) -> dict[Any, Any]:
+def _build_entry_values(copy: Any, owner_id: str, moment: int, *, is_foreign: bool) -> dict[Any, Any]:
     """Return the column values for a copied entry. Columns that aren't listed get their defaults."""
     kept = [Entry.kind, Entry.modified_ns, Entry.mode, Entry.is_hidden]
     return _keep_values(kept) | {
@@ -160,7 +160,7 @@ def _entry_values(copy: Any, owner_id: str, moment: int, *, is_foreign: bool) ->
     }
 
 
-def _version_values(
+def _build_version_values(
     copy: Any, owner_id: str, made_by: str, moment: int, number: int, *, is_foreign: bool
 ) -> dict[Any, Any]:
     """Return the column values for a copied version."""
@@ -177,7 +177,7 @@ def _version_values(
     }
 
 
-def _transfer_values() -> dict[Any, Any]:
+def _build_transfer_values() -> dict[Any, Any]:
     """Return the column values in which a transferred file differs from a copy."""
     # Without a mode or link target, `is_foreign` has another meaning. See `photos.received_photos`.
     has_attributes = Version.mode.is_null(False) | (Version.link_target != "")

@@ -30,27 +30,29 @@ def check(if_match: str, current_token: Callable[[], str], name: str) -> None:
         raise PreconditionFailed(name=name)
 
 
-def entry_token(entry_id: str) -> str:
+def read_entry_token(entry_id: str) -> str:
     """Return the token for deleting a file or folder, which may be in the trash."""
     top_id, _ = tree.get_path_entries(entry_id)[0]
     trashed_at = Entry.get_by_id(top_id).trashed_at
-    return listed_entry_token(entry_id, Entry.get_by_id(entry_id).stamp, trashed_at, change_tokens.get_fingerprint())
+    return make_entry_token(entry_id, Entry.get_by_id(entry_id).stamp, trashed_at, change_tokens.get_fingerprint())
 
 
-def listed_entry_token(entry_id: str, stamp: int, trashed_at: int | None, fingerprint: str) -> str:
-    """Return the same token as `entry_token`, using columns that a list has already read.
+def make_entry_token(entry_id: str, stamp: int, trashed_at: int | None, fingerprint: str) -> str:
+    """Return the same token as `read_entry_token`, using columns that a list has already read.
 
     `trashed_at` may come from an ancestor folder. Restoring that folder doesn't change the entry's own `stamp`.
     """
     return change_tokens.hash_state(entry_id, stamp, trashed_at, fingerprint)
 
 
-def trash_token(account_id: str) -> str:
+def read_trash_token(account_id: str) -> str:
     """Return the token for emptying a drive's trash."""
-    return change_tokens.hash_state(account_id, sorted(_trashed_stamps(account_id)), change_tokens.get_fingerprint())
+    return change_tokens.hash_state(
+        account_id, sorted(_list_trashed_change_tokens(account_id)), change_tokens.get_fingerprint()
+    )
 
 
-def versions_token(versions: Iterable[tuple[str, str]]) -> str:
+def make_versions_token(versions: Iterable[tuple[str, str]]) -> str:
     """Return the token for deleting previous versions.
 
     Each pair contains the ID of a previous version and the ID of its file's newest version. IDs are never reused, even
@@ -59,7 +61,7 @@ def versions_token(versions: Iterable[tuple[str, str]]) -> str:
     return change_tokens.hash_state(sorted(versions))
 
 
-def account_token(account: Account, root_stamp: int, fingerprint: str) -> str:
+def make_account_token(account: Account, root_stamp: int, fingerprint: str) -> str:
     """Return the token for deleting an account. It covers the files and any sign that the account is in use."""
     # A quota that tracks disk capacity can change even if no one is using the account.
     quota_bytes = None if account.follows_disks else account.quota_bytes
@@ -70,5 +72,5 @@ def account_token(account: Account, root_stamp: int, fingerprint: str) -> str:
 
 
 @prepared.rows(tuple[str, int])
-def _trashed_stamps(account_id: str) -> Any:
+def _list_trashed_change_tokens(account_id: str) -> Any:
     return Entry.select(Entry.entry_id, Entry.stamp).where(Entry.account == account_id, Entry.trashed_at.is_null(False))

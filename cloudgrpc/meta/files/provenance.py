@@ -31,7 +31,7 @@ def is_copy_foreign(entry: Any) -> Any:
     return entry.is_foreign | ((entry.kind == "file") & ~is_owners_own(entry))
 
 
-def original_for_copy(entry_id: str) -> Entry:
+def get_original_for_copy(entry_id: str) -> Entry:
     """Return the attributes that a copy inherits from an entry."""
     query = Entry.select(Entry.modified_ns, Entry.mode, Entry.is_hidden, is_copy_foreign(Entry).alias("is_foreign"))
     original: Entry = query.where(Entry.entry_id == entry_id).get()

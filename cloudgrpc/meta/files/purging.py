@@ -159,7 +159,7 @@ def _is_extent_of_files(ids: Sequence[str]) -> Any:
 def _lock_purged_roots(limit: int, owner_id: str) -> Any:
     query = Entry.select(Entry.entry_id, Entry.kind)
     query = query.where(Entry.purged_at.is_null(False), cast("Any", owner_id).in_(["", Entry.account]))
-    query = query.where(Entry.entry_id.not_in(detached.entry_ids(jobs.DELETION)))
+    query = query.where(Entry.entry_id.not_in(detached.select_entry_ids(jobs.DELETION)))
     return locked(query.order_by(Entry.purged_at, Entry.entry_id).limit(limit))
 
 

@@ -36,18 +36,18 @@ LARGEST_SHARES = 3
 NEWEST_FILES_EXAMINED = 2000
 
 
-def list_page(person: Principal, after: Cursor | None, limit: int) -> tuple[list[SearchHit], Cursor | None]:
+def list_page(principal: Principal, after: Cursor | None, limit: int) -> tuple[list[SearchHit], Cursor | None]:
     """Return a page like `file_search.list_recent`, merged with the files in the user's accepted shares."""
-    shares, _ = sharing.list_received(person, None, MAX_SHARES, ACCEPTED)
+    shares, _ = sharing.list_received(principal, None, MAX_SHARES, ACCEPTED)
     shared_rows = _read_shared([share.entry_id for share in shares], after, limit + 1) if shares else []
-    own, own_last = file_search.list_recent(person, after, limit)
+    own, own_last = file_search.list_recent(principal, after, limit)
     if not shared_rows:
         return own, own_last
 
     # A source with more pages is only complete down to its last row, so the merged page has to stop there.
     shared_last = shared_rows[limit - 1][:2] if len(shared_rows) > limit else None
     last = max(filter(None, (own_last, shared_last)), default=None)
-    shared = _load_shared(person, [row for row in shared_rows if not last or row[:2] >= last])
+    shared = _load_shared(principal, [row for row in shared_rows if not last or row[:2] >= last])
     hits = sorted((hit for hit in own + shared if not last or _get_cursor(hit) >= last), key=_get_cursor, reverse=True)
     count = min(limit, count_fitting(len(hit.path.encode()) for hit in hits))
     return hits[:count], _get_cursor(hits[count - 1]) if count < len(hits) else last
@@ -90,7 +90,7 @@ def _find_among_newest(folder_id: str, owner_id: str, after: Cursor | None) -> l
     return [(stored_at, file_id, owner_id) for stored_at, file_id, parent_id in newest if parent_id in folder_ids]
 
 
-def _load_shared(person: Principal, shared_rows: list[tuple[int, str, str]]) -> list[SearchHit]:
+def _load_shared(principal: Principal, shared_rows: list[tuple[int, str, str]]) -> list[SearchHit]:
     """Load the files as the user may see them, leaving out the photos that their owners have hidden."""
     ids_by_owner = defaultdict[str, list[str]](list)
     for _, file_id, owner_id in shared_rows:
@@ -100,15 +100,15 @@ def _load_shared(person: Principal, shared_rows: list[tuple[int, str, str]]) -> 
         for file_id in _filter_not_hidden(owner_id, file_ids):
             # The share may have just expired.
             with suppress(Missing):
-                entry = tree.resolve_entry(person, file_id)
-                file = replace(cast("File", files.locate(entry, person).entry), digest="", claimed_digest="")
+                entry = tree.resolve_entry(principal, file_id)
+                file = replace(cast("File", files.locate(entry, principal).entry), digest="", claimed_digest="")
                 share_id, share_name = entry.path_entries[entry.hidden]
                 hits.append(
                     SearchHit(
                         file, entry.seen_path, entry.permission, share_entry_id=share_id, share_entry_name=share_name
                     )
                 )
-    descriptions.add_author_names([hit.entry for hit in hits], person)
+    descriptions.add_author_names([hit.entry for hit in hits], principal)
     return hits
 
 

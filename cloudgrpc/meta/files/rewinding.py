@@ -16,7 +16,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import field_errors, jobs
 from cloudgrpc.core.accounts.notifications import FilesRewoundByDevice
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.files.rewind_changes import RewindAmount, affected_states, list_changes
+from cloudgrpc.core.files.rewind_changes import RewindAmount, list_affected_states, list_changes
 from cloudgrpc.core.files.rewind_planner import (
     DEFAULT_OPTIONS,
     REWIND_DAYS,
@@ -95,7 +95,7 @@ class RewindPlan:
     steps: list[RewindStep]
     # Whether the rewind skips a change because it would reveal something to other people.
     withholds: bool
-    # Used to detect a new share or link, which invalidates the plan. See `audiences.last_added_at`.
+    # Used to detect a new share or link, which invalidates the plan. See `audiences.get_last_added_at`.
     audiences_added_at: tuple[int, int]
     # Whether the drive had an unfinished rewind when the plan was made.
     was_rewinding: bool
@@ -116,7 +116,7 @@ class RewindProgress:
 
 
 def prepare_job(
-    person: Principal, folder_id: str, moment: int | None, options: RewindOptions = DEFAULT_OPTIONS
+    principal: Principal, folder_id: str, moment: int | None, options: RewindOptions = DEFAULT_OPTIONS
 ) -> RewindJob:
     """Return the unfinished rewind with this target if there is one, or else a new rewind.
 
@@ -126,16 +126,16 @@ def prepare_job(
 
     Raises: AccessKeyConfined, Missing, OwnerOnly, InvalidField.
     """
-    trash.check_unconfined(person)
-    last = Rewind.get_or_none(Rewind.account == person.account_id)
+    trash.check_unconfined(principal)
+    last = Rewind.get_or_none(Rewind.account == principal.account_id)
     if moment is None:
         if last is None:
             raise Missing(what="The rewind you want to undo")
         folder_id = last.folder_id
         moment = int(last.began_at)
-    folder_id = tree.resolve_folder(person, folder_id).check_own().entry_id
+    folder_id = tree.resolve_folder(principal, folder_id).check_own().entry_id
 
-    if last is not None and _is_rewinding(person):
+    if last is not None and _is_rewinding(principal):
         unfinished = _job_from_row(last)
         has_same_target = unfinished.folder_id == folder_id and _is_same_timestamp(unfinished.target_at, moment)
         if has_same_target and unfinished.options == options:
@@ -156,28 +156,28 @@ def prepare_job(
         began_at=began_at,
         is_undo=is_undo,
         options=options,
-        account_id=person.account_id,
-        email=person.email,
-        root_id=person.root_id,
-        device=person.key.name if person.key else "",
+        account_id=principal.account_id,
+        email=principal.email,
+        root_id=principal.root_id,
+        device=principal.key.name if principal.key else "",
     )
 
 
-def get_started_job(person: Principal, began_at: int) -> tuple[RewindJob, bool]:
+def get_started_job(principal: Principal, began_at: int) -> tuple[RewindJob, bool]:
     """Return the rewind that began at `began_at`, and whether it has finished.
 
     Raises: AccessKeyConfined; RewindSuperseded if it isn't the drive's most recent rewind.
     """
-    trash.check_unconfined(person)
-    row = Rewind.get_or_none(Rewind.account == person.account_id, Rewind.began_at == began_at)
+    trash.check_unconfined(principal)
+    row = Rewind.get_or_none(Rewind.account == principal.account_id, Rewind.began_at == began_at)
     if row is None:
         raise RewindSuperseded
-    return _job_from_row(row), not _is_rewinding(person)
+    return _job_from_row(row), not _is_rewinding(principal)
 
 
-def get_last_start_time(person: Principal) -> int:
+def get_last_start_time(principal: Principal) -> int:
     """Return when the most recent rewind of the user's drive began, or 0 if there hasn't been one."""
-    return int(Rewind.select(Rewind.began_at).where(Rewind.account == person.account_id).scalar() or 0)
+    return int(Rewind.select(Rewind.began_at).where(Rewind.account == principal.account_id).scalar() or 0)
 
 
 def get_interrupted_job(account_id: str) -> RewindJob | None:
@@ -212,7 +212,7 @@ def plan(job: RewindJob, failed_ids: Set[str] = frozenset(), if_match: str = "")
 
     Raises: Missing, PreconditionFailed.
     """
-    audiences_added_at = audiences.last_added_at(job.account_id)
+    audiences_added_at = audiences.get_last_added_at(job.account_id)
     was_rewinding = _is_rewinding(job)
     simulation = _simulate(job, failed_ids)
     # A running rewind invalidates every preview of its undo, but it must still be possible to stop it.
@@ -246,7 +246,7 @@ def apply_steps(plan: RewindPlan, steps: Sequence[RewindStep], limits: DriveLimi
     last_started_at = get_last_start_time(job)
     if job.began_at < last_started_at <= timestamp:
         raise RewindSuperseded
-    if audiences.last_added_at(job.account_id) != plan.audiences_added_at:
+    if audiences.get_last_added_at(job.account_id) != plan.audiences_added_at:
         return RewindProgress(needs_new_plan=True)
     is_new = last_started_at != job.began_at
     interrupts_another = is_new and (plan.was_rewinding or _is_rewinding(job))
@@ -277,12 +277,12 @@ def finish(job: RewindJob, *, is_complete: bool) -> None:
 
 
 def _change_token(simulation: RewindSimulation) -> str:
-    return change_tokens.hash_state(affected_states(simulation), simulation.reaches_others)
+    return change_tokens.hash_state(list_affected_states(simulation), simulation.reaches_others)
 
 
-def _is_rewinding(person: Principal) -> bool:
+def _is_rewinding(principal: Principal) -> bool:
     """Return whether the user's drive has an unfinished rewind."""
-    return queue.get_state(jobs.REWIND, person.account_id) is not None
+    return queue.get_state(jobs.REWIND, principal.account_id) is not None
 
 
 def _is_same_timestamp(stored_at: int, requested_at: int) -> bool:
@@ -313,20 +313,20 @@ def _simulate(job: RewindJob, failed_ids: Set[str]) -> RewindSimulation:
     Raises: Missing.
     """
 
-    def child_id(folder_id: str, name: str) -> str | None:
+    def find_child_id(folder_id: str, name: str) -> str | None:
         child = tree.find_live_child(folder_id, name)
         return child.entry_id if child else None
 
     # The folder may have been deleted since the rewind began.
     tree.resolve_folder(job, job.folder_id)
-    facts = RewindContext(
+    context = RewindContext(
         audiences=audiences.find_for_drive(job.account_id),
         new_photo_ids=set(_list_new_photo_ids(job.account_id, job.target_at)),
         failed_ids=failed_ids,
-        child_id=child_id,
+        child_id=find_child_id,
     )
     timeline = undo_log.load_timeline(job.account_id, job.root_id, job.target_at)
-    return RewindPlanner(timeline, job, facts).simulate()
+    return RewindPlanner(timeline, job, context).simulate()
 
 
 def _begin(job: RewindJob, moment: int) -> None:
@@ -417,10 +417,10 @@ def _apply_step(job: RewindJob, step: RewindStep, limits: DriveLimits) -> None:
     # Move the entry and change its version together. Otherwise, the undo log would get an intermediate state in which
     # the replaced content appears to have been visible at the new path.
     if step.place is None:
-        if tree.is_within(job.root_id, step.entry_id):
+        if tree.is_ancestor_or_self(job.root_id, step.entry_id):
             tree.resolve_entry(job, step.entry_id).check_not_transferring()
         entry_updates.apply(version_updates)
-    elif tree.is_within(job.root_id, step.entry_id):
+    elif tree.is_ancestor_or_self(job.root_id, step.entry_id):
         changes.move(job, step.entry_id, changes.MoveTarget(*step.place), limits, extra_updates=version_updates)
     else:
         target = trash.RestoreTarget(*step.place, stays_in_albums=True)

@@ -67,7 +67,7 @@ class VersionWrite:
     only_if_changed: bool = False
 
 
-def reconcile_version(person: Principal, owner_id: str, file_id: str, how: VersionWrite) -> tuple[str, int]:
+def reconcile_version(principal: Principal, owner_id: str, file_id: str, write: VersionWrite) -> tuple[str, int]:
     """Fit a file's new version into its history. Return the file ID and version number; both may change.
 
     The caller must hold the drive lock, and should call `prune` next.
@@ -76,26 +76,26 @@ def reconcile_version(person: Principal, owner_id: str, file_id: str, how: Versi
     document has just freed, the new file becomes that document's next version. With `how.only_if_changed`, a version
     with the same content as before is dropped.
     """
-    if owner_id != person.account_id:
+    if owner_id != principal.account_id:
         # See `webdav.shared_files` for the reason.
         freed_names.forget(file_id)
     if rules.is_ordinary_version(_list_newest_sizes(file_id)):
         return file_id, versions.get_newest_number(file_id)
     file = Entry.get_by_id(file_id)
-    filled_at = how.began_at or now()
+    filled_at = write.began_at or now()
     newest, *older = _list_newest_versions(file_id)
     if older and scratch_files.is_placeholder(file_id, older[0].version_id):
         filled_at = older[0].created_at
         changes.delete_versions(owner_id, [older.pop(0).version_id])
-    if not older and person.key:
-        scratch_files.mark(person, file_id, file.name, newest.version_id if how.is_placeholder else "")
-        file_id = _merge_at_freed_name(person, file, filled_at, may_revive=not how.is_placeholder)
-    kept_number = _drop_unchanged_version(person, owner_id, file_id) if how.only_if_changed else None
+    if not older and principal.key:
+        scratch_files.mark(principal, file_id, file.name, newest.version_id if write.is_placeholder else "")
+        file_id = _merge_at_freed_name(principal, file, filled_at, may_revive=not write.is_placeholder)
+    kept_number = _drop_unchanged_version(principal, owner_id, file_id) if write.only_if_changed else None
     return file_id, kept_number or versions.get_newest_number(file_id)
 
 
 def prune(
-    person: Principal, owner_id: str, file_id: str, path: str, *, number: int, keep: int, how: VersionWrite
+    principal: Principal, owner_id: str, file_id: str, path: str, *, number: int, keep: int, write: VersionWrite
 ) -> None:
     """Delete the versions that the newest one has pushed over the limit or made redundant.
 
@@ -103,15 +103,20 @@ def prune(
     is an empty one that the user has just created, which happens because programs truncate a file before writing to it.
     """
     # Do this first, because the quota check relied on the storage it frees.
-    versions.prune(owner_id, file_id, path, number, versions.get_limit(person, owner_id, keep))
-    if how.only_if_changed and number > 1 and _list_newest_sizes(file_id)[1:] == [0]:
+    versions.prune(owner_id, file_id, path, number, versions.get_limit(principal, owner_id, keep))
+    if write.only_if_changed and number > 1 and _list_newest_sizes(file_id)[1:] == [0]:
         earlier = _list_newest_versions(file_id)[1]
-        if _is_truncation(person, earlier):
+        if _is_truncation(principal, earlier):
             changes.delete_versions(owner_id, [earlier.version_id])
 
 
 def move(
-    person: Principal, entry_id: str, to: changes.MoveTarget, limits: DriveLimits, *, only_if_changed: bool = False
+    principal: Principal,
+    entry_id: str,
+    target: changes.MoveTarget,
+    limits: DriveLimits,
+    *,
+    only_if_changed: bool = False,
 ) -> str:
     """Move an entry to an unused name, and return its new path.
 
@@ -119,47 +124,52 @@ def move(
     document's next version. With `only_if_changed`, identical content doesn't add a version. Any other move of a file
     with a non-temporary name is recorded, because it may be the first step of a save, which sets the document aside.
     """
-    moved = changes.lock_entry(person, entry_id)
-    path = changes.move(person, entry_id, to, limits)
+    moved = changes.lock_entry(principal, entry_id)
+    path = changes.move(principal, entry_id, target, limits)
     file = Entry.get_by_id(entry_id)
     if file.parent_id != moved.parent_id:
-        moved_out.notify_owner(person, moved, entry_id)
+        moved_out.notify_owner(principal, moved, entry_id)
     if moved.is_folder or (file.parent_id, file.name_key) == (moved.parent_id, name_key(moved.name)):
         return path
     is_written = not scratch_files.is_placeholder(entry_id, moved.version_id)
-    is_carrier = _is_carrier(person, moved, file.name)
-    carrier = rules.ReplacementFile(moved.name, moved.modified_at)
-    file_id = _merge_at_freed_name(person, file, now(), carrier) if is_carrier else entry_id
+    is_carrier = _is_carrier(principal, moved, file.name)
+    replacement = rules.ReplacementFile(moved.name, moved.modified_at)
+    file_id = _merge_at_freed_name(principal, file, now(), replacement) if is_carrier else entry_id
     if file_id != entry_id:
         if is_written:
-            _finish_save(person, file_id, limits, VersionWrite(only_if_changed=only_if_changed))
-    elif not is_temporary(moved.name) and not tree.is_history_disabled(person, moved.owner_id):
+            _finish_save(principal, file_id, limits, VersionWrite(only_if_changed=only_if_changed))
+    elif not is_temporary(moved.name) and not tree.is_history_disabled(principal, moved.owner_id):
         if is_written:
             # A renamed document must never be treated as a leftover, whatever its new name is.
             scratch_files.unmark(entry_id)
-        freed_names.add(person, entry_id, moved.parent_id or "", moved.name)
+        freed_names.add(principal, entry_id, moved.parent_id or "", moved.name)
     return path
 
 
 def copy(
-    person: Principal, entry_id: str, to: copying.CopyTarget, limits: DriveLimits, *, only_if_changed: bool = False
+    principal: Principal,
+    entry_id: str,
+    target: copying.CopyTarget,
+    limits: DriveLimits,
+    *,
+    only_if_changed: bool = False,
 ) -> copying.EntryCopyResult:
     """Copy an entry. If the copy is the last step of a save, it becomes the document's next version.
 
     In that case, the result has the document's ID. With `only_if_changed`, identical content doesn't add a version.
     """
-    copied = copying.copy(person, entry_id, to, limits, limits.keep_versions)
+    copied = copying.copy(principal, entry_id, target, limits, limits.keep_versions)
     if not copied.folders:
         is_placeholder = scratch_files.is_placeholder(entry_id, Entry.get_by_id(entry_id).version_id)
-        how = VersionWrite(is_placeholder=is_placeholder, only_if_changed=only_if_changed)
-        copied = replace(copied, entry_id=_finish_save(person, copied.entry_id, limits, how))
-    if to.is_move:
+        write = VersionWrite(is_placeholder=is_placeholder, only_if_changed=only_if_changed)
+        copied = replace(copied, entry_id=_finish_save(principal, copied.entry_id, limits, write))
+    if target.is_move:
         favourites.follow_move({entry_id: copied.entry_id}, copied.entry_id)
     return copied
 
 
 def overwrite(
-    person: Principal, source: AccessibleEntry, target: AccessibleEntry, limits: DriveLimits, *, is_move: bool
+    principal: Principal, source: AccessibleEntry, target: AccessibleEntry, limits: DriveLimits, *, is_move: bool
 ) -> None:
     """Replace the content of `target` with that of `source`, unless the source is a placeholder.
 
@@ -169,36 +179,36 @@ def overwrite(
     version moves to the target, which needs no additional quota. Otherwise, the content is copied and the source is
     deleted.
     """
-    is_absorbed = is_move and source.owner_id == target.owner_id and _is_carrier(person, source, target.name)
+    is_absorbed = is_move and source.owner_id == target.owner_id and _is_carrier(principal, source, target.name)
     if is_written := not scratch_files.is_placeholder(source.entry_id, source.version_id):
         if is_absorbed:
-            _absorb(person, target, source, now())
+            _absorb(principal, target, source, now())
             change = FolderHistoryChange("changed", target.path_entries)
             moved = kinds.EntryMoved(source=source.owner_path, path=target.owner_path, entry_id=target.entry_id)
-            changes.record(moved, person, target.owner_id, target.seen_path, source.seen_path, change=change)
+            changes.record(moved, principal, target.owner_id, target.seen_path, source.seen_path, change=change)
         else:
-            copying.copy_onto(person, source, target, limits.keep_versions)
+            copying.copy_onto(principal, source, target, limits.keep_versions)
             properties.copy(source.entry_id, target.entry_id)
-        _finish_save(person, target.entry_id, limits, VersionWrite(only_if_changed=True))
+        _finish_save(principal, target.entry_id, limits, VersionWrite(only_if_changed=True))
     if is_move and not (is_absorbed and is_written):
         if source.owner_id != target.owner_id:
             favourites.follow_move({source.entry_id: target.entry_id}, target.entry_id)
-        delete_original(person, source, target.entry_id, limits, [target.entry_id])
+        delete_original(principal, source, target.entry_id, limits, [target.entry_id])
 
 
 def delete_original(
-    person: Principal, original: AccessibleEntry, copy_id: str, limits: DriveLimits, documents: Sequence[str] = ()
+    principal: Principal, original: AccessibleEntry, copy_id: str, limits: DriveLimits, documents: Sequence[str] = ()
 ) -> None:
     """Finish a move that was made by copying, and record where the entry went. For `documents`, see `delete`."""
-    moved_out.notify_owner(person, original, copy_id)
+    moved_out.notify_owner(principal, original, copy_id)
     is_in_other_drive = Entry.get_by_id(copy_id).account_id != original.owner_id
-    is_trashed = delete(person, original.entry_id, changes.NO_CONDITIONS, limits, documents)
+    is_trashed = delete(principal, original.entry_id, changes.NO_CONDITIONS, limits, documents)
     if is_trashed and is_in_other_drive:
-        moved_originals.mark(person, original, copy_id)
+        moved_originals.mark(principal, original, copy_id)
 
 
 def delete(
-    person: Principal,
+    principal: Principal,
     entry_id: str,
     conditions: changes.DeleteConditions,
     limits: DriveLimits,
@@ -213,51 +223,51 @@ def delete(
     this deletion completes a save. The file then moves back to that name, with the successor's content as its newest
     version.
     """
-    entry = changes.lock_entry(person, entry_id, conditions.kind_label)
-    is_leftover = not entry.is_folder and person.key and scratch_files.is_leftover(person, entry, documents)
+    entry = changes.lock_entry(principal, entry_id, conditions.kind_label)
+    is_leftover = not entry.is_folder and principal.key and scratch_files.is_leftover(principal, entry, documents)
     if is_leftover:
         changes.check_removal(Entry.get_by_id(entry.check_movable("file_id").entry_id), conditions)
         changes.drop_entries(entry.owner_id, [entry_id])
         purged = kinds.TemporaryFilePurged(path=entry.owner_path, entry_id=entry_id)
-        changes.record(purged, person, entry.owner_id, entry.seen_path)
+        changes.record(purged, principal, entry.owner_id, entry.seen_path)
         return False
-    is_trashed = changes.trash(person, entry_id, conditions)
+    is_trashed = changes.trash(principal, entry_id, conditions)
     if entry.is_folder or not is_trashed:
         return is_trashed
     successor = (
-        Entry.get_or_none(Entry.entry_id == freed_names.find_successor(person, entry_id)) if person.key else None
+        Entry.get_or_none(Entry.entry_id == freed_names.find_successor(principal, entry_id)) if principal.key else None
     )
     # Don't merge yet if the new file is still an empty placeholder. It must look unchanged until it's written, or
     # davfs2 (a WebDAV client) detects a conflict. Once written, its content becomes the old file's next version.
     is_written = successor and not scratch_files.is_placeholder(successor.entry_id, successor.version_id)
-    if successor and is_written and _merge_into_old_file(person, entry_id, successor):
-        _finish_save(person, entry_id, limits, VersionWrite(only_if_changed=True))
+    if successor and is_written and _merge_into_old_file(principal, entry_id, successor):
+        _finish_save(principal, entry_id, limits, VersionWrite(only_if_changed=True))
         return False
-    freed_names.add(person, entry_id, entry.parent_id or "", entry.name)
+    freed_names.add(principal, entry_id, entry.parent_id or "", entry.name)
     return True
 
 
-def _is_carrier(person: Principal, file: AccessibleEntry, new_name: str) -> bool:
+def _is_carrier(principal: Principal, file: AccessibleEntry, new_name: str) -> bool:
     """Return whether a file being moved was created only to deliver its content to the new name."""
-    if person.key is None or not rules.may_carry_content(file.name, new_name, now() - file.created_at):
+    if principal.key is None or not rules.may_carry_content(file.name, new_name, now() - file.created_at):
         return False
-    is_own_work = Version.get_by_id(file.version_id).made_by == person.email
+    is_own_work = Version.get_by_id(file.version_id).made_by == principal.email
     return is_own_work and scratch_files.has_only_content(file.entry_id)
 
 
-def _finish_save(person: Principal, file_id: str, limits: DriveLimits, how: VersionWrite) -> str:
-    file = tree.resolve_entry(person, file_id)
-    file_id, number = reconcile_version(person, file.owner_id, file_id, how)
-    prune(person, file.owner_id, file_id, file.owner_path, number=number, keep=limits.keep_versions, how=how)
-    auto_free.repay_overdraft(person, file.owner_id, file.owner_path)
+def _finish_save(principal: Principal, file_id: str, limits: DriveLimits, write: VersionWrite) -> str:
+    file = tree.resolve_entry(principal, file_id)
+    file_id, number = reconcile_version(principal, file.owner_id, file_id, write)
+    prune(principal, file.owner_id, file_id, file.owner_path, number=number, keep=limits.keep_versions, write=write)
+    auto_free.repay_overdraft(principal, file.owner_id, file.owner_path)
     return file_id
 
 
 def _merge_at_freed_name(
-    person: Principal,
+    principal: Principal,
     new: Entry,
     filled_at: int,
-    carrier: rules.ReplacementFile | None = None,
+    replacement: rules.ReplacementFile | None = None,
     *,
     may_revive: bool = True,
 ) -> str:
@@ -266,23 +276,23 @@ def _merge_at_freed_name(
     `may_revive` is False for a new placeholder, which might be intended as an empty file. In that case, a deleted file
     stays in the trash until content arrives.
 
-    `carrier` has the new file's previous name if it was moved here, and is None if it was uploaded here.
+    `replacement` has the new file's previous name if it was moved here, and is None if it was uploaded here.
     """
     # The name must have been freed shortly before `filled_at`, which is when the new file started to arrive.
-    old_id, is_retry = freed_names.find(person, new.parent_id or "", new.name, filled_at) or ("", False)
+    old_id, is_retry = freed_names.find(principal, new.parent_id or "", new.name, filled_at) or ("", False)
     if not old_id or old_id == new.entry_id:
         return str(new.entry_id)
     old = Entry.get_by_id(old_id)
-    if not rules.is_same_save(new.name, rules.ReplacedFile(old.name, old.trashed_at, is_retry), carrier):
+    if not rules.is_same_save(new.name, rules.ReplacedFile(old.name, old.trashed_at, is_retry), replacement):
         return str(new.entry_id)
-    if (may_revive or old.trashed_at is None) and _merge_into_old_file(person, old_id, new):
+    if (may_revive or old.trashed_at is None) and _merge_into_old_file(principal, old_id, new):
         return old_id
     if may_revive:
         freed_names.set_successor(new.parent_id or "", new.name, new.entry_id)
     return str(new.entry_id)
 
 
-def _merge_into_old_file(person: Principal, old_id: str, new: Entry) -> bool:
+def _merge_into_old_file(principal: Principal, old_id: str, new: Entry) -> bool:
     """Put an old file in place of a new one, with the new file's content. Return False if that's impossible.
 
     The old file keeps its ID, versions, links and shares, and the new file is deleted. The new file must therefore have
@@ -299,19 +309,23 @@ def _merge_into_old_file(person: Principal, old_id: str, new: Entry) -> bool:
     saved_at = now()
     try:
         with DATABASE.atomic():
-            successor = tree.resolve_entry(person, new.entry_id).check_movable("file_id")
-            live_old = tree.resolve_entry(person, old_id).check_movable("file_id") if old.trashed_at is None else None
-            entry_updates.apply([TakePlace(person, old, live_old, successor)])
+            successor = tree.resolve_entry(principal, new.entry_id).check_movable("file_id")
+            live_old = (
+                tree.resolve_entry(principal, old_id).check_movable("file_id") if old.trashed_at is None else None
+            )
+            entry_updates.apply([TakePlace(principal, old, live_old, successor)])
             if old.trashed_at is None:
-                backup = copying.copy(person, old_id, copying.CopyTarget(old.parent_id or "", old.name), _UNLIMITED, 1)
-                scratch_files.mark(person, backup.entry_id, old.name)
+                backup = copying.copy(
+                    principal, old_id, copying.CopyTarget(old.parent_id or "", old.name), _UNLIMITED, 1
+                )
+                scratch_files.mark(principal, backup.entry_id, old.name)
     except CloudError:
         return False
-    saved = tree.resolve_entry(person, old_id)
-    _absorb(person, saved, successor, saved_at)
+    saved = tree.resolve_entry(principal, old_id)
+    _absorb(principal, saved, successor, saved_at)
     freed_names.forget(old_id)
     changes.record(
-        kinds.FileSavedAgain(path=saved.owner_path, entry_id=old_id), person, saved.owner_id, saved.seen_path
+        kinds.FileSavedAgain(path=saved.owner_path, entry_id=old_id), principal, saved.owner_id, saved.seen_path
     )
     return True
 
@@ -324,7 +338,7 @@ def _has_storage_for_copy(file: Entry) -> bool:
     return quota.get_balance(file.account_id).fits(Version.get_by_id(file.version_id).size_bytes)
 
 
-def _absorb(person: Principal, file: AccessibleEntry, new: AccessibleEntry, saved_at: int) -> None:
+def _absorb(principal: Principal, file: AccessibleEntry, new: AccessibleEntry, saved_at: int) -> None:
     """Make the only version of `new` the newest version of `file`, then delete `new`.
 
     If that version is a placeholder (an empty version that only reserves a name), `new` is just deleted. Otherwise, the
@@ -338,16 +352,16 @@ def _absorb(person: Principal, file: AccessibleEntry, new: AccessibleEntry, save
     version.entry_id = file.entry_id
     version.number = earlier.number + 1
     version.created_at = saved_at
-    version.made_by = person.email
+    version.made_by = principal.email
     versions.inherit_mode(version, earlier)
     if version.mime_type == UNKNOWN_TYPE:
         version.mime_type = earlier.mime_type
     version.save(only=version.dirty_fields)
     properties.move(new.entry_id, file.entry_id)
-    entry_updates.apply([AbsorbFile(person, file, new)])
+    entry_updates.apply([AbsorbFile(principal, file, new)])
 
 
-def _drop_unchanged_version(person: Principal, owner_id: str, file_id: str) -> int | None:
+def _drop_unchanged_version(principal: Principal, owner_id: str, file_id: str) -> int | None:
     """Revert to the previous version, or to the one before a truncation, if it has the same content.
 
     As a result, saving an unchanged document doesn't add a version. A truncation is the empty version that a program
@@ -357,7 +371,7 @@ def _drop_unchanged_version(person: Principal, owner_id: str, file_id: str) -> i
     """
     recent = _list_newest_versions(file_id)
     for count, earlier in enumerate(recent[1:], 1):
-        if _is_unchanged(person, owner_id, recent[0], earlier):
+        if _is_unchanged(principal, owner_id, recent[0], earlier):
             earlier.modified_ns = recent[0].modified_ns
             earlier.creation_s = recent[0].creation_s or earlier.creation_s
             if recent[0].mode not in {None, earlier.mode}:
@@ -370,24 +384,24 @@ def _drop_unchanged_version(person: Principal, owner_id: str, file_id: str) -> i
             earlier.save(only=earlier.dirty_fields)
             entry_updates.apply([RevertVersion(file_id, earlier.version_id)])
             return int(earlier.number)
-        if not _is_truncation(person, earlier):
+        if not _is_truncation(principal, earlier):
             break
     return None
 
 
-def _is_truncation(person: Principal, earlier: Version) -> bool:
+def _is_truncation(principal: Principal, earlier: Version) -> bool:
     return rules.is_truncation(
-        earlier.size_bytes, now() - earlier.created_at, is_own_work=earlier.made_by == person.email
+        earlier.size_bytes, now() - earlier.created_at, is_own_work=earlier.made_by == principal.email
     )
 
 
-def _is_unchanged(person: Principal, owner_id: str, newest: Version, earlier: Version) -> bool:
+def _is_unchanged(principal: Principal, owner_id: str, newest: Version, earlier: Version) -> bool:
     if earlier.is_extra or (newest.size_bytes, newest.link_target) != (earlier.size_bytes, earlier.link_target):
         return False
     # Users re-upload a file to replace a damaged version, so that mustn't count as a repeat.
     good = Copy.select(Copy.chunk).where((Copy.chunk == Extent.chunk) & (Copy.state == "good"))
     is_damaged = Extent.select().where((Extent.version == earlier.version_id) & IS_CONTENT & ~fn.EXISTS(good)).exists()
-    return not is_damaged and digests.have_same_content(newest, earlier, sealing.get_wrapped_key(owner_id), person)
+    return not is_damaged and digests.have_same_content(newest, earlier, sealing.get_wrapped_key(owner_id), principal)
 
 
 def _list_newest_versions(file_id: str) -> list[Version]:

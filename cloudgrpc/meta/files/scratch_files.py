@@ -28,11 +28,11 @@ if TYPE_CHECKING:
 MAX_COMPARED_VERSIONS = 100
 
 
-def mark(person: Principal, file_id: str, name: str, placeholder_id: str = "") -> None:
+def mark(principal: Principal, file_id: str, name: str, placeholder_id: str = "") -> None:
     """Record that the user's access key created a file, if it's a placeholder or has a temporary name."""
-    if person.key and (placeholder_id or is_temporary(name)):
+    if principal.key and (placeholder_id or is_temporary(name)):
         unmark(file_id)
-        _insert(entry_id=file_id, key_id=person.key.key_id, placeholder_id=placeholder_id)
+        _insert(entry_id=file_id, key_id=principal.key.key_id, placeholder_id=placeholder_id)
 
 
 @prepared.change
@@ -51,7 +51,7 @@ def has_only_content(file_id: str) -> bool:
     return Version.select().where(Version.entry == file_id).count() == 1 and not _is_shared(file_id)
 
 
-def is_leftover(person: Principal, file: AccessibleEntry, documents: Sequence[str] = ()) -> bool:
+def is_leftover(principal: Principal, file: AccessibleEntry, documents: Sequence[str] = ()) -> bool:
     """Return whether a file is an editor's leftover, which can be deleted without losing any user data.
 
     The name alone is never enough. The file must have been created by the same access key. It must also either be the
@@ -61,7 +61,7 @@ def is_leftover(person: Principal, file: AccessibleEntry, documents: Sequence[st
     key_id, placeholder_id = _find(file.entry_id) or (None, None)
     if placeholder_id and placeholder_id == file.version_id:
         return has_only_content(file.entry_id)
-    if key_id != tree.get_key_id(person) or not is_temporary(file.name) or _is_shared(file.entry_id):
+    if key_id != tree.get_key_id(principal) or not is_temporary(file.name) or _is_shared(file.entry_id):
         return False
     version = Version.get_by_id(file.version_id)
     verdict = classify_leftover(
@@ -83,13 +83,13 @@ def is_leftover(person: Principal, file: AccessibleEntry, documents: Sequence[st
     )
     same_size = Version.select(Version, Entry.account).join(Entry).where(Version.size_bytes == version.size_bytes)
     candidates = same_size.where(is_sibling & is_original).limit(MAX_COMPARED_VERSIONS)
-    return any(_is_copy(version, file.owner_id, candidate, person) for candidate in candidates)
+    return any(_is_copy(version, file.owner_id, candidate, principal) for candidate in candidates)
 
 
-def _is_copy(version: Version, owner_id: str, other: Version, person: Principal) -> bool:
-    digest = digests.trusted_digest(version, sealing.get_wrapped_key(owner_id), person)
-    return digest != "" and digest == digests.trusted_digest(
-        other, sealing.get_wrapped_key(other.entry.account_id), person
+def _is_copy(version: Version, owner_id: str, other: Version, principal: Principal) -> bool:
+    digest = digests.get_trusted_digest(version, sealing.get_wrapped_key(owner_id), principal)
+    return digest != "" and digest == digests.get_trusted_digest(
+        other, sealing.get_wrapped_key(other.entry.account_id), principal
     )
 
 

@@ -33,7 +33,7 @@ SHARES_PER_QUERY = 1000
 @dataclass(frozen=True)
 class WordQuery:
     words: SearchWords
-    criteria: SearchFilter
+    search_filter: SearchFilter
     with_shares: bool
     # Whether to count, or to return instead, the user's own photos that `without_hidden_photos` omits.
     count_hidden: bool = False
@@ -63,16 +63,18 @@ class FoundPath(NamedTuple):
     path: str
 
 
-def list_scopes(person: Principal, folder_id: str, *, with_shares: bool) -> list[Scope]:
+def list_scopes(principal: Principal, folder_id: str, *, with_shares: bool) -> list[Scope]:
     """Return the searched folder, followed by any shares. Raises: Missing."""
-    searched = tree.resolve_folder(person, folder_id)
-    shares = _list_shares(person) if with_shares else []
-    return [Scope(searched, searched.path.rstrip("/"), is_share=False), *shares]
+    search_root = tree.resolve_folder(principal, folder_id)
+    shares = _list_shares(principal) if with_shares else []
+    return [Scope(search_root, search_root.path.rstrip("/"), is_share=False), *shares]
 
 
 def read_folders(scopes: list[Scope], words: SearchWords, *, with_locked: bool) -> dict[str, SearchedFolder]:
     """Return all the folders in the scopes by ID, parents first, reading one level at a time."""
-    locked_ids = set() if with_locked else hidden_filter.list_locked_folder_ids({one.top.owner_id for one in scopes})
+    locked_ids = (
+        set() if with_locked else hidden_filter.list_locked_folder_ids({scope.top.owner_id for scope in scopes})
+    )
     folders = {}
     for scope in scopes:
         if scope.top.is_folder and locked_ids.isdisjoint(scope.top.path_ids):
@@ -93,13 +95,13 @@ def read_folders(scopes: list[Scope], words: SearchWords, *, with_locked: bool) 
     return folders
 
 
-def load_hits(person: Principal, matches: Sequence[FoundPath]) -> list[SearchHit]:
+def load_hits(principal: Principal, matches: Sequence[FoundPath]) -> list[SearchHit]:
     """Return the matches with their details, in the same order."""
     paths = {match.entry_id: match.path for match in matches}
     hits = {}
     for is_own in (True, False):
         entry_ids = [match.entry_id for match in matches if match.scope.top.is_own == is_own]
-        for hit in file_search.load_results(person, entry_ids, paths, is_own=is_own):
+        for hit in file_search.load_results(principal, entry_ids, paths, is_own=is_own):
             hits[hit.entry.file_id if isinstance(hit.entry, File) else hit.entry.folder_id] = hit
     return [
         _add_share(hits[entry_id], entry_id, scope.top) if scope.is_share else hits[entry_id]
@@ -114,16 +116,16 @@ def is_one_of(column: Any, ids: Collection[str]) -> Any:
     return NodeList([column, SQL("IN (SELECT value FROM json_each(?))", [json.dumps(list(ids))])])
 
 
-def _list_shares(person: Principal) -> list[Scope]:
+def _list_shares(principal: Principal) -> list[Scope]:
     """Return the accepted shares, except those that the user reaches through another accepted share."""
-    shares, cursor = sharing.list_received(person, None, SHARES_PER_QUERY, ACCEPTED)
+    shares, cursor = sharing.list_received(principal, None, SHARES_PER_QUERY, ACCEPTED)
     while cursor:
-        page, cursor = sharing.list_received(person, cursor, SHARES_PER_QUERY, ACCEPTED)
+        page, cursor = sharing.list_received(principal, cursor, SHARES_PER_QUERY, ACCEPTED)
         shares += page
     accepted_ids = {share.share_id for share in shares}
     scopes = []
     for share in shares:
-        top = tree.resolve_entry(person, share.entry_id)
+        top = tree.resolve_entry(principal, share.entry_id)
         if top.share_id == share.share_id or top.share_id not in accepted_ids:
             scopes.append(Scope(top, f"shared:{share.owner_email}/{share.share_name}", is_share=True))
     return scopes

@@ -58,29 +58,29 @@ def get_summary(account_id: str) -> StorageUsage:
     account = Account.get_by_id(account_id)
     freeable_bytes = account.used_bytes - _get_live_bytes(account.root_id) if account.auto_free else 0
     if account.reserved_bytes:
-        freeable_bytes += sum(one.unsent_bytes for one in reservations.unsent_by_others(account_id))
+        freeable_bytes += sum(reservation.unsent_bytes for reservation in reservations.list_reclaimable(account_id))
     return StorageUsage(
         account.quota_bytes, account.used_bytes + account.reserved_bytes, account.auto_free, freeable_bytes
     )
 
 
-def get_breakdown(person: Principal) -> StorageBreakdown:
+def get_breakdown(principal: Principal) -> StorageBreakdown:
     """Return the account's storage usage by MIME type, and by live files, previous versions and trash.
 
     The drive's running totals include the trash, so it's counted here and subtracted. An access key that is restricted
     to a folder only gets that folder's usage, which is computed by counting all of its contents.
     """
     prefer_indexes()
-    if tree.is_confined(person):
-        overall = totals.count_subtrees([person.root_id])
+    if tree.is_confined(principal):
+        overall = totals.count_subtrees([principal.root_id])
         trash = totals.DriveSums()
         reserved_bytes = 0
     else:
-        overall = totals.get_totals(person.account_id)
-        trash = totals.count_trash(person.account_id)
-        reserved_bytes = Account.get_by_id(person.account_id).reserved_bytes
+        overall = totals.get_totals(principal.account_id)
+        trash = totals.count_trash(principal.account_id)
+        reserved_bytes = Account.get_by_id(principal.account_id).reserved_bytes
     live = overall.counts - trash.counts
-    live_bytes = _get_live_bytes(person.root_id)
+    live_bytes = _get_live_bytes(principal.root_id)
     return StorageBreakdown(
         by_type={name: overall.sizes[totals.TYPE, name] for name in overall.names(totals.TYPE)},
         total_files=live[totals.ENTRY, "file"],

@@ -135,9 +135,9 @@ def _sum_groups(groups: Iterable[_TotalsGroup]) -> DriveSums:
     return totals
 
 
-def _apply_delta(account_id: str, by: DriveSums, sign: int) -> None:
-    for (kind, name), count in by.counts.items():
-        _increment(account_id, kind, name, count=sign * count, size=sign * by.sizes[kind, name])
+def _apply_delta(account_id: str, delta: DriveSums, sign: int) -> None:
+    for (kind, name), count in delta.counts.items():
+        _increment(account_id, kind, name, count=sign * count, size=sign * delta.sizes[kind, name])
     _drop_empty(account_id)
 
 
@@ -172,7 +172,8 @@ def _list_trash_groups(account_id: str) -> Any:
 def _sum_detached(account_id: str) -> Any:
     # The concatenation stops the database from using the account index, which would read the whole drive.
     return _group_descendants(
-        Entry.entry_id.in_(detached.entry_ids(jobs.COPY, jobs.DELETION)) & (Entry.account.concat("") == account_id)
+        Entry.entry_id.in_(detached.select_entry_ids(jobs.COPY, jobs.DELETION))
+        & (Entry.account.concat("") == account_id)
     )
 
 

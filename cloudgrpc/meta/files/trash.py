@@ -45,7 +45,7 @@ from cloudgrpc.meta.files import (
 )
 from cloudgrpc.meta.files.entry_updates import RestoreEntry
 from cloudgrpc.meta.files.models import DisplacedEntry, Entry, Version
-from cloudgrpc.meta.prepared import records
+from cloudgrpc.meta.prepared import fetch_records
 from cloudgrpc.meta.sharing import shared_trash
 
 if TYPE_CHECKING:
@@ -130,7 +130,7 @@ class TrashRestoreResult:
 
 
 def list_page(
-    person: Principal, after: tuple[int, str] | None, limit: int, key_id: str = "", folder_id: str = ""
+    principal: Principal, after: tuple[int, str] | None, limit: int, key_id: str = "", folder_id: str = ""
 ) -> tuple[list[TrashRecord], tuple[int, str] | None]:
     """Return up to `limit` entries from the user's trash, newest first, starting after `after`.
 
@@ -143,14 +143,14 @@ def list_page(
 
     Raises: NotInTrash.
     """
-    check_unconfined(person)
+    check_unconfined(principal)
     folder_path: Any = Entry.trashed_path
     deleted_at: Any = Entry.trashed_at
-    is_own = Entry.account == person.account_id
-    sources = [is_own & deleted_at.is_null(False), shared_trash.deleted_by(person)]
+    is_own = Entry.account == principal.account_id
+    sources = [is_own & deleted_at.is_null(False), shared_trash.deleted_by(principal)]
     if folder_id:
-        if (top_id := tree.find_trashed_root(person, folder_id)) is None:
-            if _find_origin(person, folder_id):
+        if (top_id := tree.find_trashed_root(principal, folder_id)) is None:
+            if _find_origin(principal, folder_id):
                 # A share member can only restore a folder as a whole, so don't show them its contents.
                 return [], None
             raise NotInTrash(name=folder_id)
@@ -169,34 +169,34 @@ def list_page(
     )
     if key_id:
         device_id = tree.replace_nul(key_id)
-        marks = moved_originals.locate(person.account_id, device_id, since_at=0).deletion_marks
+        marks = moved_originals.locate(principal.account_id, device_id, since_at=0).deletion_marks
         query = query.where((Entry.trashed_by == device_id) | (is_own & Entry.trashed_by.in_(marks)))
     if after:
         timestamp, entry_id = after
         # The `<=` comparison looks redundant, but the database needs it as a separate condition to use an index.
         query = query.where((deleted_at <= timestamp) & ((deleted_at < timestamp) | (Entry.entry_id < entry_id)))
     candidates = sorted(
-        (row for one in sources for row in records(_TrashRow, query.where(one))), key=_row_cursor, reverse=True
+        (row for one in sources for row in fetch_records(_TrashRow, query.where(one))), key=_row_cursor, reverse=True
     )
-    origin = functools.cache(lambda from_id: shared_trash.find_origin(person, from_id))
+    origin = functools.cache(lambda from_id: shared_trash.find_origin(principal, from_id))
     fingerprint = change_tokens.get_fingerprint()
-    items = [_to_list_item(row, person, origin, fingerprint) for row in candidates[:limit]]
-    count = count_fitting(len(one.path.encode()) if one else 0 for one in items)
+    items = [_to_list_item(row, principal, origin, fingerprint) for row in candidates[:limit]]
+    count = count_fitting(len(record.path.encode()) if record else 0 for record in items)
     return list(filter(None, items[:count])), _row_cursor(candidates[count - 1]) if len(candidates) > count else None
 
 
-def purge(person: Principal, entry_id: str) -> None:
+def purge(principal: Principal, entry_id: str) -> None:
     """Permanently delete an entry, but only if it's still in the trash. Raises: NotInTrash, OwnerOnly."""
-    tree.lock([person.account_id])
-    if tree.find_trashed_root(person, entry_id) is None:
-        if _find_origin(person, entry_id):
+    tree.lock([principal.account_id])
+    if tree.find_trashed_root(principal, entry_id) is None:
+        if _find_origin(principal, entry_id):
             raise OwnerOnly(name=Entry.get_by_id(entry_id).name)
         raise NotInTrash(name=entry_id)
-    changes.purge(person, entry_id)
+    changes.purge(principal, entry_id)
 
 
 def restore(
-    person: Principal,
+    principal: Principal,
     entry_id: str,
     target: RestoreTarget,
     limits: DriveLimits,
@@ -213,29 +213,29 @@ def restore(
     Raises: NotInTrash, PlaceGone, PlacePublished, Missing (the target folder), OtherDrive, ReadOnlyShare, NameTaken,
     TooDeep, PathTooLong.
     """
-    check_unconfined(person)
-    shared_origin = _find_origin(person, entry_id)
-    tree.lock([shared_origin.nearest.owner_id if shared_origin else person.account_id])
+    check_unconfined(principal)
+    shared_origin = _find_origin(principal, entry_id)
+    tree.lock([shared_origin.nearest.owner_id if shared_origin else principal.account_id])
     # Look up the origin again, because the user may have lost access to the share before the lock was acquired.
-    origin = shared_origin and _find_origin(person, entry_id)
-    if not origin and tree.find_trashed_root(person, entry_id) is None:
+    origin = shared_origin and _find_origin(principal, entry_id)
+    if not origin and tree.find_trashed_root(principal, entry_id) is None:
         raise NotInTrash(name=entry_id)
     entry = Entry.get_by_id(entry_id)
     trashed_at = _get_trashed_at(entry)
-    folder = _choose_folder(person, entry, trashed_at, target, fallback_id=origin.nearest.entry_id if origin else "")
+    folder = _choose_folder(principal, entry, trashed_at, target, fallback_id=origin.nearest.entry_id if origin else "")
     folder.check_not_transferring()
     name = _choose_name(entry, folder, target)
     height, longest = tree.measure_subtree(entry_id) if entry.kind == "folder" else (0, 0)
     tree.check_path_limits(folder, name, limits, height, longest)
     original_folder_id = entry.trashed_from_id or entry.parent_id or ""
     is_displaced = target.folder_id is None and folder.entry_id != original_folder_id
-    update = RestoreEntry(person, entry, folder, name, trashed_at, is_displaced, target.stays_in_albums)
+    update = RestoreEntry(principal, entry, folder, name, trashed_at, is_displaced, target.stays_in_albums)
     entry_updates.apply([update, *extra_updates])
     path = changes.join_path(folder.seen_path, name)
     restored = kinds.EntryRestored(path=changes.join_path(folder.owner_path, name), entry_id=entry_id)
     changes.record(
         restored,
-        person,
+        principal,
         folder.owner_id,
         path,
         change=FolderHistoryChange("restored", folder.path_entries_to(entry_id, name)),
@@ -244,9 +244,9 @@ def restore(
     # Apps restore entries in any order. If an entry couldn't return to its folder, record that, so it can be moved
     # there if the folder is restored soon afterwards.
     if is_displaced:
-        displaced_entries.remember(person, entry_id, original_folder_id, target.name or entry.name, trashed_at)
+        displaced_entries.remember(principal, entry_id, original_folder_id, target.name or entry.name, trashed_at)
     if target.folder_id is None and entry.kind == "folder":
-        _move_followers(person, entry_id, limits)
+        _move_followers(principal, entry_id, limits)
     return path
 
 
@@ -263,7 +263,13 @@ def continue_moving_followers(limits: DriveLimits, actor_id: str, folder_id: str
 
 
 def restore_since(
-    person: Principal, since: int, after: tuple[int, str] | None, limit: int, limits: DriveLimits, *, key_id: str = ""
+    principal: Principal,
+    since: int,
+    after: tuple[int, str] | None,
+    limit: int,
+    limits: DriveLimits,
+    *,
+    key_id: str = "",
 ) -> tuple[TrashRestoreResult, tuple[int, str] | None]:
     """Restore a page of the entries deleted at or after `since`. For `after` and `key_id`, see `list_page`.
 
@@ -273,8 +279,8 @@ def restore_since(
     folder, it goes to the root folder or, for a share member, to the nearest folder in the share. The second return
     value is the next `after`, or None at the end.
     """
-    tree.lock([person.account_id, *shared_trash.owner_ids(person)])
-    listed, last = list_page(person, after, limit, key_id)
+    tree.lock([principal.account_id, *shared_trash.list_owner_ids(principal)])
+    listed, last = list_page(principal, after, limit, key_id)
     recent = [trashed for trashed in listed if trashed.trashed_at >= since]
     restored = 0
     displaced_count = 0
@@ -282,7 +288,7 @@ def restore_since(
         # Both errors are raised before any change, so the transaction can continue.
         with suppress(TooDeep, PathTooLong):
             original = Entry.get_by_id(trashed.entry_id).trashed_from_id, trashed.name
-            restore(person, trashed.entry_id, RestoreTarget(None, resolves_conflicts=True), limits)
+            restore(principal, trashed.entry_id, RestoreTarget(None, resolves_conflicts=True), limits)
             entry = Entry.get_by_id(trashed.entry_id)
             restored += 1
             if (entry.parent_id, entry.name) != original:
@@ -290,11 +296,11 @@ def restore_since(
     next_after = last if last and last[0] >= since else None
     # The device's deletions have now been undone, which may clear its mass change warning.
     if key_id and next_after is None:
-        mass_changes.recount(person.account_id)
+        mass_changes.recount(principal.account_id)
     return TrashRestoreResult(restored, displaced_count, len(recent) - restored), next_after
 
 
-def get_last_trashed_at(person: Principal, if_match: str = "") -> int:
+def get_last_trashed_at(principal: Principal, if_match: str = "") -> int:
     """Return the latest timestamp in the person's trash. It can be in the future if the clock was ahead.
 
     `if_match` is checked in the same snapshot. `empty` skips anything trashed after the returned timestamp, so each of
@@ -302,17 +308,17 @@ def get_last_trashed_at(person: Principal, if_match: str = "") -> int:
 
     Raises: AccessKeyConfined, PreconditionFailed.
     """
-    check_unconfined(person)
-    preconditions.check(if_match, lambda: preconditions.trash_token(person.account_id), name="")
-    is_own_trash = (Entry.account == person.account_id) & Entry.trashed_at.is_null(False)
+    check_unconfined(principal)
+    preconditions.check(if_match, lambda: preconditions.read_trash_token(principal.account_id), name="")
+    is_own_trash = (Entry.account == principal.account_id) & Entry.trashed_at.is_null(False)
     return int(Entry.select(fn.MAX(Entry.trashed_at)).where(is_own_trash).scalar() or 0)
 
 
-def empty(person: Principal, until: int, limit: int) -> EmptyTrashResult:
+def empty(principal: Principal, until: int, limit: int) -> EmptyTrashResult:
     """Permanently delete up to `limit` entries that were moved to the user's trash at or before `until`."""
-    check_unconfined(person)
-    tree.lock([person.account_id])
-    is_own_trash = (Entry.account == person.account_id) & (Entry.trashed_at <= until)
+    check_unconfined(principal)
+    tree.lock([principal.account_id])
+    is_own_trash = (Entry.account == principal.account_id) & (Entry.trashed_at <= until)
     ids = [
         entry_id
         for (entry_id,) in rows(
@@ -322,8 +328,8 @@ def empty(person: Principal, until: int, limit: int) -> EmptyTrashResult:
     if not ids:
         return EmptyTrashResult(0, 0)
     ids = large_deletions.limit_batch(ids)
-    size = sum(changes.drop_entries(person.account_id, ids).values())
-    changes.record(kinds.TrashEmptied(entries=len(ids), bytes=size), person, person.account_id)
+    size = sum(changes.drop_entries(principal.account_id, ids).values())
+    changes.record(kinds.TrashEmptied(entries=len(ids), bytes=size), principal, principal.account_id)
     return EmptyTrashResult(len(ids), size)
 
 
@@ -362,7 +368,7 @@ def _row_cursor(row: _TrashRow) -> tuple[int, str]:
 
 
 def _to_list_item(
-    row: _TrashRow, person: Principal, get_origin: Callable[[str], TrashOrigin | None], fingerprint: str
+    row: _TrashRow, principal: Principal, get_origin: Callable[[str], TrashOrigin | None], fingerprint: str
 ) -> TrashRecord | None:
     """Convert a trash row to a list item, or return None if the user can no longer restore the entry.
 
@@ -371,7 +377,7 @@ def _to_list_item(
     """
     folder_path = row.folder_path
     owner_email = ""
-    if row.account_id != person.account_id:
+    if row.account_id != principal.account_id:
         if (origin := get_origin(row.trashed_from_id or "")) is None:
             return None
         folder_path = origin.seen_path
@@ -386,19 +392,19 @@ def _to_list_item(
         number=row.entry_number,
         mime_type=row.mime_type or "",
         total_bytes=row.total_bytes,
-        change_token=preconditions.listed_entry_token(row.entry_id, row.stamp, row.deleted_at, fingerprint),
+        change_token=preconditions.make_entry_token(row.entry_id, row.stamp, row.deleted_at, fingerprint),
         owner_email=owner_email,
     )
 
 
-def _find_origin(person: Principal, entry_id: str) -> TrashOrigin | None:
+def _find_origin(principal: Principal, entry_id: str) -> TrashOrigin | None:
     """Return where the user deleted someone else's entry from, if they can still restore it."""
-    entry = Entry.get_or_none(Entry.entry_id == tree.replace_nul(entry_id), shared_trash.deleted_by(person))
-    return shared_trash.find_origin(person, entry.trashed_from_id or "") if entry else None
+    entry = Entry.get_or_none(Entry.entry_id == tree.replace_nul(entry_id), shared_trash.deleted_by(principal))
+    return shared_trash.find_origin(principal, entry.trashed_from_id or "") if entry else None
 
 
-def check_unconfined(person: Principal) -> None:
-    if tree.is_confined(person):
+def check_unconfined(principal: Principal) -> None:
+    if tree.is_confined(principal):
         raise AccessKeyConfined
 
 
@@ -411,7 +417,7 @@ def _get_trashed_at(entry: Entry) -> int:
 
 
 def _choose_folder(
-    person: Principal, entry: Entry, trashed_at: int, target: RestoreTarget, fallback_id: str
+    principal: Principal, entry: Entry, trashed_at: int, target: RestoreTarget, fallback_id: str
 ) -> AccessibleEntry:
     """Return the folder to restore an entry into.
 
@@ -421,19 +427,19 @@ def _choose_folder(
     Raises: Missing, OtherDrive, ReadOnlyShare, PlaceGone, PlacePublished.
     """
     if target.folder_id is not None:
-        folder = tree.resolve_folder(person, target.folder_id)
+        folder = tree.resolve_folder(principal, target.folder_id)
         if folder.owner_id != entry.account_id:
             raise OtherDrive(name=entry.name)
         return folder.check_writable()
     try:
-        return _get_original_folder(person, entry.trashed_from_id or entry.parent_id or "", entry.name, trashed_at)
+        return _get_original_folder(principal, entry.trashed_from_id or entry.parent_id or "", entry.name, trashed_at)
     except PlaceGone:
         if target.resolves_conflicts:
-            return tree.resolve_folder(person, fallback_id)
+            return tree.resolve_folder(principal, fallback_id)
         raise
 
 
-def _get_original_folder(person: Principal, folder_id: str, name: str, trashed_at: int) -> AccessibleEntry:
+def _get_original_folder(principal: Principal, folder_id: str, name: str, trashed_at: int) -> AccessibleEntry:
     """Return the folder an entry was deleted from, if the entry is allowed to return there.
 
     It isn't allowed if the folder is gone, or has become accessible through a link or share since `trashed_at`.
@@ -442,7 +448,7 @@ def _get_original_folder(person: Principal, folder_id: str, name: str, trashed_a
     Raises: PlaceGone, PlacePublished.
     """
     try:
-        folder = tree.resolve_folder(person, folder_id)
+        folder = tree.resolve_folder(principal, folder_id)
     except Missing as error:
         raise PlaceGone(name=name) from error
 
@@ -453,26 +459,26 @@ def _get_original_folder(person: Principal, folder_id: str, name: str, trashed_a
     return folder
 
 
-def can_return(person: Principal, folder_id: str, trashed_at: int) -> bool:
+def can_return(principal: Principal, folder_id: str, trashed_at: int) -> bool:
     """Return whether an entry that was deleted from this folder at that time would be restored into it."""
     try:
-        _get_original_folder(person, folder_id, "", trashed_at)
+        _get_original_folder(principal, folder_id, "", trashed_at)
     except PlaceGone:
         return False
     return True
 
 
-def _move_followers(person: Principal, folder_id: str, limits: DriveLimits) -> None:
-    for follower in displaced_entries.pop_for_folder(person, folder_id):
-        _move_back(person, follower, limits)
+def _move_followers(principal: Principal, folder_id: str, limits: DriveLimits) -> None:
+    for displaced in displaced_entries.pop_for_folder(principal, folder_id):
+        _move_back(principal, displaced, limits)
 
 
-def _move_back(person: Principal, follower: DisplacedEntry, limits: DriveLimits) -> None:
+def _move_back(principal: Principal, displaced: DisplacedEntry, limits: DriveLimits) -> None:
     """Move a displaced entry back into its newly restored folder. If the move is rejected, leave it alone."""
     # Both calls raise before they change anything.
     with suppress(CloudError):
-        _get_original_folder(person, follower.folder_id, follower.name, follower.trashed_at)
-        changes.move(person, follower.entry_id, changes.MoveTarget(follower.folder_id, follower.name), limits)
+        _get_original_folder(principal, displaced.folder_id, displaced.name, displaced.trashed_at)
+        changes.move(principal, displaced.entry_id, changes.MoveTarget(displaced.folder_id, displaced.name), limits)
 
 
 def _choose_name(entry: Entry, folder: AccessibleEntry, target: RestoreTarget) -> str:

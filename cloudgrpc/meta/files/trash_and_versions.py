@@ -58,7 +58,7 @@ class FreeableItem:
 
 @dataclass
 class _UsageCache:
-    past: TrashAndVersionUsage | None = None
+    usage: TrashAndVersionUsage | None = None
 
 
 def is_freeable() -> Any:
@@ -87,16 +87,16 @@ def measure(owner_id: str) -> TrashAndVersionUsage:
     uploads is rejected inside the write transaction, so the result is cached until the drive changes.
     """
     cache = _get_cache(owner_id)
-    if cache.past is None:
+    if cache.usage is None:
         trash_bytes = sum(tree.sum_subtree_bytes(_is_freeable_trash(owner_id)).values())
         is_held = (Entry.account == owner_id) & Entry.trashed_at.is_null(False) & covers_trash()
         held_bytes = sum(tree.sum_subtree_bytes(is_held).values()) if list_timestamps(owner_id) else 0
-        cache.past = TrashAndVersionUsage(
+        cache.usage = TrashAndVersionUsage(
             trash_bytes,
             _sum_version_bytes(owner_id) - _sum_trashed_versions(owner_id) - _sum_purged_versions(owner_id),
             held_bytes,
         )
-    return cache.past
+    return cache.usage
 
 
 def find_oldest(owner_id: str, needed_bytes: int, limit: int) -> list[FreeableItem]:
@@ -122,7 +122,7 @@ def can_free(owner_id: str, needed_bytes: int) -> bool:
 
     The first few items are usually enough, which avoids a call to `measure`.
     """
-    if _get_cache(owner_id).past is None:
+    if _get_cache(owner_id).usage is None:
         first_items = islice(chain(_iter_trash(owner_id), _iter_previous_versions(owner_id)), QUICK_CHECK_ITEMS)
         if any(total >= needed_bytes for total in accumulate((item.size_bytes for item in first_items), initial=0)):
             return True
@@ -169,7 +169,9 @@ def _iter_previous_versions(owner_id: str) -> Iterator[FreeableItem]:
     count = FIRST_PAGE_VERSIONS
     while True:
         page = _list_oldest_versions(owner_id, limit=start + count)[start:]
-        yield from (item for item in (FreeableItem(*row) for row in page) if tree.is_within(root_id, item.entry_id))
+        yield from (
+            item for item in (FreeableItem(*row) for row in page) if tree.is_ancestor_or_self(root_id, item.entry_id)
+        )
         if len(page) < count:
             return
         start = start + count

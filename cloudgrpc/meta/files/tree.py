@@ -59,32 +59,32 @@ class Principal(Protocol):
     def key(self) -> KeyScope | None: ...
 
 
-def is_confined(person: Principal) -> bool:
+def is_confined(principal: Principal) -> bool:
     """Return whether the user's access key is restricted to one folder, with no access to trash or shares."""
-    return person.key is not None and person.key.is_confined
+    return principal.key is not None and principal.key.is_confined
 
 
-def is_history_disabled(person: Principal, owner_id: str) -> bool:
+def is_history_disabled(principal: Principal, owner_id: str) -> bool:
     """Return whether anything the user deletes or replaces in a drive is deleted permanently.
 
     This is true for a backup key, but only in its owner's drive.
     """
-    return person.key is not None and person.key.is_for_backups and person.account_id == owner_id
+    return principal.key is not None and principal.key.is_for_backups and principal.account_id == owner_id
 
 
-def get_key_id(person: Principal) -> str:
-    return person.key.key_id if person.key else ""
+def get_key_id(principal: Principal) -> str:
+    return principal.key.key_id if principal.key else ""
 
 
-def get_shell_id(person: Principal) -> str:
+def get_shell_id(principal: Principal) -> str:
     """Return the session ID if the command-line client or the Python library opened the session, or "" otherwise."""
     # Only a `Caller` and an upload can have a session.
-    return getattr(person, "shell_id", "")
+    return getattr(principal, "shell_id", "")
 
 
-def get_device_id(person: Principal) -> str:
+def get_device_id(principal: Principal) -> str:
     """Return the ID of the access key or shell session that a program is using, or "" for the web app."""
-    return get_key_id(person) or get_shell_id(person)
+    return get_key_id(principal) or get_shell_id(principal)
 
 
 @dataclass(frozen=True)
@@ -340,7 +340,7 @@ def _find_child(parent_id: str, name_key: str) -> Any:
     return Entry.select(*CHILD_COLUMNS).where(is_match)
 
 
-def resolve_entry(person: Principal, entry_id: str, what: str = "File") -> AccessibleEntry:
+def resolve_entry(principal: Principal, entry_id: str, what: str = "File") -> AccessibleEntry:
     """Return a live entry that the user owns or that is shared with them. The ID "" means their root folder.
 
     `what` is the noun used for the entry in the error message.
@@ -348,21 +348,21 @@ def resolve_entry(person: Principal, entry_id: str, what: str = "File") -> Acces
     Raises: Missing, including when the entry is in the trash, isn't shared with the user, or belongs to someone else's
     closed or disabled account.
     """
-    chain = _list_ancestors(entry_id=replace_nul(entry_id or person.root_id), email=person.email, moment=now())
+    chain = _list_ancestors(entry_id=replace_nul(entry_id or principal.root_id), email=principal.email, moment=now())
     if not chain:
         raise Missing(what=f"{what} {entry_id}")
     entry = chain[0]
     is_live = chain[-1].entry_id == entry.root_id
     # The chain runs from the entry upwards. `top_index` is the position of the user's root folder or the shared entry.
     # The names above that are `hidden` from the user.
-    permission, share_id, top_index = _find_best_permission(person, entry.account_id, chain)
-    is_blocked_for_person = entry.account_id != person.account_id and entry.blocked_at is not None
+    permission, share_id, top_index = _find_best_permission(principal, entry.account_id, chain)
+    is_blocked_for_person = entry.account_id != principal.account_id and entry.blocked_at is not None
     if not is_live or not permission or is_blocked_for_person:
         raise Missing(what=f"{what} {entry_id}")
     # Skip the root folder, which has no name.
     names = [row.name for row in chain[:-1]]
     # A shared entry's name is part of the user's path, but a folder-restricted key sees its folder as "/".
-    visible_names = names[:top_index] if is_confined(person) else names[: top_index + 1]
+    visible_names = names[:top_index] if is_confined(principal) else names[: top_index + 1]
     return AccessibleEntry(
         entry_id=entry.entry_id,
         kind=entry.kind,
@@ -378,20 +378,20 @@ def resolve_entry(person: Principal, entry_id: str, what: str = "File") -> Acces
         is_top=top_index == 0,
         owner_names=tuple(reversed(names)),
         hidden=len(names) - len(visible_names),
-        is_key_read_only=person.key is not None and person.key.is_read_only,
+        is_key_read_only=principal.key is not None and principal.key.is_read_only,
         share_name=chain[top_index].share_name if share_id else "",
         path_ids=tuple(row.entry_id for row in reversed(chain[:-1])),
         is_transferring=any(row.offer_id for row in chain),
     )
 
 
-def find_trashed_root(person: Principal, entry_id: str) -> str | None:
+def find_trashed_root(principal: Principal, entry_id: str) -> str | None:
     """Return the ID of the entry that was moved to the trash: either this entry or one of its ancestors.
 
     Return None if the entry isn't in the user's trash.
     """
     chain = _list_ancestors(entry_id=replace_nul(entry_id), email="", moment=0)
-    if not chain or chain[0].account_id != person.account_id or is_confined(person):
+    if not chain or chain[0].account_id != principal.account_id or is_confined(principal):
         return None
     top = chain[-1]
     return None if top.trashed_at is None else top.entry_id
@@ -419,17 +419,17 @@ def get_owner_path(entry_id: str) -> str:
     return "/".join([*([former_parent_path.rstrip("/")] if former_parent_path else []), *names])
 
 
-def resolve_folder(person: Principal, folder_id: str) -> AccessibleEntry:
+def resolve_folder(principal: Principal, folder_id: str) -> AccessibleEntry:
     """Look up a folder in the same way as `resolve_entry`. Raises: Missing, including when the entry is a file."""
-    entry = resolve_entry(person, folder_id, "Folder")
+    entry = resolve_entry(principal, folder_id, "Folder")
     if not entry.is_folder:
         raise Missing(what=f"Folder {folder_id}")
     return entry
 
 
-def resolve_file(person: Principal, file_id: str) -> AccessibleEntry:
+def resolve_file(principal: Principal, file_id: str) -> AccessibleEntry:
     """Look up a file in the same way as `resolve_entry`. Raises: Missing, including when the entry is a folder."""
-    entry = resolve_entry(person, file_id)
+    entry = resolve_entry(principal, file_id)
     if entry.is_folder:
         raise Missing(what=f"File {file_id}")
     return entry
@@ -526,7 +526,7 @@ def count_descendants(folder_ids: Sequence[str], limit: int) -> int:
     return sum(_count_descendants_per_batch(folder_ids, limit + 1))
 
 
-def contain_more_than(entry_ids: Sequence[str], limit: int) -> bool:
+def has_more_descendants_than(entry_ids: Sequence[str], limit: int) -> bool:
     """Return whether these entries have more than `limit` descendants, without reading many more than that."""
     return count_descendants(entry_ids, limit) > limit
 
@@ -601,7 +601,7 @@ def text_bytes(text: Any) -> Any:
     return fn.OCTET_LENGTH(text) if is_postgres() else fn.LENGTH(text.cast("BLOB"))
 
 
-def is_within(ancestor_id: str, descendant_id: str) -> bool:
+def is_ancestor_or_self(ancestor_id: str, descendant_id: str) -> bool:
     """Return whether `descendant_id` is `ancestor_id` itself or one of its descendants."""
     return any(row.entry_id == ancestor_id for row in _list_ancestors(entry_id=descendant_id, email="", moment=0))
 
@@ -626,25 +626,27 @@ def replace_nul(entry_id: str) -> str:
     return entry_id.replace("\0", "?")
 
 
-def _find_best_permission(person: Principal, owner_id: str, chain: Sequence[_AncestorRow]) -> tuple[str, str, int]:
+def _find_best_permission(principal: Principal, owner_id: str, chain: Sequence[_AncestorRow]) -> tuple[str, str, int]:
     """Return the user's best permission for an entry, the share that grants it, and the shared entry's level.
 
     `chain` contains the entry and its ancestors. The level is the number of steps from the entry up to the shared
     entry, or to the user's own root folder. The permission is "" if the user has no access. A link visitor has the
     owner's account ID but no email address.
     """
-    if owner_id == person.account_id:
+    if owner_id == principal.account_id:
         # For a link visitor or a folder-restricted key, the linked entry or folder is the root, and nothing outside it
         # is accessible.
-        root_levels = [level for level, row in enumerate(chain) if row.entry_id == person.root_id]
+        root_levels = [level for level, row in enumerate(chain) if row.entry_id == principal.root_id]
         # A visitor's root may be an album, in which case they can access the album's members.
-        if not root_levels and not person.email:
-            is_member = (AlbumMember.album == person.root_id) & AlbumMember.entry.in_([row.entry_id for row in chain])
+        if not root_levels and not principal.email:
+            is_member = (AlbumMember.album == principal.root_id) & AlbumMember.entry.in_(
+                [row.entry_id for row in chain]
+            )
             members = rows(AlbumMember.select(AlbumMember.entry).where(is_member))
             root_levels = [level for level, row in enumerate(chain) if (row.entry_id,) in members]
         return ("own", "", root_levels[-1]) if root_levels else ("", "", 0)
     shares = [(row.permission == "write", level, row.share_id) for level, row in enumerate(chain) if row.share_id]
-    if not shares or is_confined(person):
+    if not shares or is_confined(principal):
         return "", "", 0
     # Prefer a share with write access. Break ties with the share highest in the tree, so that the user sees the longest
     # path.

@@ -25,12 +25,12 @@ if TYPE_CHECKING:
 RETENTION_US = (REWIND_DAYS + 1) * DAY_US
 
 
-def record_state(person: Principal, entry_id: str, moment: int, *, is_loss: bool) -> None:
+def record_state(principal: Principal, entry_id: str, moment: int, *, is_loss: bool) -> None:
     """Record the state that an entry had until the given time, before `entry_updates` changes it.
 
     `is_loss` is True if the entry is about to be moved to the trash or overwritten.
     """
-    _insert_state(entry_id, tree.get_device_id(person), moment, is_loss=is_loss)
+    _insert_state(entry_id, tree.get_device_id(principal), moment, is_loss=is_loss)
 
 
 def mark_as_rewind(account_id: str, since_at: int) -> None:
@@ -70,7 +70,7 @@ def filter_changed(entry_ids: Sequence[str], since_at: int) -> set[str]:
     return set(_select_changed(entry_ids, since_at))
 
 
-def path_ids_at(entry_id: str, moment: int) -> set[str]:
+def find_path_ids_at(entry_id: str, moment: int) -> set[str]:
     """Return the IDs of an entry and of its ancestors at the given time.
 
     The parent at that time comes from the entry's first state that has ended since then. If there is no such state, the
@@ -80,7 +80,7 @@ def path_ids_at(entry_id: str, moment: int) -> set[str]:
     next_id: str | None = entry_id
     while next_id and next_id not in path_ids:
         path_ids.add(next_id)
-        (next_id,) = _previous_parent(next_id, moment) or _current_parent(next_id) or (None,)
+        (next_id,) = _get_previous_parent(next_id, moment) or _get_current_parent(next_id) or (None,)
     return path_ids
 
 
@@ -178,14 +178,14 @@ def _select_changed(ids: Sequence[str], moment: int) -> Any:
 
 
 @prepared.row(tuple[str | None])
-def _previous_parent(entry_id: str, moment: int) -> Any:
+def _get_previous_parent(entry_id: str, moment: int) -> Any:
     query = FormerState.select(FormerState.parent_id)
     query = query.where(FormerState.entry_id == entry_id, FormerState.ended_at >= moment)
     return query.order_by(FormerState.ended_at).limit(1)
 
 
 @prepared.row(tuple[str | None])
-def _current_parent(entry_id: str) -> Any:
+def _get_current_parent(entry_id: str) -> Any:
     return Entry.select(Entry.parent).where(Entry.entry_id == entry_id)
 
 

@@ -45,7 +45,7 @@ class ListedVersion:
     mime_type: str
     digest: str
     created_at: int
-    # The author's email address, or "" if unknown. `authors.visible_email` decides what is shown here.
+    # The author's email address, or "" if unknown. `authors.get_visible_email` decides what is shown here.
     made_by: str
     is_newest: bool
     attributes: FileAttributes = NO_ATTRIBUTES
@@ -80,7 +80,7 @@ def get_newest_number(file_id: str) -> Any:
 
 
 def list_page(
-    person: Principal, file_id: str, before: int | None, limit: int
+    principal: Principal, file_id: str, before: int | None, limit: int
 ) -> tuple[list[ListedVersion], int | None]:
     """Return up to `limit` of a live file's versions that the user is allowed to see, newest first.
 
@@ -92,36 +92,38 @@ def list_page(
 
     Raises: Missing.
     """
-    file = tree.resolve_file(person, file_id)
+    file = tree.resolve_file(principal, file_id)
     owner_key = sealing.get_wrapped_key(file.owner_id)
-    first = shared_versions.first_visible_number(person, file)
+    first = shared_versions.get_first_visible_number(principal, file)
     query = Version.select().where(Version.entry == file.entry_id, Version.number >= first)
     if before is not None:
         query = query.where(Version.number < before)
     versions = list(query.order_by(Version.number.desc()).limit(limit + 1))
     unpublished = _find_unpublished_numbers(file) if file.is_own else set()
-    names = authors.get_names({authors.visible_email(version.made_by, person) for version in versions} - {person.email})
+    names = authors.get_names(
+        {authors.get_visible_email(version.made_by, principal) for version in versions} - {principal.email}
+    )
     contents = [
         ListedVersion(
             version=version.number,
             size_bytes=version.size_bytes,
             mime_type=version.mime_type,
-            digest=digests.trusted_digest(version, owner_key, person),
+            digest=digests.get_trusted_digest(version, owner_key, principal),
             created_at=version.created_at,
-            made_by=authors.visible_email(version.made_by, person),
+            made_by=authors.get_visible_email(version.made_by, principal),
             made_by_name=names.get(version.made_by, ""),
             is_newest=version.version_id == file.version_id,
             attributes=_attributes(version),
             is_extra=version.is_extra,
             is_unpublished=version.number in unpublished,
-            change_token=_version_token(version, file),
+            change_token=_make_version_token(version, file),
         )
         for version in versions[:limit]
     ]
     return contents, contents[-1].version if len(versions) > limit else None
 
 
-def restore(person: Principal, file_id: str, number: int, expected_version: int | None, keep: int) -> int:
+def restore(principal: Principal, file_id: str, number: int, expected_version: int | None, keep: int) -> int:
     """Add a new version with the content of a previous version, and return the new version's number.
 
     If the newest version already has that content, return its number without changing anything. This lets a client
@@ -129,26 +131,26 @@ def restore(person: Principal, file_id: str, number: int, expected_version: int 
 
     Raises: Missing, VersionUnknown, ReadOnlyShare, VersionMoved, QuotaExceeded.
     """
-    file = _lock_file(person, file_id).check_writable()
+    file = _lock_file(principal, file_id).check_writable()
     check_version(file.version_id, file.name, expected_version)
-    version = _get_visible_version(person, file, number)
+    version = _get_visible_version(principal, file, number)
     newest = Version.get_by_id(file.version_id)
-    if _has_same_content(newest, version, sealing.get_wrapped_key(file.owner_id), person):
+    if _has_same_content(newest, version, sealing.get_wrapped_key(file.owner_id), principal):
         return int(newest.number)
     # A file is limited to `keep` versions, so the new one may push out old ones. The quota check takes the freed bytes
     # into account.
-    freed = get_bytes_freed_by_next(file.owner_id, file.entry_id, person, keep)
-    quota.add_items(file.owner_id, item_limits.NEW_VERSION, replaces_version=freed > 0, actor_id=person.account_id)
-    is_overdrawn = quota.charge(person, file.owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
-    new_number = add(person, file.owner_id, file.entry_id, version.version_id, version.wrapped_key)
+    freed = get_bytes_freed_by_next(file.owner_id, file.entry_id, principal, keep)
+    quota.add_items(file.owner_id, item_limits.NEW_VERSION, replaces_version=freed > 0, actor_id=principal.account_id)
+    is_overdrawn = quota.charge(principal, file.owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
+    new_number = add(principal, file.owner_id, file.entry_id, version.version_id, version.wrapped_key)
     restored = kinds.VersionRestored(path=file.owner_path, file_id=file.entry_id, restored=number, version=new_number)
-    record(restored, person, file.owner_id, file.seen_path, change=FolderHistoryChange("changed", file.path_entries))
-    prune(file.owner_id, file.entry_id, file.owner_path, new_number, get_limit(person, file.owner_id, keep))
+    record(restored, principal, file.owner_id, file.seen_path, change=FolderHistoryChange("changed", file.path_entries))
+    prune(file.owner_id, file.entry_id, file.owner_path, new_number, get_limit(principal, file.owner_id, keep))
     # The owner may exceed the quota if the excess can be freed by deleting this file's previous versions or, with
     # `auto_free`, the drive's oldest trash and versions.
     if is_overdrawn:
         auto_free.free_file_versions(file.owner_id, file.entry_id)
-    auto_free.repay_overdraft(person, file.owner_id, file.owner_path)
+    auto_free.repay_overdraft(principal, file.owner_id, file.owner_path)
     return new_number
 
 
@@ -197,58 +199,58 @@ def record_rewind(update: RewindVersion) -> None:
     record(restored, owner, owner.account_id, change=change)
 
 
-def delete(person: Principal, file_id: str, number: int, if_match: str = "") -> None:
+def delete(principal: Principal, file_id: str, number: int, if_match: str = "") -> None:
     """Permanently delete a previous version of the person's own file.
 
     Raises: Missing, VersionUnknown, OwnerOnly, VersionNewest, PreconditionFailed.
     """
-    file = _lock_file(person, file_id).check_own()
-    version = _get_visible_version(person, file, number)
+    file = _lock_file(principal, file_id).check_own()
+    version = _get_visible_version(principal, file, number)
     if version.version_id == file.version_id:
         raise VersionNewest(name=file.name, version=number)
-    preconditions.check(if_match, lambda: _version_token(version, file), file.name)
+    preconditions.check(if_match, lambda: _make_version_token(version, file), file.name)
     size = delete_versions(file.owner_id, [version.version_id])
     deleted = kinds.VersionDeleted(path=file.owner_path, file_id=file.entry_id, version=number, bytes=size)
-    record(deleted, person, file.owner_id)
+    record(deleted, principal, file.owner_id)
 
 
-def list_previous(person: Principal, entry_id: str) -> list[PreviousVersion]:
+def list_previous(principal: Principal, entry_id: str) -> list[PreviousVersion]:
     """Return the previous versions of the files at or below one of the person's own entries.
 
     Raises: Missing, OwnerOnly.
     """
-    found = tree.subtree_cte(Entry.entry_id == tree.resolve_entry(person, entry_id).check_own().entry_id)
+    found = tree.subtree_cte(Entry.entry_id == tree.resolve_entry(principal, entry_id).check_own().entry_id)
     is_older = (Version.entry == Entry.entry_id) & (Version.version_id != Entry.version_id)
     columns = Entry.entry_id, Entry.version_id, Version.version_id, Version.size_bytes, Version.is_extra
     return [PreviousVersion(*row) for row in rows(tree.select_entries(found, *columns).join(Version, on=is_older))]
 
 
-def previous_token(previous: Sequence[PreviousVersion]) -> str:
-    return preconditions.versions_token((version.version_id, version.newest_id) for version in previous)
+def make_previous_versions_token(previous: Sequence[PreviousVersion]) -> str:
+    return preconditions.make_versions_token((version.version_id, version.newest_id) for version in previous)
 
 
-def find_files_with_previous(person: Principal, entry_id: str, if_match: str = "") -> list[tuple[str, str]]:
+def find_files_with_previous(principal: Principal, entry_id: str, if_match: str = "") -> list[tuple[str, str]]:
     """Return the files that have previous versions at or below an entry, each with the ID of its newest version.
 
     Raises: Missing, OwnerOnly, PreconditionFailed.
     """
-    previous = list_previous(person, entry_id)
-    preconditions.check(if_match, lambda: previous_token(previous), name="")
+    previous = list_previous(principal, entry_id)
+    preconditions.check(if_match, lambda: make_previous_versions_token(previous), name="")
     return list(dict.fromkeys((version.file_id, version.newest_id) for version in previous))
 
 
-def delete_previous(person: Principal, entry_id: str, files: Sequence[tuple[str, str]]) -> VersionDeletionResult:
+def delete_previous(principal: Principal, entry_id: str, files: Sequence[tuple[str, str]]) -> VersionDeletionResult:
     """Permanently delete the previous versions of the files returned by `find_files_with_previous`.
 
     A file is skipped if it has since been moved out of the entry or has a new version.
 
     Raises: Missing, OwnerOnly.
     """
-    top = lock_entry(person, entry_id).check_own().check_writable()
+    top = lock_entry(principal, entry_id).check_own().check_writable()
     count = 0
     size = 0
     for file_id, newest_id in files:
-        if not tree.is_within(top.entry_id, file_id):
+        if not tree.is_ancestor_or_self(top.entry_id, file_id):
             continue
         stored = _list_newest_first(top.owner_id, file_id)
         previous = stored[1:]
@@ -257,12 +259,12 @@ def delete_previous(person: Principal, entry_id: str, files: Sequence[tuple[str,
             size += delete_versions(top.owner_id, [version.version_id for version in previous])
     if count:
         deleted = kinds.VersionsDeleted(path=top.owner_path, entry_id=top.entry_id, versions=count, bytes=size)
-        record(deleted, person, top.owner_id)
+        record(deleted, principal, top.owner_id)
     return VersionDeletionResult(count, size)
 
 
 def add(
-    person: Principal,
+    principal: Principal,
     owner_id: str,
     file_id: str,
     source_version_id: str,
@@ -281,12 +283,12 @@ def add(
     version_id = new_id()
     timestamp = now()
     copy = EntryClone(file_id, source_version_id, version_id, wrapped_key)
-    add_copies([copy], owner_id, person.email, timestamp, number=number, is_foreign=is_foreign)
+    add_copies([copy], owner_id, principal.email, timestamp, number=number, is_foreign=is_foreign)
     if source is None:
         cause = VersionCause.RESTORE
     else:
         cause = VersionCause.FIRST if number == 1 else VersionCause.OVERWRITE
-    entry_updates.apply([SetVersion(person, owner_id, file_id, version_id, cause, source)], timestamp)
+    entry_updates.apply([SetVersion(principal, owner_id, file_id, version_id, cause, source)], timestamp)
     return number
 
 
@@ -315,7 +317,7 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
         quota.cancel_credits(owner_id, file_id)
         Version.update(is_extra=True).where(Version.version_id.in_([version.version_id for version in extra])).execute()
         quota.release(owner_id, sum(version.size_bytes for version in extra))
-        quota.count(owner_id, item_limits.ItemCounts(versions=-len(extra)))
+        quota.adjust_item_counts(owner_id, item_limits.ItemCounts(versions=-len(extra)))
     if old:
         size = delete_versions(owner_id, [version.version_id for version in old])
         pruned = kinds.VersionsPruned(path=path, file_id=file_id, versions=len(old), bytes=size)
@@ -323,22 +325,22 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
     return len(old)
 
 
-def get_bytes_freed_by_next(owner_id: str, file_id: str, person: Principal, keep: int) -> int:
+def get_bytes_freed_by_next(owner_id: str, file_id: str, principal: Principal, keep: int) -> int:
     """Return the number of bytes that `prune` will free if the user adds a version now."""
     versions = _list_newest_first(owner_id, file_id)
-    keep = get_limit(person, owner_id, keep)
+    keep = get_limit(principal, owner_id, keep)
     if len(versions) < keep:
         return 0
-    added = StoredVersion("", 0, now(), person.account_id == owner_id, is_extra=False)
+    added = StoredVersion("", 0, now(), principal.account_id == owner_id, is_extra=False)
     return sum(
         version.size_bytes
         for version in retention.find_over_limit([added, *versions], keep, holds.list_timestamps(owner_id))
     )
 
 
-def get_limit(person: Principal, owner_id: str, keep: int) -> int:
+def get_limit(principal: Principal, owner_id: str, keep: int) -> int:
     """Return the version limit that applies when the user adds a version to one of this owner's files."""
-    return 1 if tree.is_history_disabled(person, owner_id) else keep
+    return 1 if tree.is_history_disabled(principal, owner_id) else keep
 
 
 @prepared.rows(StoredVersion)
@@ -427,16 +429,16 @@ def drop_extra(owner_id: str, limit: int, min_bytes: int = 0) -> int:
     return dropped
 
 
-def _lock_file(person: Principal, file_id: str) -> AccessibleEntry:
+def _lock_file(principal: Principal, file_id: str) -> AccessibleEntry:
     """Lock a file's drive and return the file's current state. Raises: Missing, including for a folder."""
-    file = lock_entry(person, file_id)
+    file = lock_entry(principal, file_id)
     if file.is_folder:
         raise Missing(what=f"File {file_id}")
     return file
 
 
-def _version_token(version: Version, file: AccessibleEntry) -> str:
-    return preconditions.versions_token([(version.version_id, file.version_id or "")])
+def _make_version_token(version: Version, file: AccessibleEntry) -> str:
+    return preconditions.make_versions_token([(version.version_id, file.version_id or "")])
 
 
 def _find_unpublished_numbers(file: AccessibleEntry) -> set[int]:
@@ -456,20 +458,20 @@ def _find_unpublished_numbers(file: AccessibleEntry) -> set[int]:
     }
 
 
-def _has_same_content(version: Version, other: Version, owner_key: str, person: Principal) -> bool:
+def _has_same_content(version: Version, other: Version, owner_key: str, principal: Principal) -> bool:
     """Return whether two versions with the same owner are known to have the same content and attributes."""
     if version.mime_type != other.mime_type or _attributes(version) != _attributes(other):
         return False
-    return digests.have_same_content(version, other, owner_key, person)
+    return digests.have_same_content(version, other, owner_key, principal)
 
 
 def _attributes(version: Version) -> FileAttributes:
     return FileAttributes(version.modified_ns, version.mode, version.link_target)
 
 
-def _get_visible_version(person: Principal, file: AccessibleEntry, number: int) -> Version:
+def _get_visible_version(principal: Principal, file: AccessibleEntry, number: int) -> Version:
     version: Version | None = Version.get_or_none((Version.entry == file.entry_id) & (Version.number == number))
-    if version is None or number < shared_versions.first_visible_number(person, file):
+    if version is None or number < shared_versions.get_first_visible_number(principal, file):
         raise VersionUnknown(version=number, name=file.name)
     return version
 

@@ -47,7 +47,7 @@ class _Candidate(NamedTuple):
 
 
 def search(
-    person: Principal, folder_id: str, query: WordQuery, after: Cursor | None, limit: int
+    principal: Principal, folder_id: str, query: WordQuery, after: Cursor | None, limit: int
 ) -> tuple[SearchPage, Cursor | None]:
     """Return up to `limit` matches, and the `after` for the next call, or None at the end.
 
@@ -55,7 +55,7 @@ def search(
 
     Raises: Missing.
     """
-    scopes = search_scopes.list_scopes(person, folder_id, with_shares=query.with_shares and not query.only_hidden)
+    scopes = search_scopes.list_scopes(principal, folder_id, with_shares=query.with_shares and not query.only_hidden)
     prefer_indexes(for_order=True)
     matches: list[tuple[_Candidate, str]] = []
     hidden: list[tuple[_Candidate, str]] = []
@@ -63,7 +63,7 @@ def search(
     for count, batch in enumerate(_iter_candidates(scopes, query, after or (0, "", "", "")), 1):
         found = _check_candidates(batch, query, wants_hidden=query.only_hidden)
         matches += found
-        if query.count_hidden and query.criteria.without_hidden_photos and not query.only_hidden:
+        if query.count_hidden and query.search_filter.without_hidden_photos and not query.only_hidden:
             found_ids = {candidate.entry_id for candidate, _ in found}
             omitted = [candidate for candidate in batch if candidate.entry_id not in found_ids]
             hidden += _check_candidates(omitted, query, wants_hidden=True)
@@ -73,7 +73,9 @@ def search(
     page = matches[: min(limit, count_fitting(len(path.encode()) for _, path in matches))]
     if len(page) < len(matches):
         last = page[-1][0].position
-    hits = search_scopes.load_hits(person, [FoundPath(one.entry_id, one.folder.scope, path) for one, path in page])
+    hits = search_scopes.load_hits(
+        principal, [FoundPath(candidate.entry_id, candidate.folder.scope, path) for candidate, path in page]
+    )
     hidden_count = sum(last is None or candidate.position <= last for candidate, _ in hidden)
     return SearchPage(hits, hidden_count=hidden_count), last
 
@@ -90,12 +92,14 @@ def _iter_candidates(scopes: list[Scope], query: WordQuery, after: Cursor) -> It
     if shared_entries:
         yield shared_entries
 
-    with_locked = not query.criteria.without_hidden_photos and not query.only_hidden
+    with_locked = not query.search_filter.without_hidden_photos and not query.only_hidden
     folders = search_scopes.read_folders(scopes, words, with_locked=with_locked)
     owner_id = scopes[0].top.owner_id
-    dated_ids = _find_folders_with_dates(owner_id, list(folders), query.criteria)
+    dated_ids = _find_folders_with_dates(owner_id, list(folders), query.search_filter)
     if dated_ids is not None:
-        folders = {key: one for key, one in folders.items() if key in dated_ids or one.scope.top.owner_id != owner_id}
+        folders = {
+            key: folder for key, folder in folders.items() if key in dated_ids or folder.scope.top.owner_id != owner_id
+        }
     by_missing_words = defaultdict(list)
     for folder_id, folder in folders.items():
         by_missing_words[folder.missing_words].append(folder_id)
@@ -116,12 +120,12 @@ def _iter_candidates(scopes: list[Scope], query: WordQuery, after: Cursor) -> It
                 yield candidates
 
 
-def _find_folders_with_dates(owner_id: str, folder_ids: list[str], criteria: SearchFilter) -> set[str] | None:
+def _find_folders_with_dates(owner_id: str, folder_ids: list[str], search_filter: SearchFilter) -> set[str] | None:
     """Return the owner's folders that may contain an entry in the date range, or None if any of them may.
 
     Dates aren't in the scanned index, so a scan for a rare date would otherwise read every file's rows.
     """
-    if criteria.newer_than is None and criteria.older_than is None:
+    if search_filter.newer_than is None and search_filter.older_than is None:
         return None
 
     def find_parents(query: Any) -> set[str] | None:
@@ -130,17 +134,17 @@ def _find_folders_with_dates(owner_id: str, folder_ids: list[str], criteria: Sea
 
     versions = Version.select(Entry.parent).join(Entry, JOIN.CROSS)
     versions = versions.where(Version.owner_id == owner_id, Entry.entry_id == Version.entry)
-    by_client_date = find_parents(versions.where(criteria.build_date_condition(Version.modified_ns / 1000)))
+    by_client_date = find_parents(versions.where(search_filter.build_date_condition(Version.modified_ns / 1000)))
     if by_client_date is None:
         return None
     # If the client sent no date, a file's date is when it was stored. Either query finds all such matches.
     files = Entry.select(Entry.parent).where(Entry.account == owner_id, Entry.kind == SQL("'file'"))
-    by_stored_date = find_parents(files.where(criteria.build_date_condition(Entry.modified_at)))
+    by_stored_date = find_parents(files.where(search_filter.build_date_condition(Entry.modified_at)))
     if by_stored_date is None:
         by_stored_date = find_parents(versions.where(Version.modified_ns.is_null()))
     if by_stored_date is None:
         return None
-    subfolders = _select_matching(criteria, Entry.parent).where(is_one_of(Entry.entry_id, folder_ids))
+    subfolders = _select_matching(search_filter, Entry.parent).where(is_one_of(Entry.entry_id, folder_ids))
     return by_client_date | by_stored_date | {parent_id for (parent_id,) in DATABASE.execute(subfolders).fetchall()}
 
 
@@ -154,8 +158,10 @@ def _scan(
 ) -> Iterator[list[tuple[str, str, str, str]]]:
     """Yield batches of (parent ID, kind, sort key, ID) for the folders' children whose names may have the words."""
     order = Entry.parent, Entry.kind, Entry.sort_key
-    children = _select_matching(query.criteria, *order, Entry.entry_id).order_by(*order).limit(CANDIDATES_PER_BATCH)
-    pattern = query.criteria.name
+    children = (
+        _select_matching(query.search_filter, *order, Entry.entry_id).order_by(*order).limit(CANDIDATES_PER_BATCH)
+    )
+    pattern = query.search_filter.name
     for spellings in [*query.words.list_key_parts(wanted_words), *([[pattern.key_parts]] if pattern else [])]:
         # Spell out the operator, because peewee's `like` becomes GLOB on SQLite.
         likes = [NodeList([Entry.sort_key, SQL("LIKE"), "%".join(["", *parts, ""])]) for parts in spellings]
@@ -185,10 +191,10 @@ def _check_candidates(
             ids_by_owner[top.owner_id].append(candidate.entry_id)
     names: dict[str, str] = {}
     for owner_id, entry_ids in ids_by_owner.items():
-        named = _select_matching(query.criteria, Entry.entry_id, Entry.name)
+        named = _select_matching(query.search_filter, Entry.entry_id, Entry.name)
         if wants_hidden:
             named = named.where(file_search.is_hidden_photo(owner_id))
-        elif query.criteria.without_hidden_photos:
+        elif query.search_filter.without_hidden_photos:
             named = named.where(file_search.is_not_hidden(owner_id))
         names.update(rows(named.where(is_one_of(Entry.entry_id, entry_ids))))
 
@@ -196,7 +202,7 @@ def _check_candidates(
     matches = []
     for candidate in candidates:
         name = names.get(candidate.entry_id)
-        if name is None or not query.criteria.matches_name(name):
+        if name is None or not query.search_filter.matches_name(name):
             continue
         number, folder = candidate.position[0], candidate.folder
         missing_words = words.find_missing(words.all, name)
@@ -210,7 +216,7 @@ def _check_candidates(
     return matches
 
 
-def _select_matching(criteria: SearchFilter, *columns: Any) -> Any:
+def _select_matching(search_filter: SearchFilter, *columns: Any) -> Any:
     # Both databases skip the join unless a criterion needs it.
     query = Entry.select(*columns).join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
-    return query.where(file_search.build_condition(criteria))
+    return query.where(file_search.build_condition(search_filter))

@@ -20,7 +20,7 @@ from cloudgrpc.core import jobs
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.models import first_rows, new_id
+from cloudgrpc.meta.models import limit_condition, new_id
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -130,7 +130,7 @@ def remove(kind: JobKind, subject: str) -> None:
 def remove_for_account(account_id: str) -> int:
     """Delete up to `ROWS_PER_STEP` of an account's jobs, and return the number deleted."""
     is_of_account = Job.kind.in_(list(jobs.KINDS)) & (Job.account_id == account_id)
-    return int(Job.delete().where(first_rows(Job, is_of_account)).execute())
+    return int(Job.delete().where(limit_condition(Job, is_of_account)).execute())
 
 
 # Finding jobs
@@ -154,12 +154,12 @@ def find_next_due(kind: JobKind, after_account_id: str = "") -> DueJob | None:
     if not is_any_due(kind):
         return None
     moment = now()
-    return _first_due_after_account(kind.name, after_account_id, moment) or _first_due(kind.name, moment)
+    return _find_first_due_after_account(kind.name, after_account_id, moment) or _find_first_due(kind.name, moment)
 
 
 def find_next_due_for_account(kind: JobKind, account_id: str) -> DueJob | None:
     """Return the account's first due job."""
-    return _first_due_for_account(kind.name, account_id, now())
+    return _find_first_due_for_account(kind.name, account_id, now())
 
 
 def select_first_due(kind_name: str, moment: int) -> Any:
@@ -225,7 +225,7 @@ def renew(attempt: JobAttempt) -> None:
 def postpone(attempt: JobAttempt, delay_us: int | None = None) -> None:
     """End an attempt that cost nothing, without counting it. The default delay grows with the job's age."""
     if delay_us is None:
-        delay_us = jobs.postponement_us(now() - attempt.created_at)
+        delay_us = jobs.compute_postponement_us(now() - attempt.created_at)
     _reschedule(attempt, delay_us, attempt.failed_attempts, attempt.faults, attempt.reason)
 
 
@@ -241,7 +241,7 @@ def fail(attempt: JobAttempt, reason: str, *, is_fault: bool, delay_us: int | No
         # The next `claim` will give up on the job. Skip the backoff so that the admin's warning isn't delayed.
         delay_us = 0
     elif delay_us is None:
-        delay_us = attempt.kind.delay_us(failed_attempts)
+        delay_us = attempt.kind.compute_delay_us(failed_attempts)
     _reschedule(attempt, delay_us, failed_attempts, faults, reason)
 
 
@@ -258,7 +258,7 @@ def postpone_similar(kind: JobKind, subject: str, delay_us: int) -> None:
     due_at = moment + min(delay_us, jobs.MAX_DELAY_US)
     postponing = Job.update(due_at=due_at, lease_id=None).where(Job.due_at <= moment)
     postponing.where(_matches_job(kind.name, subject)).execute()
-    postponing.where(first_rows(Job, is_similar & (Job.due_at <= moment))).execute()
+    postponing.where(limit_condition(Job, is_similar & (Job.due_at <= moment))).execute()
 
 
 def copy_schedule(kind: JobKind, leader: str, subjects: Any) -> None:
@@ -325,7 +325,7 @@ def has_outdated() -> bool:
 def delete_outdated() -> None:
     """Delete up to `ROWS_PER_STEP` of the jobs that were given up more than a day ago."""
     is_outdated = is_given_up() & (Job.given_up_at <= now() - jobs.GIVEN_UP_RETENTION_US)
-    Job.delete().where(first_rows(Job, is_outdated)).execute()
+    Job.delete().where(limit_condition(Job, is_outdated)).execute()
 
 
 def is_given_up() -> Any:
@@ -428,17 +428,17 @@ def _is_any_due(kind: str, moment: int) -> Any:
 
 
 @prepared.row(DueJob)
-def _first_due(kind: str, moment: int) -> Any:
+def _find_first_due(kind: str, moment: int) -> Any:
     return select_first_due(kind, moment)
 
 
 @prepared.row(DueJob)
-def _first_due_after_account(kind: str, account_id: str, moment: int) -> Any:
+def _find_first_due_after_account(kind: str, account_id: str, moment: int) -> Any:
     return select_first_due(kind, moment).where(Job.account_id > account_id)
 
 
 @prepared.row(DueJob)
-def _first_due_for_account(kind: str, account_id: str, moment: int) -> Any:
+def _find_first_due_for_account(kind: str, account_id: str, moment: int) -> Any:
     return select_first_due(kind, moment).where(Job.account_id == account_id)
 
 

@@ -64,28 +64,28 @@ class _HeldShare:
     link_id: str
 
 
-def is_owner(person: Principal, file: File) -> bool:
+def is_owner(principal: Principal, file: File) -> bool:
     """Return whether the person owns the file. This needs no query, so most downloads skip the database here."""
-    return person.account_id == file.owner_id and not is_visitor(person)
+    return principal.account_id == file.owner_id and not is_visitor(principal)
 
 
-def is_visitor(person: Principal) -> bool:
+def is_visitor(principal: Principal) -> bool:
     """Return whether the person came through a public link or a streaming URL, rather than signing in."""
-    return isinstance(person, VisitorPrincipal | PlayerPrincipal)
+    return isinstance(principal, VisitorPrincipal | PlayerPrincipal)
 
 
-def authorise(person: Principal, file: File) -> TrafficPayer | None:
+def authorise(principal: Principal, file: File) -> TrafficPayer | None:
     """Check that the person may download a file. Return the payer, or None if the bytes aren't counted here.
 
     Raises: ContentTakenDown, LinksSuspended, InvitationStopped.
     """
-    admitted = authorise_all(person, [file])
+    admitted = authorise_all(principal, [file])
     if not admitted:
         raise ContentTakenDown(name=file.name)
     return admitted[file.file_id]
 
 
-def authorise_all(person: Principal, files: Sequence[File]) -> dict[str, TrafficPayer | None]:
+def authorise_all(principal: Principal, files: Sequence[File]) -> dict[str, TrafficPayer | None]:
     """Return payers by file ID, omitting taken-down files. Raises: LinksSuspended, InvitationStopped.
 
     A payer is the account whose daily allowance the bytes count against. It is None for the owner, for someone the
@@ -93,63 +93,63 @@ def authorise_all(person: Principal, files: Sequence[File]) -> dict[str, Traffic
     player, the payer is the inviting owner if there is one, and otherwise the account that issued the streaming URL.
     """
     traffic_payers: dict[str, TrafficPayer | None] = {file.file_id: None for file in files}
-    is_member = is_invited(person)
+    is_member = is_invited(principal)
     for file in files:
         if is_member:
-            traffic_payers[file.file_id] = _get_invitation_payer(person, file.file_id)
-        if isinstance(person, PlayerPrincipal):
-            publisher = _get_streaming_payer(person, file)
+            traffic_payers[file.file_id] = _get_invitation_payer(principal, file.file_id)
+        if isinstance(principal, PlayerPrincipal):
+            publisher = _get_streaming_payer(principal, file)
             traffic_payers[file.file_id] = traffic_payers[file.file_id] or publisher
 
     # An admin who is reviewing a link needs to see what was taken down.
-    is_guest = isinstance(person, VisitorPrincipal) and not person.is_operator
+    is_guest = isinstance(principal, VisitorPrincipal) and not principal.is_operator
     public_files = [file for file in files if is_guest or traffic_payers[file.file_id]]
     for file in takedowns.find_blocked(public_files):
         traffic_payers.pop(file.file_id, None)
     return traffic_payers
 
 
-def authorise_versions(person: Principal, entry_id: str, version_ids: Sequence[str]) -> list[str]:
+def authorise_versions(principal: Principal, entry_id: str, version_ids: Sequence[str]) -> list[str]:
     """Return the versions that `authorise` would let a signed-in user download, without a query for each.
 
     Their files must have the same shares with the user as `entry_id`: see `list_shared_entry_ids`.
     """
     try:
-        payer = _get_invitation_payer(person, entry_id)
+        payer = _get_invitation_payer(principal, entry_id)
     except InvitationStopped:
         return []
     blocked_ids = takedowns.find_blocked_versions(Entry.get_by_id(entry_id).account_id, version_ids) if payer else ()
     return [version_id for version_id in version_ids if version_id not in blocked_ids]
 
 
-def list_shared_entry_ids(person: Principal) -> set[str]:
+def list_shared_entry_ids(principal: Principal) -> set[str]:
     """Return the entries with a share for the person. Anything else has the same shares as its folder."""
-    return {entry_id for (entry_id,) in rows(Share.select(Share.entry).where(Share.email == person.email))}
+    return {entry_id for (entry_id,) in rows(Share.select(Share.entry).where(Share.email == principal.email))}
 
 
-def get_archive_payers(person: Principal, entry_ids: Sequence[str]) -> list[TrafficPayer]:
+def get_archive_payers(principal: Principal, entry_ids: Sequence[str]) -> list[TrafficPayer]:
     """Return the payers for these entries before their archive download starts. Raises: InvitationStopped."""
-    if not is_invited(person):
+    if not is_invited(principal):
         return []
-    traffic_payers = (_get_invitation_payer(person, entry_id) for entry_id in entry_ids)
+    traffic_payers = (_get_invitation_payer(principal, entry_id) for entry_id in entry_ids)
     return [payer for payer in traffic_payers if payer]
 
 
-def check_copy(person: Principal, source: AccessibleEntry) -> None:
+def check_copy(principal: Principal, source: AccessibleEntry) -> None:
     """Check that the person may copy a file or folder. Raises: InvitationStopped, ContentTakenDown."""
-    if not source.is_own and _get_invitation_payer(person, source.entry_id):
+    if not source.is_own and _get_invitation_payer(principal, source.entry_id):
         takedowns.check_below(source.owner_id, [source.entry_id])
 
 
-def get_copy_charge(person: Principal, entry_id: str, target_folder_id: str) -> TrafficCharge | None:
+def get_copy_charge(principal: Principal, entry_id: str, target_folder_id: str) -> TrafficCharge | None:
     """Return the charge for copying into a folder, or None if it's free. Raises: Missing, InvitationStopped."""
-    if not is_invited(person):
+    if not is_invited(principal):
         return None
-    source = tree.resolve_entry(person, entry_id)
-    return get_transfer_charge(person, source, tree.resolve_folder(person, target_folder_id).owner_id)
+    source = tree.resolve_entry(principal, entry_id)
+    return get_transfer_charge(principal, source, tree.resolve_folder(principal, target_folder_id).owner_id)
 
 
-def get_transfer_charge(person: Principal, source: AccessibleEntry, target_owner_id: str) -> TrafficCharge | None:
+def get_transfer_charge(principal: Principal, source: AccessibleEntry, target_owner_id: str) -> TrafficCharge | None:
     """Return the charge for copying into an account's drive, or None if it's free. Raises: InvitationStopped.
 
     Copying into another drive counts as a download, because the member could then download the copy without being
@@ -157,7 +157,7 @@ def get_transfer_charge(person: Principal, source: AccessibleEntry, target_owner
     """
     if source.is_own or source.owner_id == target_owner_id:
         return None
-    payer = _get_invitation_payer(person, source.entry_id)
+    payer = _get_invitation_payer(principal, source.entry_id)
     if payer is None:
         return None
     if source.is_folder:
@@ -165,12 +165,12 @@ def get_transfer_charge(person: Principal, source: AccessibleEntry, target_owner
     return TrafficCharge(payer, Version.get_by_id(source.version_id).size_bytes)
 
 
-def is_invited(person: Principal) -> bool:
+def is_invited(principal: Principal) -> bool:
     """Return whether the person has joined any folder through an invitation link."""
-    return not isinstance(person, VisitorPrincipal) and _has_joined_by_link(person.email)
+    return not isinstance(principal, VisitorPrincipal) and _has_joined_by_link(principal.email)
 
 
-def _get_invitation_payer(person: Principal, entry_id: str) -> TrafficPayer | None:
+def _get_invitation_payer(principal: Principal, entry_id: str) -> TrafficPayer | None:
     """Return the entry's owner as the payer if the person only has access through invitation links.
 
     The bytes count against that owner's daily allowance. Return None if the entry isn't shared with the person, or is
@@ -179,7 +179,7 @@ def _get_invitation_payer(person: Principal, entry_id: str) -> TrafficPayer | No
     Raises: InvitationStopped.
     """
     path_ids = [path_id for path_id, _ in tree.get_path_entries(entry_id)]
-    shares = _active_shares(person.email, now(), path_ids) if path_ids else []
+    shares = _list_current_shares(principal.email, now(), path_ids) if path_ids else []
     if not shares or not all(share.link_id for share in shares):
         return None
     for share in shares:
@@ -201,7 +201,7 @@ def _has_joined_by_link(email: str) -> Any:
 
 
 @prepared.rows(_HeldShare)
-def _active_shares(email: str, moment: int, entry_ids: Sequence[str]) -> Any:
+def _list_current_shares(email: str, moment: int, entry_ids: Sequence[str]) -> Any:
     is_active = ~Share.is_suspended & is_unexpired(Share.until_at, moment)
     query = Share.select(Share.account, Share.link_id)
     return query.where(Share.entry.in_(entry_ids), Share.email == email, is_active)

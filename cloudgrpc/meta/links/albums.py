@@ -66,76 +66,78 @@ class ListedAlbum:
         return change_tokens.hash_state(self.album_id, self.name, self.has_link, contents)
 
 
-def create(person: Principal, name: str, entry_ids: Sequence[str]) -> ListedAlbum:
+def create(principal: Principal, name: str, entry_ids: Sequence[str]) -> ListedAlbum:
     """Create an album, or a selection if `name` is "". Raises: TooManyAlbums, and see `change`.
 
     A selection is the unlisted album behind a link to several entries. It is named after its first entry, as in "a.jpg
     + 2".
     """
-    tree.lock([person.account_id])
-    limit = quota.get_item_limit(person.account_id, item_limits.ALBUMS)
-    if Album.select().where(Album.account == person.account_id).count() >= limit:
+    tree.lock([principal.account_id])
+    limit = quota.get_item_limit(principal.account_id, item_limits.ALBUMS)
+    if Album.select().where(Album.account == principal.account_id).count() >= limit:
         raise TooManyAlbums(most=limit)
     album_id = new_id()
     other_count = len(set(entry_ids)) - 1
-    display_name = name or tree.resolve_entry(person, entry_ids[0]).name + (f" + {other_count}" if other_count else "")
-    Album.create(
-        album_id=album_id, account=person.account_id, name=display_name, is_selection=not name, created_at=now()
+    display_name = name or tree.resolve_entry(principal, entry_ids[0]).name + (
+        f" + {other_count}" if other_count else ""
     )
-    return change(person, album_id, "", entry_ids, [])
+    Album.create(
+        album_id=album_id, account=principal.account_id, name=display_name, is_selection=not name, created_at=now()
+    )
+    return change(principal, album_id, "", entry_ids, [])
 
 
-def change(person: Principal, album_id: str, name: str, added: Sequence[str], removed: Sequence[str]) -> ListedAlbum:
+def change(principal: Principal, album_id: str, name: str, added: Sequence[str], removed: Sequence[str]) -> ListedAlbum:
     """Add and remove members, and rename the album unless `name` is "".
 
     Naming a selection turns it into a regular album.
 
     Raises: AlbumUnknown, Missing, OwnerOnly, InvalidField for the root folder, AlbumFull.
     """
-    tree.lock([person.account_id])
-    album_id = get_owned(person, album_id).album_id
+    tree.lock([principal.account_id])
+    album_id = get_owned(principal, album_id).album_id
     if name:
         Album.update(name=name, is_selection=False).where(Album.album_id == album_id).execute()
     for batch in tree.split_batches(removed):
         _remove(album_id, batch)
     if added:
-        _add(person, album_id, added)
-    return find(person, album_id)
+        _add(principal, album_id, added)
+    return find(principal, album_id)
 
 
-def get_owned(person: Principal, album_id: str) -> Album:
+def get_owned(principal: Principal, album_id: str) -> Album:
     """Return one of the person's albums. Raises: AlbumUnknown."""
     album: Album | None = Album.get_or_none(
-        Album.album_id == tree.replace_nul(album_id), Album.account == person.account_id
+        Album.album_id == tree.replace_nul(album_id), Album.account == principal.account_id
     )
     if album is None:
         raise AlbumUnknown
     return album
 
 
-def find(person: Principal, album_id: str) -> ListedAlbum:
+def find(principal: Principal, album_id: str) -> ListedAlbum:
     """Return an album with its totals. Raises: AlbumUnknown."""
-    return _summarise(person, [get_owned(person, album_id)])[0]
+    return _summarise(principal, [get_owned(principal, album_id)])[0]
 
 
 def list_page(
-    person: Principal, after: tuple[int, str] | None, limit: int, words: str = ""
+    principal: Principal, after: tuple[int, str] | None, limit: int, words: str = ""
 ) -> tuple[list[ListedAlbum], tuple[int, str] | None]:
     """Return up to `limit` albums, newest first, and the `after` cursor for the next page (or None).
 
     If `words` is given, return only albums whose names match that search.
     """
-    query = Album.select().where(Album.account == person.account_id, ~Album.is_selection)
+    query = Album.select().where(Album.account == principal.account_id, ~Album.is_selection)
     if after:
         query = query.where(Album.created_at <= after[0], (Album.created_at < after[0]) | (Album.album_id < after[1]))
     query = query.order_by(Album.created_at.desc(), Album.album_id.desc())
     albums = [album for album in query if search.matches(words, album.name)] if words else list(query.limit(limit + 1))
     last = albums[limit - 1] if len(albums) > limit else None
-    return _summarise(person, albums[:limit]), (last.created_at, last.album_id) if last else None
+    return _summarise(principal, albums[:limit]), (last.created_at, last.album_id) if last else None
 
 
 def list_members(
-    person: Principal, album_id: str, after: int, limit: int, *, backwards: bool = False, only_tiles: bool = False
+    principal: Principal, album_id: str, after: int, limit: int, *, backwards: bool = False, only_tiles: bool = False
 ) -> tuple[dict[int, SearchHit], int]:
     """Read the next `limit` members of an album. Return the live ones by number, and the next cursor.
 
@@ -144,30 +146,30 @@ def list_members(
 
     Raises: AlbumUnknown.
     """
-    album = get_owned(person, album_id)
+    album = get_owned(principal, album_id)
     query = _select_members(AlbumMember.number, Entry.entry_id, Entry.parent, Entry.name).where(
         AlbumMember.album == album.album_id, AlbumMember.number < after if backwards else AlbumMember.number > after
     )
     query = query.where(HAS_TILE) if only_tiles else query
     member_rows = rows(query.order_by(AlbumMember.number.desc() if backwards else AlbumMember.number).limit(limit + 1))
-    folders = _live_folder_paths(album, [parent_id for _, _, parent_id, _ in member_rows])
+    folders = _read_live_folder_paths(album, [parent_id for _, _, parent_id, _ in member_rows])
     live = [
         (number, child_id, f"{folders[parent]}/{name}")
         for number, child_id, parent, name in member_rows[:limit]
         if parent in folders
     ]
-    entries = _load_entries(person, [entry_id for _, entry_id, _ in live])
+    entries = _load_entries(principal, [entry_id for _, entry_id, _ in live])
     by_number = {number: SearchHit(entries[entry_id], path) for number, entry_id, path in live}
     return by_number, member_rows[limit - 1][0] if len(member_rows) > limit else 0
 
 
 def list_members_with_motions(
-    person: Principal, album_id: str, after: int, limit: int
+    principal: Principal, album_id: str, after: int, limit: int
 ) -> tuple[dict[int, SearchHit], int]:
     """Return `list_members` for the owner, adding each Live Photo's video even if it isn't in the album."""
-    by_number, last = list_members(person, album_id, after, limit)
+    by_number, last = list_members(principal, album_id, after, limit)
     files = {number: member for number, member in by_number.items() if isinstance(member.entry, descriptions.File)}
-    joined = timeline.attach_live_videos(person, tree.resolve_folder(person, ""), list(files.values()))
+    joined = timeline.attach_live_videos(principal, tree.resolve_folder(principal, ""), list(files.values()))
     return by_number | dict(zip(files, joined, strict=True)), last
 
 
@@ -219,7 +221,7 @@ def transfer_memberships(file: AccessibleEntry, kept: AccessibleEntry) -> bool:
     memberships = memberships.where(~Album.is_selection)
     done_ids = {album_id for album_id, _, _ in rows(memberships.where(AlbumMember.entry.in_(kept.path_ids)))}
     showing = memberships.where(AlbumMember.entry.in_(file.path_ids)).order_by(AlbumMember.entry != file.entry_id)
-    linked_ids = audiences.albums_linked_since(kept.owner_id, 0)
+    linked_ids = audiences.find_albums_linked_since(kept.owner_id, 0)
     has_skipped = False
     for album_id, entry_id, number in rows(showing):
         if album_id in done_ids:
@@ -249,7 +251,7 @@ def remove_subtree(album_id: str, entry: Entry) -> None:
         ancestry = Ancestry()
         ancestry.load(parent_ids.values())
         for member, parent_id in parent_ids.items():
-            if ancestry.relative_names(parent_id, entry.entry_id) is not None:
+            if ancestry.get_relative_names(parent_id, entry.entry_id) is not None:
                 entry_ids.append(member)
     for batch in tree.split_batches(entry_ids):
         _remove(album_id, batch)
@@ -267,21 +269,21 @@ def _remove(album_id: str, entry_ids: Sequence[str]) -> None:
     AlbumMember.delete().where(is_removed).execute()
 
 
-def _add(person: Principal, album_id: str, entry_ids: Sequence[str]) -> None:
+def _add(principal: Principal, album_id: str, entry_ids: Sequence[str]) -> None:
     """Append the entries that aren't members yet: folders first, pictures by date and others by name."""
     numbers = dict(rows(AlbumMember.select(AlbumMember.entry, AlbumMember.number).where(AlbumMember.album == album_id)))
     new_ids = [entry_id for entry_id in dict.fromkeys(entry_ids) if entry_id not in numbers]
     if new_ids:
-        check_fits(person.account_id, album_id, len(new_ids))
+        check_fits(principal.account_id, album_id, len(new_ids))
     entry_rows = []
     for batch in tree.split_batches(new_ids):
         query = Entry.select(Entry.kind != "folder", fn.COALESCE(Media.taken_at, 0), Entry.sort_key, Entry.entry_id)
         query = query.select_extend(Entry.parent).join(Media, JOIN.LEFT_OUTER, on=(Media.version == Entry.version_id))
-        entry_rows += rows(query.where(Entry.entry_id.in_(batch), Entry.account == person.account_id))
-    folders = _live_folder_paths(get_owned(person, album_id), [parent_id for *_, parent_id in entry_rows])
+        entry_rows += rows(query.where(Entry.entry_id.in_(batch), Entry.account == principal.account_id))
+    folders = _read_live_folder_paths(get_owned(principal, album_id), [parent_id for *_, parent_id in entry_rows])
     for entry_id in set(new_ids) - {entry_id for *_, entry_id, parent_id in entry_rows if parent_id in folders}:
         # Raise the specific error that explains why the entry can't be added.
-        tree.resolve_entry(person, entry_id).check_own()
+        tree.resolve_entry(principal, entry_id).check_own()
         raise InvalidField(
             field="file_ids", reason="can't include the root folder; select files or folders inside it instead"
         )
@@ -298,28 +300,28 @@ def _select_members(*columns: Any) -> Any:
     return query.join(Media, JOIN.LEFT_OUTER, on=(Media.version == Entry.version_id))
 
 
-def _live_folder_paths(album: Album, folder_ids: Sequence[str | None]) -> dict[str, str]:
+def _read_live_folder_paths(album: Album, folder_ids: Sequence[str | None]) -> dict[str, str]:
     """Return the paths of the given folders, skipping trashed and deleted ones. The root's path is ""."""
     ancestry = Ancestry()
     unique_ids = set(filter(None, folder_ids))
     ancestry.load(unique_ids)
-    names_by_id = {folder_id: ancestry.relative_names(folder_id, album.account.root_id) for folder_id in unique_ids}
+    names_by_id = {folder_id: ancestry.get_relative_names(folder_id, album.account.root_id) for folder_id in unique_ids}
     return {
         live_id: "".join(f"/{name}" for name in names) for live_id, names in names_by_id.items() if names is not None
     }
 
 
-def _load_entries(person: Principal, entry_ids: Sequence[str]) -> dict[str, File | descriptions.Folder]:
+def _load_entries(principal: Principal, entry_ids: Sequence[str]) -> dict[str, File | descriptions.Folder]:
     entries: dict[str, File | descriptions.Folder] = {}
     for batch in tree.split_batches(entry_ids):
         query = descriptions.entries_query(with_digests=False).where(Entry.entry_id.in_(batch))
-        folders, batch_files = descriptions.convert_rows(list(query), person, is_own=bool(person.email))
+        folders, batch_files = descriptions.convert_rows(list(query), principal, is_own=bool(principal.email))
         entries |= {entry.folder_id: entry for entry in folders}
         entries |= {entry.file_id: entry for entry in batch_files}
     return entries
 
 
-def _summarise(person: Principal, albums: Sequence[Album]) -> list[ListedAlbum]:
+def _summarise(principal: Principal, albums: Sequence[Album]) -> list[ListedAlbum]:
     """Return one owner's albums with the counts, size, dates and cover of their live members.
 
     The query groups members by parent folder, because the folder determines whether the entries in it are live. The
@@ -333,7 +335,7 @@ def _summarise(person: Principal, albums: Sequence[Album]) -> list[ListedAlbum]:
         row.album_id: ListedAlbum(row.album_id, row.name, row.is_selection, row.created_at, row.album_id in linked)
         for row in albums
     }
-    may_cover = HAS_TILE & hidden_filter.is_shown(person.account_id)
+    may_cover = HAS_TILE & hidden_filter.is_shown(principal.account_id)
     sums = fn.COUNT(Entry.entry_id), fn.COUNT(Version.version_id), fn.SUM(Entry.total_bytes), fn.SUM(Version.size_bytes)
     query = _select_members(
         AlbumMember.album, Entry.parent, *sums, fn.MIN(Case(None, [(may_cover, AlbumMember.number)]))
@@ -342,7 +344,7 @@ def _summarise(person: Principal, albums: Sequence[Album]) -> list[ListedAlbum]:
     query = query.select_extend(fn.MIN(taken_at), fn.MAX(taken_at))
     query = query.join_from(Entry, Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
     groups = rows(query.where(AlbumMember.album.in_(album_ids)).group_by(AlbumMember.album, Entry.parent))
-    folders = _live_folder_paths(albums[0], [group[1] for group in groups])
+    folders = _read_live_folder_paths(albums[0], [group[1] for group in groups])
     cover_numbers = dict[str, int]()
     for album_id, parent_id, count, file_count, folder_bytes, file_bytes, first, oldest_at, newest_at in groups:
         if parent_id in folders:
@@ -355,7 +357,7 @@ def _summarise(person: Principal, albums: Sequence[Album]) -> list[ListedAlbum]:
             if first:
                 cover_numbers[album_id] = min(first, cover_numbers.get(album_id, first))
     covers = {album_id: find_member_entry_id(album_id, number) or "" for album_id, number in cover_numbers.items()}
-    entries = _load_entries(person, list(covers.values()))
+    entries = _load_entries(principal, list(covers.values()))
     for album_id, entry_id in covers.items():
         if isinstance(cover := entries.get(entry_id), descriptions.File):
             by_id[album_id].cover = cover

@@ -39,18 +39,18 @@ class _Owner:
     key: None = None
 
 
-def find(person: Principal, digest: str) -> FolderInvitation:
+def find(principal: Principal, digest: str) -> FolderInvitation:
     """Return the invitation for a link token's digest. Raises: LinkEnded, ContentTakenDown."""
-    invitation = _build_invitation(person, _get_active_link(digest))
+    invitation = _build_invitation(principal, _get_active_link(digest))
     is_new = (
-        invitation.owner_email != person.email
-        and contacts.get_consent(person.email, invitation.owner_email) != ACCEPTED
+        invitation.owner_email != principal.email
+        and contacts.get_consent(principal.email, invitation.owner_email) != ACCEPTED
     )
     # Someone whose share is still pending doesn't count as a member yet, because joining also accepts that share.
     return replace(invitation, is_member=invitation.is_member and not is_new)
 
 
-def join(person: Principal, digest: str) -> FolderInvitation:
+def join(principal: Principal, digest: str) -> FolderInvitation:
     """Grant the link's permission, unless the person already has at least that access.
 
     `digest` is the digest of the link's token. Joining also accepts the owner's shares. An existing share keeps its
@@ -61,17 +61,17 @@ def join(person: Principal, digest: str) -> FolderInvitation:
     tree.lock([_get_active_link(digest).account_id])
     # Read the link again, because it may have stopped working before the lock was acquired.
     link = _get_active_link(digest)
-    invitation = _build_invitation(person, link)
-    if invitation.owner_email != person.email:
-        contacts.set_consent(person.email, invitation.owner_email, ACCEPTED)
+    invitation = _build_invitation(principal, link)
+    if invitation.owner_email != principal.email:
+        contacts.set_consent(principal.email, invitation.owner_email, ACCEPTED)
     if not invitation.is_member:
         existing_share = Share.get_or_none(
-            Share.entry == link.entry_id, Share.email == person.email, Share.until_at > now()
+            Share.entry == link.entry_id, Share.email == principal.email, Share.until_at > now()
         )
         owner = _Owner(link.account_id, link.account.email, link.account.root_id)
         terms = sharing.Terms(invitation.permission, existing_share.until_at if existing_share else None)
         sharing.create_or_update(
-            owner, tree.resolve_entry(owner, link.entry_id), person.email, terms, link_id=link.link_id
+            owner, tree.resolve_entry(owner, link.entry_id), principal.email, terms, link_id=link.link_id
         )
         Link.update(visits=Link.visits + 1, last_used_at=now()).where(Link.link_id == link.link_id).execute()
     return invitation
@@ -81,17 +81,17 @@ def _get_active_link(digest: str) -> Link:
     link: Link | None = (
         select_with_owners().where(Link.digest == digest, Link.access.in_(list(INVITATION_PERMISSIONS))).first()
     )
-    is_live = link is not None and tree.is_within(link.account.root_id, link.entry_id)
+    is_live = link is not None and tree.is_ancestor_or_self(link.account.root_id, link.entry_id)
     if link is None or get_state(link, link.account, now(), is_live=is_live) != "active":
         raise LinkEnded
     takedowns.check(link)
     return link
 
 
-def _build_invitation(person: Principal, link: Link) -> FolderInvitation:
+def _build_invitation(principal: Principal, link: Link) -> FolderInvitation:
     offered = INVITATION_PERMISSIONS[link.access]
     try:
-        is_member = tree.resolve_entry(person, link.entry_id).permission in {"own", "write", offered}
+        is_member = tree.resolve_entry(principal, link.entry_id).permission in {"own", "write", offered}
     except Missing:
         is_member = False
     return FolderInvitation(link.entry_id, link.entry.name, link.account.email, offered, is_member)

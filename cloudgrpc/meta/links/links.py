@@ -9,10 +9,10 @@ from peewee import JOIN
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import item_limits
-from cloudgrpc.core.backups.revocations import RevocationKind, stricter_terms
+from cloudgrpc.core.backups.revocations import RevocationKind, intersect_link_options
 from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.core.paging import count_fitting
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import InvalidField, LinksSuspended, LinkUnknown, TooManyLinks
 from cloudgrpc.meta.accounts import quota, users
 from cloudgrpc.meta.accounts.models import Account
@@ -91,8 +91,8 @@ class LinkFilter:
 
 
 def create(
-    person: Principal,
-    subject: LinkTarget,
+    principal: Principal,
+    target: LinkTarget,
     overrides: TermOverrides,
     policy: LinkPolicy,
     *,
@@ -108,62 +108,62 @@ def create(
     Raises: Missing, OwnerOnly, InvalidField, LinkTooLong, TooManyLinks, LinksSuspended, ContentTakenDown, and see
     `albums.create`.
     """
-    entry = lock_entry(person, subject.entry_id).check_own().check_not_transferring()
+    entry = lock_entry(principal, target.entry_id).check_own().check_not_transferring()
     album_id = None
-    if subject.entry_ids:
-        album_id = albums.create(person, "", subject.entry_ids).album_id
-    elif subject.album_id:
-        album_id = albums.get_owned(person, subject.album_id).album_id
+    if target.entry_ids:
+        album_id = albums.create(principal, "", target.entry_ids).album_id
+    elif target.album_id:
+        album_id = albums.get_owned(principal, target.album_id).album_id
     elif entry.is_top:
         raise InvalidField(field="file_id", reason="is the root folder; share files or folders inside it instead")
-    terms = _merge_and_check_terms(
+    options = _merge_and_check_terms(
         policy.defaults(now()), overrides, policy, is_folder=entry.is_folder and not album_id, is_album=bool(album_id)
     )
-    limit = quota.get_item_limit(person.account_id, item_limits.LINKS)
-    if Link.select().where(Link.account == person.account_id).count() >= limit:
+    limit = quota.get_item_limit(principal.account_id, item_limits.LINKS)
+    if Link.select().where(Link.account == principal.account_id).count() >= limit:
         raise TooManyLinks(most=limit)
     link = Link.create(
         link_id=new_id(),
         entry=entry.entry_id,
         album=album_id,
-        account=person.account_id,
+        account=principal.account_id,
         digest=digest,
         sealed_token=sealed_token,
-        key_id=tree.get_key_id(person),
+        key_id=tree.get_key_id(principal),
         created_at=now(),
-        **asdict(terms),
+        **asdict(options),
     )
     if link.account.are_links_suspended:
         raise LinksSuspended
-    if terms.access != "drop":
+    if options.access != "drop":
         takedowns.check(link)
     # Prepare the small playback copy in advance for a directly linked video. Videos in a linked folder or album only
     # get one when someone plays them.
-    if terms.may_read and not terms.max_downloads and entry.version_id and not album_id:
+    if options.may_read and not options.max_downloads and entry.version_id and not album_id:
         video_copies.request(entry.version_id, video_copies.LINKED)
-    return _record_event(kinds.LinkCreated, person, link.link_id)
+    return _record_event(kinds.LinkCreated, principal, link.link_id)
 
 
-def change(person: Principal, link_id: str, overrides: TermOverrides, policy: LinkPolicy) -> ListedLink:
+def change(principal: Principal, link_id: str, overrides: TermOverrides, policy: LinkPolicy) -> ListedLink:
     """Update the terms in `overrides`, keep the others, and resume the link if it's suspended.
 
     Raises: LinkUnknown, InvalidField, LinkTooLong, FolderTransferRunning unless the change only restricts access.
     """
-    tree.lock([person.account_id])
-    link = _get_owned(person, link_id)
-    terms = _merge_and_check_terms(
+    tree.lock([principal.account_id])
+    link = _get_owned(principal, link_id)
+    options = _merge_and_check_terms(
         link.terms, overrides, policy, is_folder=link.is_folder, is_album=bool(link.album_id)
     )
-    if terms.is_invitation != link.terms.is_invitation:
+    if options.is_invitation != link.terms.is_invitation:
         raise InvalidField(
             field="access", reason="can't change a public link to an invitation link, or the other way round"
         )
-    if terms == link.terms and link.state != "suspended":
+    if options == link.terms and link.state != "suspended":
         return link
-    only_restricts = link.state != "suspended" and stricter_terms(link.terms, terms) == terms
+    only_restricts = link.state != "suspended" and intersect_link_options(link.terms, options) == options
     if link.path and not only_restricts:
-        tree.resolve_entry(person, link.entry_id).check_not_transferring()
-    Link.update(**asdict(terms), is_suspended=False).where(Link.link_id == link.link_id).execute()
+        tree.resolve_entry(principal, link.entry_id).check_not_transferring()
+    Link.update(**asdict(options), is_suspended=False).where(Link.link_id == link.link_id).execute()
     # Record a revocation so that restoring a backup doesn't bring back the old terms.
     revocations.record(RevocationKind.LINK, link.link_id)
     # An expired or upload-only link wasn't showing anything. `reopened_at` lets rewinds and restores treat its visitors
@@ -171,13 +171,13 @@ def change(person: Principal, link_id: str, overrides: TermOverrides, policy: Li
     has_expired = link.terms.until_at is not None and link.terms.until_at <= now()
     if has_expired or link.terms.access == "drop":
         Link.update(reopened_at=now()).where(Link.link_id == link.link_id).execute()
-    return _record_event(kinds.LinkChanged, person, link.link_id)
+    return _record_event(kinds.LinkChanged, principal, link.link_id)
 
 
-def disable(person: Principal, link_id: str) -> None:
+def disable(principal: Principal, link_id: str) -> None:
     """Disable a link permanently. Raises: LinkUnknown."""
-    tree.lock([person.account_id])
-    disable_row(Link.get_by_id(_get_owned(person, link_id).link_id))
+    tree.lock([principal.account_id])
+    disable_row(Link.get_by_id(_get_owned(principal, link_id).link_id))
 
 
 def disable_for_key(account_id: str, key_id: str, **cause: Any) -> None:
@@ -191,14 +191,14 @@ def continue_ending_key_links(account_id: str, key_id: str, operator: str) -> No
     disable_for_key(account_id, key_id, operator=operator)
 
 
-def delete_album(person: Principal, album_id: str, if_match: str = "") -> bool:
+def delete_album(principal: Principal, album_id: str, if_match: str = "") -> bool:
     """Run one step of deleting an album and its links, and return whether the album is gone.
 
     The album's files are kept. Raises: AlbumUnknown, PreconditionFailed.
     """
-    tree.lock([person.account_id])
-    album = albums.get_owned(person, album_id)
-    preconditions.check(if_match, lambda: albums.find(person, album_id).change_token, album.name)
+    tree.lock([principal.account_id])
+    album = albums.get_owned(principal, album_id)
+    preconditions.check(if_match, lambda: albums.find(principal, album_id).change_token, album.name)
     _end_some(Link.album == album.album_id)
     if Link.select().where(Link.album == album.album_id).exists():
         return False
@@ -206,27 +206,27 @@ def delete_album(person: Principal, album_id: str, if_match: str = "") -> bool:
     return True
 
 
-def disable_matching(link_filter: LinkFilter, operator: str, visitor: PeerInfo) -> int:
+def disable_matching(link_filter: LinkFilter, operator: str, peer: PeerInfo) -> int:
     """Disable up to `ITEMS_PER_STEP` links as an admin, and return how many. Raises: UserUnknown."""
     condition = _build_condition(link_filter)
     tree.lock(link.account_id for link in Link.select(Link.account).where(condition).distinct())
-    return _end_some(condition, visitor=visitor, operator=operator)
+    return _end_some(condition, visitor=peer, operator=operator)
 
 
 def list_own(
-    person: Principal, entry_id: str, after: Cursor | None, limit: int, album_id: str = ""
+    principal: Principal, entry_id: str, after: Cursor | None, limit: int, album_id: str = ""
 ) -> tuple[list[ListedLink], Cursor | None]:
     """Return a page of the person's links, newest first, and the cursor for the next page (or None).
 
     `entry_id` or `album_id` limits the result to links to that entry or album. Raises: Missing, OwnerOnly.
     """
-    condition = Link.account == person.account_id
+    condition = Link.account == principal.account_id
     if entry_id:
-        if tree.find_trashed_root(person, entry_id) is None:
-            tree.resolve_entry(person, entry_id).check_own()
+        if tree.find_trashed_root(principal, entry_id) is None:
+            tree.resolve_entry(principal, entry_id).check_own()
         condition &= (Link.entry == entry_id) & Link.album.is_null()
     if album_id:
-        condition &= Link.album == albums.get_owned(person, album_id).album_id
+        condition &= Link.album == albums.get_owned(principal, album_id).album_id
     return _list_page(condition, after, limit)
 
 
@@ -273,16 +273,16 @@ def get_state(link: Any, owner: Any, moment: int, *, is_live: bool) -> str:
 def _merge_and_check_terms(
     before: LinkOptions, overrides: TermOverrides, policy: LinkPolicy, *, is_folder: bool, is_album: bool
 ) -> LinkOptions:
-    terms = replace(before, **overrides)
-    terms.check(is_folder=is_folder, is_album=is_album)
-    if terms.until_at != before.until_at:
-        policy.check_expiry(terms.until_at, now())
-    return terms
+    options = replace(before, **overrides)
+    options.check(is_folder=is_folder, is_album=is_album)
+    if options.until_at != before.until_at:
+        policy.check_expiry(options.until_at, now())
+    return options
 
 
-def _get_owned(person: Principal, link_id: str) -> ListedLink:
+def _get_owned(principal: Principal, link_id: str) -> ListedLink:
     links = _to_listed_links(
-        select_with_owners().where((Link.link_id == tree.replace_nul(link_id)) & (Link.account == person.account_id))
+        select_with_owners().where((Link.link_id == tree.replace_nul(link_id)) & (Link.account == principal.account_id))
     )
     if not links:
         raise LinkUnknown
@@ -320,7 +320,7 @@ def _to_listed_links(link_rows: Sequence[Link]) -> list[ListedLink]:
     moment = now()
     ancestry.load(link.entry_id for link in link_rows)
     return [
-        _to_listed_link(link, ancestry.relative_names(link.entry_id, link.account.root_id), moment)
+        _to_listed_link(link, ancestry.get_relative_names(link.entry_id, link.account.root_id), moment)
         for link in link_rows
         if not ancestry.is_purged(link.entry_id)
     ]
@@ -349,42 +349,42 @@ def _to_listed_link(link: Link, names: Sequence[str] | None, moment: int) -> Lis
     )
 
 
-def _record_event(kind: type[kinds.LinkCreated], person: Principal, link_id: str) -> ListedLink:
+def _record_event(kind: type[kinds.LinkCreated], principal: Principal, link_id: str) -> ListedLink:
     """Record a `kind` event for a link that was just created or changed, and return the updated link."""
-    link = _get_owned(person, link_id)
-    terms = link.terms
+    link = _get_owned(principal, link_id)
+    options = link.terms
     event = kind(
         path=link.path or link.name,
         link_id=link_id,
         entry_id=link.entry_id,
-        is_invitation=terms.is_invitation,
-        access=terms.access,
-        until=rfc3339(terms.until_at),
-        has_password=bool(terms.password_hash),
+        is_invitation=options.is_invitation,
+        access=options.access,
+        until=format_rfc3339(options.until_at),
+        has_password=bool(options.password_hash),
     )
-    events.record(event, account_id=person.account_id)
+    events.record(event, account_id=principal.account_id)
     return link
 
 
 def _end_some(condition: Any, **cause: Any) -> int:
     """Disable up to `ITEMS_PER_STEP` of the matching links, and return how many."""
-    found = list(Link.select().where(condition).limit(ITEMS_PER_STEP))
-    for link in found:
+    links = list(Link.select().where(condition).limit(ITEMS_PER_STEP))
+    for link in links:
         disable_row(link, **cause)
-    return len(found)
+    return len(links)
 
 
-def disable_row(link: Link, visitor: PeerInfo | None = None, operator: str = "") -> None:
+def disable_row(link: Link, peer: PeerInfo | None = None, operator: str = "") -> None:
     """Delete a link, and record an event and a revocation so that restoring a backup won't bring it back.
 
-    If an admin disabled the link, `operator` and `visitor` say who it was and where the request came from.
+    If an admin disabled the link, `operator` and `peer` say who it was and where the request came from.
     """
     entry_id = "" if link.album_id else link.entry_id
     is_invitation = get_terms(link).is_invitation
     event = kinds.LinkDisabled(
         path=describe_target(link), link_id=link.link_id, entry_id=entry_id, is_invitation=is_invitation
     )
-    events.record(event, account_id=link.account_id, visitor=visitor, operator=operator)
+    events.record(event, account_id=link.account_id, peer=peer, operator=operator)
     link.delete_instance()
     revocations.record(RevocationKind.LINK, link.link_id)
     if link.album_id:

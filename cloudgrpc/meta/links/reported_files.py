@@ -50,7 +50,7 @@ def remember(link: Link, path: str) -> None:
     """
     if link.access == "drop":
         return
-    target = _resolve_path(link, path) or _whole_link(link)
+    target = _resolve_path(link, path) or _build_link_target(link)
     earlier = _load_snapshot(link.link_id)
     known = {(row.entry_id, _to_content(row)) for row in earlier if row.path == target.path}
 
@@ -75,7 +75,7 @@ def delete_snapshot(link_id: str) -> None:
     ReportedFile.delete().where(ReportedFile.link_id == link_id).execute()
 
 
-def paths_by_link(link_ids: Sequence[str]) -> dict[str, list[str]]:
+def list_paths_by_link(link_ids: Sequence[str]) -> dict[str, list[str]]:
     """Return the sorted reported paths by link ID. Any other link maps to an empty list."""
     query = ReportedFile.select(ReportedFile.link_id, ReportedFile.path).where(ReportedFile.link_id.in_(link_ids))
     paths = defaultdict(list)
@@ -110,7 +110,7 @@ def find_contents_to_block(link_id: str, link: Link | None, chosen_paths: Sequen
 
     contents = {_to_content(row) for row in snapshot if row.entry_id in file_ids}
     if link:
-        contents |= _contents_since_creation(link, file_ids)
+        contents |= _list_contents_since_creation(link, file_ids)
     return contents
 
 
@@ -122,7 +122,7 @@ def _to_content(row: ReportedFile) -> TakedownContent:
     return TakedownContent(row.size_bytes, row.digest)
 
 
-def _whole_link(link: Link) -> _Target:
+def _build_link_target(link: Link) -> _Target:
     return _Target(WHOLE_LINK, takedowns.get_linked_entry_ids(link))
 
 
@@ -133,7 +133,7 @@ def _resolve_path(link: Link, path: str) -> _Target | None:
     """
     names = [name for name in tree.replace_nul(path).split("/") if name]
     if not names:
-        return _whole_link(link)
+        return _build_link_target(link)
 
     entry_id: str | None = link.entry_id
     segments = []
@@ -162,7 +162,7 @@ def _find_file_ids_below(entry_ids: Sequence[str]) -> set[str]:
     return file_ids
 
 
-def _contents_since_creation(link: Link, file_ids: Collection[str]) -> set[TakedownContent]:
+def _list_contents_since_creation(link: Link, file_ids: Collection[str]) -> set[TakedownContent]:
     """Return everything these files have contained since the link was created, including at its creation."""
     at_creation: dict[str, Version] = {}
     later = []

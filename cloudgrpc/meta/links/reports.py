@@ -98,7 +98,7 @@ def list_reports(user: str) -> list[ListedReport]:
     condition = Account.account_id == users.find(user).account_id if user else users.IS_NOT_REMOVED
     query = Report.select(Report, Account).join(Account).where(condition)
     reports = list(query.order_by(Report.is_open.desc(), turn, Report.reported_at.desc()).limit(MAX_LISTED))
-    paths = reported_files.paths_by_link([report.link_id for report in reports])
+    paths = reported_files.list_paths_by_link([report.link_id for report in reports])
     return [ListedReport(report, paths[report.link_id]) for report in reports]
 
 
@@ -137,8 +137,8 @@ def handle(link_filter: links.LinkFilter, decision: ModerationDecision, operator
             raise InvalidField(field="action", reason="must be review, dismiss, take_down, restore, suspend or resume")
 
     email = report.account.email
-    handled = kinds.LinkModerated(link_id=link_id, email=email, action=decision.action, reason=decision.reason)
-    events.record(handled, operator=operator)
+    event = kinds.LinkModerated(link_id=link_id, email=email, action=decision.action, reason=decision.reason)
+    events.record(event, operator=operator)
     return ModerationResult(link_id, takedowns.count(report.account_id, link_id))
 
 

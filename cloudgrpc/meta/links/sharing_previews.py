@@ -41,38 +41,38 @@ class SharedContents:
     is_shared_indirectly: bool
 
 
-def read(person: Principal, entry_ids: Sequence[str], album_id: str) -> SharedContents:
+def read(principal: Principal, entry_ids: Sequence[str], album_id: str) -> SharedContents:
     """Describe the user's own entries, or the members of their album. Raises: Missing, OwnerOnly, AlbumUnknown."""
     prefer_indexes()
     if album_id:
         members = AlbumMember.select(AlbumMember.entry).where(
-            AlbumMember.album == albums.get_owned(person, album_id).album_id
+            AlbumMember.album == albums.get_owned(principal, album_id).album_id
         )
-        top_ids = _filter_own_live(person, [entry_id for (entry_id,) in rows(members)])
+        top_ids = _filter_own_live(principal, [entry_id for (entry_id,) in rows(members)])
     elif len(entry_ids) == 1:
-        top_ids = [tree.resolve_entry(person, entry_ids[0]).check_own().entry_id]
+        top_ids = [tree.resolve_entry(principal, entry_ids[0]).check_own().entry_id]
     else:
-        top_ids = _filter_own_live(person, [tree.replace_nul(entry_id) for entry_id in entry_ids])
+        top_ids = _filter_own_live(principal, [tree.replace_nul(entry_id) for entry_id in entry_ids])
         if len(top_ids) < len(set(entry_ids)):
             raise Missing(what="One of the files")
     files, is_complete = _list_files(top_ids)
     ancestry = Ancestry()
     ancestry.load(top_ids)
-    paths = [ancestry.ids_to_root(entry_id)[::-1] for entry_id in top_ids]
-    found = readers.find(person.account_id, paths, with_inside=True)
+    paths = [ancestry.list_ids_to_root(entry_id)[::-1] for entry_id in top_ids]
+    entry_readers = readers.find(principal.account_id, paths, with_inside=True)
     is_shared_indirectly = len(entry_ids) == 1 and any(
-        grant.entry_id not in top_ids or grant.kind is GrantKind.ALBUM_LINK for grant in found.grants
+        grant.entry_id not in top_ids or grant.kind is GrantKind.ALBUM_LINK for grant in entry_readers.grants
     )
-    return SharedContents(files, is_complete, found.has_file_request, is_shared_indirectly)
+    return SharedContents(files, is_complete, entry_readers.has_file_request, is_shared_indirectly)
 
 
-def _filter_own_live(person: Principal, entry_ids: Sequence[str]) -> list[str]:
+def _filter_own_live(principal: Principal, entry_ids: Sequence[str]) -> list[str]:
     query = Entry.select(Entry.entry_id)
     batches = tree.split_batches(sorted(set(entry_ids)))
     existing = [entry_id for batch in batches for (entry_id,) in rows(query.where(Entry.entry_id.in_(batch)))]
     ancestry = Ancestry()
     ancestry.load(existing)
-    return [entry_id for entry_id in existing if ancestry.relative_names(entry_id, person.root_id) is not None]
+    return [entry_id for entry_id in existing if ancestry.get_relative_names(entry_id, principal.root_id) is not None]
 
 
 def _list_files(top_ids: list[str]) -> tuple[list[ContainedFile], bool]:

@@ -38,7 +38,7 @@ class TakedownContent:
 
 def identify_content(account_id: str, version: Version) -> TakedownContent:
     """Return the size and digest of an account's version. A merely claimed digest becomes `UNKNOWN_DIGEST`."""
-    digest = digests.trusted_digest(version, sealing.get_wrapped_key(account_id), person=None)
+    digest = digests.get_trusted_digest(version, sealing.get_wrapped_key(account_id), principal=None)
     return TakedownContent(version.size_bytes, digest)
 
 
@@ -70,7 +70,7 @@ def follow_transfer(former_owner_id: str, folder: AccessibleEntry, link_ids: Seq
     TakenDown.insert_from(blocked, [TakenDown.account, *columns]).on_conflict_ignore().execute()
 
 
-def pass_on_reports(account_id: str) -> None:
+def transfer_reports(account_id: str) -> None:
     """Before an account is erased, give away its reports that still block content in folders it has transferred.
 
     An admin needs the report to lift the takedown. It's renamed after a blocked file in the drive that receives it.
@@ -82,7 +82,11 @@ def pass_on_reports(account_id: str) -> None:
     blocks = {row.link_id: row for row in query.where(Account.account_id != account_id, Account.root_id != "")}
     for link_id, block in blocks.items():
         same_size = Version.select().where(Version.owner_id == block.account_id, Version.size_bytes == block.size_bytes)
-        paths = (tree.get_owner_path(one.entry_id) for one in list(same_size) if _is_blocked(block.account_id, one))
+        paths = (
+            tree.get_owner_path(version.entry_id)
+            for version in list(same_size)
+            if _is_blocked(block.account_id, version)
+        )
         name = next(filter(None, paths), link_id)
         Report.update(account=block.account_id, name=name).where(Report.link_id == link_id).execute()
 
@@ -152,7 +156,7 @@ def find_blocked_versions(account_id: str, version_ids: Sequence[str]) -> set[st
 
 
 def _is_blocked(account_id: str, version: Version) -> bool:
-    blocked_digests = _digests_of_size(account_id, version.size_bytes)
+    blocked_digests = _list_digests_by_size(account_id, version.size_bytes)
     return bool(blocked_digests) and matches(identify_content(account_id, version).digest, blocked_digests)
 
 
@@ -173,5 +177,5 @@ def _has_blocklist(account_id: str) -> Any:
 
 
 @prepared.rows(str)
-def _digests_of_size(account_id: str, size_bytes: int) -> Any:
+def _list_digests_by_size(account_id: str, size_bytes: int) -> Any:
     return TakenDown.select(TakenDown.digest).where(TakenDown.account == account_id, TakenDown.size_bytes == size_bytes)

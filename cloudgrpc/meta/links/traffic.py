@@ -48,7 +48,7 @@ class AccountTraffic:
 
 def get_payer(account_id: str, link_id: str) -> TrafficPayer:
     moment = now()
-    quota_bytes, counted_day, counted_bytes = _counters(account_id) or (0, 0, 0)
+    quota_bytes, counted_day, counted_bytes = _get_counters(account_id) or (0, 0, 0)
     today_bytes = counted_bytes if counted_day == moment // DAY_US else 0
     return TrafficPayer(account_id, link_id, quota_bytes=quota_bytes, today_bytes=today_bytes, read_at=moment)
 
@@ -62,7 +62,7 @@ def count(account_id: str, bytes_by_link: Mapping[str, int], get_allowance: Call
     today = now() // DAY_US
     added_bytes = sum(bytes_by_link.values())
     addition = Account.update(
-        link_bytes=Account.link_bytes + added_bytes, link_day=today, link_day_bytes=_bytes_on(today) + added_bytes
+        link_bytes=Account.link_bytes + added_bytes, link_day=today, link_day_bytes=_bytes_sent_on(today) + added_bytes
     )
     if not addition.where(Account.account_id == account_id, users.IS_NOT_REMOVED).execute():
         return False
@@ -81,19 +81,19 @@ def count(account_id: str, bytes_by_link: Mapping[str, int], get_allowance: Call
 
 def list_busiest(user: str) -> list[AccountTraffic]:
     """Return one account's traffic, or today's busiest accounts if `user` is "". Raises: UserUnknown."""
-    today_bytes = _bytes_on(now() // DAY_US)
+    today_bytes = _bytes_sent_on(now() // DAY_US)
     condition = Account.account_id == users.find(user).account_id if user else Account.link_bytes > 0
     query = Account.select(Account.email, today_bytes, Account.link_bytes).where(condition, users.IS_NOT_REMOVED)
     query = query.order_by(today_bytes.desc(), Account.link_bytes.desc()).limit(MAX_BUSIEST)
     return [AccountTraffic(*row) for row in rows(query)]
 
 
-def _bytes_on(day: int) -> Any:
+def _bytes_sent_on(day: int) -> Any:
     """Return the SQL expression for the bytes that an account has sent on `day`."""
     return Case(Account.link_day, [(day, Account.link_day_bytes)], 0)
 
 
 @prepared.row(tuple[int, int, int])
-def _counters(account_id: str) -> Any:
+def _get_counters(account_id: str) -> Any:
     query = Account.select(Account.quota_bytes, Account.link_day, Account.link_day_bytes)
     return query.where(Account.account_id == account_id)

@@ -10,7 +10,7 @@ from peewee import fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import FilesReceived
 from cloudgrpc.core.files import paths
-from cloudgrpc.core.files.link_policy import archive_name
+from cloudgrpc.core.files.link_policy import make_archive_name
 from cloudgrpc.errors import AlbumFull, LinkEnded, LinkFull, Missing
 from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.db import now, rows
@@ -33,7 +33,7 @@ MAX_FILES = 10_000
 MAX_FOLDER_NAME_CHARS = 60
 
 
-def prepare_album_uploader(guest: VisitorPrincipal, limits: tree.DriveLimits) -> VisitorPrincipal:
+def prepare_album_uploader(visitor: VisitorPrincipal, limits: tree.DriveLimits) -> VisitorPrincipal:
     """Return an album's visitor as a `VisitorPrincipal` whose root is the album's upload folder.
 
     An album isn't a folder, so uploads go to a folder with the album's name in the owner's root folder. That folder is
@@ -41,14 +41,14 @@ def prepare_album_uploader(guest: VisitorPrincipal, limits: tree.DriveLimits) ->
 
     Raises: AlbumUnknown, TooManyEntries.
     """
-    tree.lock([guest.account_id])
-    album = albums.get_owned(guest, guest.root_id)
-    owner = replace(guest, root_id=album.account.root_id, is_of_album=False)
-    if not (album.folder_id and tree.is_within(owner.root_id, album.folder_id)):
-        name = _find_free_name(owner.root_id, archive_name(album.name)[:MAX_FOLDER_NAME_CHARS].strip())
+    tree.lock([visitor.account_id])
+    album = albums.get_owned(visitor, visitor.root_id)
+    owner = replace(visitor, root_id=album.account.root_id, is_of_album=False)
+    if not (album.folder_id and tree.is_ancestor_or_self(owner.root_id, album.folder_id)):
+        name = _find_free_name(owner.root_id, make_archive_name(album.name)[:MAX_FOLDER_NAME_CHARS].strip())
         folder_id = changes.make_folder(owner, "", name, limits).folder_id
         Album.update(folder_id=folder_id).where(Album.album_id == album.album_id).execute()
-    return get_uploader(guest)
+    return get_uploader(visitor)
 
 
 def check_upload(link_id: str, upload_id: str, folder_id: str, name: str, size_bytes: int) -> str:
@@ -80,19 +80,19 @@ def check_upload(link_id: str, upload_id: str, folder_id: str, name: str, size_b
     return _find_free_name(folder_id, name)
 
 
-def get_uploader(guest: VisitorPrincipal) -> VisitorPrincipal:
+def get_uploader(visitor: VisitorPrincipal) -> VisitorPrincipal:
     """Return the `VisitorPrincipal` that a visitor uploads as. For an album, its root is the album's upload folder."""
-    if not guest.is_of_album:
-        return guest
-    return replace(guest, root_id=albums.get_owned(guest, guest.root_id).folder_id, is_of_album=False)
+    if not visitor.is_of_album:
+        return visitor
+    return replace(visitor, root_id=albums.get_owned(visitor, visitor.root_id).folder_id, is_of_album=False)
 
 
-def are_uploads_private(guest: VisitorPrincipal) -> bool:
+def are_uploads_private(visitor: VisitorPrincipal) -> bool:
     """Return whether only the owner can read what is uploaded through a link."""
-    if guest.is_of_album and readers.list_album_grants(guest.account_id, guest.root_id):
+    if visitor.is_of_album and readers.list_album_grants(visitor.account_id, visitor.root_id):
         return False
-    path_ids = [entry_id for entry_id, _ in tree.get_path_entries(get_uploader(guest).root_id)]
-    return not readers.find(guest.account_id, [path_ids]).grants
+    path_ids = [entry_id for entry_id, _ in tree.get_path_entries(get_uploader(visitor).root_id)]
+    return not readers.find(visitor.account_id, [path_ids]).grants
 
 
 def _find_free_name(folder_id: str, name: str) -> str:

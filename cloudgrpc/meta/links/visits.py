@@ -121,32 +121,32 @@ class _LinkRow(LinkOptions):
 
 def find(digest: str) -> OpenLink:
     """Return the link for a token's digest. Raises: LinkEnded, whatever the reason it doesn't work."""
-    return _open(_by_digest(digest))
+    return _open(_get_by_digest(digest))
 
 
 def find_by_id(link_id: str) -> OpenLink:
     """Return a link's current state. Raises: LinkEnded."""
-    return _open(_by_id(link_id))
+    return _open(_get_by_id(link_id))
 
 
 def find_for_review(link_id: str) -> OpenLink:
     """Return a link for review, ignoring its state, password and download limit. Raises: LinkEnded."""
-    link = _by_id(link_id)
+    link = _get_by_id(link_id)
     access = "drop" if link and link.access == "drop" else "read"
     return _open(link and replace(link, access=access, password_hash="", max_downloads=0), is_operator=True)
 
 
-def check_still_open(guest: VisitorPrincipal, *, is_upload: bool) -> None:
+def check_still_open(visitor: VisitorPrincipal, *, is_upload: bool) -> None:
     """Check that the link still allows a running transfer and has no new password. Raises: LinkEnded.
 
     A download is also aborted if the owner has since chosen to hide locations, because it started with the location
     included.
     """
-    link = (find_for_review if guest.is_operator and not is_upload else find_by_id)(guest.link_id)
+    link = (find_for_review if visitor.is_operator and not is_upload else find_by_id)(visitor.link_id)
     is_allowed = link.terms.may_upload if is_upload else link.terms.may_read
-    if not is_allowed or link.terms.password_hash not in {"", guest.password_hash}:
+    if not is_allowed or link.terms.password_hash not in {"", visitor.password_hash}:
         raise LinkEnded
-    if link.terms.hide_position and not (guest.hide_position or is_upload):
+    if link.terms.hide_position and not (visitor.hide_position or is_upload):
         raise LinkEnded
 
 
@@ -156,17 +156,19 @@ def count_visit(link_id: str, host: str) -> None:
         _count_visit(link_id, now())
 
 
-def has_recent_download(link_id: str, who: VisitorFingerprint) -> bool:
+def has_recent_download(link_id: str, fingerprint: VisitorFingerprint) -> bool:
     """Return whether a download was counted for this browser within the last day."""
-    return bool(who.browser and _find_download(link_id, who.browser, now() - SAME_DOWNLOAD_WINDOW_US))
+    return bool(fingerprint.browser and _find_download(link_id, fingerprint.browser, now() - SAME_DOWNLOAD_WINDOW_US))
 
 
-def can_resume(link_id: str, who: VisitorFingerprint) -> bool:
+def can_resume(link_id: str, fingerprint: VisitorFingerprint) -> bool:
     """Return whether this visitor may be resuming a counted download, ignoring the bytes already sent."""
-    return has_recent_download(link_id, who) or bool(_find_resumable(link_id, who))
+    return has_recent_download(link_id, fingerprint) or bool(_find_resumable(link_id, fingerprint))
 
 
-def count_download(link_id: str, who: VisitorFingerprint, portion: DownloadPortion, host: str, first_bytes: int) -> str:
+def count_download(
+    link_id: str, fingerprint: VisitorFingerprint, portion: DownloadPortion, host: str, first_bytes: int
+) -> str:
     """Count a download against the link's limit, unless the request continues an earlier one.
 
     `first_bytes` is counted as sent. `portion` is the byte range that the response will send. All files that one
@@ -177,20 +179,20 @@ def count_download(link_id: str, who: VisitorFingerprint, portion: DownloadPorti
     """
     _lock(link_id)
     link = find_by_id(link_id)
-    is_same_day = has_recent_download(link_id, who)
+    is_same_day = has_recent_download(link_id, fingerprint)
     limit = link.terms.max_downloads
-    resumable = _find_resumable(link_id, who)
+    resumable = _find_resumable(link_id, fingerprint)
     if not limit and (is_same_day or portion.start or not _should_count(link_id, "downloads", host)):
-        return who.resumer
+        return fingerprint.resumer
     for row_key, sent in resumable.items():
-        if limit and is_continuation(sent, portion, may_restart=is_same_day and row_key == who.resumer):
+        if limit and is_continuation(sent, portion, may_restart=is_same_day and row_key == fingerprint.resumer):
             count_sent(link_id, row_key, first_bytes, portion.size_bytes)
             return row_key
     # If this condition is false, the request is for another file in a download that this browser already started.
-    if not is_same_day or who.resumer in resumable:
-        _count_new_download(link, who)
-    _record_download(link_id, who.resumer, who.content, first_bytes, now())
-    return who.resumer
+    if not is_same_day or fingerprint.resumer in resumable:
+        _count_new_download(link, fingerprint)
+    _record_download(link_id, fingerprint.resumer, fingerprint.content, first_bytes, now())
+    return fingerprint.resumer
 
 
 def count_sent(link_id: str, name: str, more_bytes: int, size_bytes: int) -> None:
@@ -202,7 +204,7 @@ def count_sent(link_id: str, name: str, more_bytes: int, size_bytes: int) -> Non
     LinkDownload.update(sent_bytes=LinkDownload.sent_bytes + more_bytes).where(is_visitor_row).execute()
 
 
-def _count_new_download(link: OpenLink, who: VisitorFingerprint) -> None:
+def _count_new_download(link: OpenLink, fingerprint: VisitorFingerprint) -> None:
     """Count a new download and remember the browser. Raises: LinkUsedUp if there are no downloads left.
 
     If this was the last allowed download, record an event for the owner, and a revocation so that restoring a backup
@@ -213,12 +215,12 @@ def _count_new_download(link: OpenLink, who: VisitorFingerprint) -> None:
     if link.is_used_up:
         raise LinkUsedUp(most=limit)
     _delete_old_downloads(link_id, confirmed_now() - RESUME_WINDOW_US)
-    if who.browser:
-        _record_download(link_id, who.browser, "", 0, now())
+    if fingerprint.browser:
+        _record_download(link_id, fingerprint.browser, "", 0, now())
     _count_download(link_id, now())
     if limit and find_by_id(link_id).is_used_up:
-        used_up = kinds.LinkDownloadLimitReached(path=describe_target(Link.get_by_id(link_id)), link_id=link_id)
-        events.record(used_up, account_id=link.guest.account_id, by="")
+        limit_reached = kinds.LinkDownloadLimitReached(path=describe_target(Link.get_by_id(link_id)), link_id=link_id)
+        events.record(limit_reached, account_id=link.guest.account_id, by="")
         revocations.record(RevocationKind.LINK, link_id)
 
 
@@ -229,7 +231,7 @@ def _open(link: _LinkRow | None, *, is_operator: bool = False) -> OpenLink:
     (`INVITATION_PERMISSIONS`). With `is_operator`, the link opens in any state, so that an admin can review a report.
     """
     moment = now()
-    state = link and get_state(link, link, moment, is_live=tree.is_within(link.root_id, link.entry_id))
+    state = link and get_state(link, link, moment, is_live=tree.is_ancestor_or_self(link.root_id, link.entry_id))
     if link is None or not (is_operator or state in {"active", "used_up"}) or link.access in INVITATION_PERMISSIONS:
         raise LinkEnded
     today_bytes = link.link_day_bytes if link.link_day == moment // DAY_US else 0
@@ -268,12 +270,12 @@ def _select_rows() -> Any:
 
 
 @prepared.row(_LinkRow)
-def _by_digest(digest: str) -> Any:
+def _get_by_digest(digest: str) -> Any:
     return _select_rows().where(Link.digest == digest)
 
 
 @prepared.row(_LinkRow)
-def _by_id(link_id: str) -> Any:
+def _get_by_id(link_id: str) -> Any:
     return _select_rows().where(Link.link_id == link_id)
 
 
@@ -307,21 +309,21 @@ def _should_count(link_id: str, what: str, host: str) -> bool:
     return not rate_limits.take([per_hour(f"link {link_id} {what} by {host}", MAX_COUNTED_PER_HOUR)])
 
 
-def _find_resumable(link_id: str, who: VisitorFingerprint) -> dict[str, VisitorDownloadCount]:
+def _find_resumable(link_id: str, fingerprint: VisitorFingerprint) -> dict[str, VisitorDownloadCount]:
     """Return the counted download of this content that the visitor may be resuming, keyed by its row key.
 
     The visitor's own download is preferred. An unrecognised visitor who knows the content's ETag must have started a
     download, so they get the one that has sent the fewest bytes. The result has at most one item.
     """
     since = now() - RESUME_WINDOW_US
-    if own := _find_download(link_id, who.resumer, since):
-        return {who.resumer: own}
-    if not who.has_tag:
+    if own := _find_download(link_id, fingerprint.resumer, since):
+        return {fingerprint.resumer: own}
+    if not fingerprint.has_tag:
         return {}
     # Download managers have no cookie, and phones change their IP address.
     recent = LinkDownload.select().where(LinkDownload.link == link_id, LinkDownload.began_at > since)
     progress = LinkDownload.sent_bytes / LinkDownload.downloads
-    row = recent.where(LinkDownload.content == who.content).order_by(progress).first()
+    row = recent.where(LinkDownload.content == fingerprint.content).order_by(progress).first()
     return {row.visitor: VisitorDownloadCount(row.downloads, row.sent_bytes)} if row else {}
 
 

@@ -37,14 +37,14 @@ ANY_ENTRY = "*"
 def record_deletion(entry: AccessibleEntry) -> None:
     """Record that a live entry is about to be deleted from all its links and shares. The drive must be locked."""
     if _has_links(entry.owner_id):
-        link_ids = _links_showing(entry.entry_id)
+        link_ids = _find_links_showing(entry.entry_id)
         if entry.is_folder:
-            link_ids |= set(_links_inside(entry.entry_id))
+            link_ids |= set(_list_links_inside(entry.entry_id))
         _record_revocations(RevocationKind.LINKED_FILE, link_ids, entry)
     if _has_shares(entry.owner_id):
         shared_ids = set(_filter_shared(entry.path_ids))
         if entry.is_folder:
-            shared_ids |= set(_shared_inside(entry.entry_id))
+            shared_ids |= set(_list_shared_inside(entry.entry_id))
         _record_revocations(RevocationKind.SHARED_FILE, shared_ids, entry)
 
 
@@ -56,8 +56,8 @@ def record_move(entry: AccessibleEntry, target: AccessibleEntry) -> None:
     if entry.parent_id == target.entry_id:
         return
     if _has_links(entry.owner_id):
-        remaining_ids = _links_showing(target.entry_id) | set(_links_at([entry.entry_id]))
-        _record_revocations(RevocationKind.LINKED_FILE, _links_showing(entry.entry_id) - remaining_ids, entry)
+        remaining_ids = _find_links_showing(target.entry_id) | set(_list_links_to([entry.entry_id]))
+        _record_revocations(RevocationKind.LINKED_FILE, _find_links_showing(entry.entry_id) - remaining_ids, entry)
 
     # `path_ids` runs from the drive's root down to the entry. The entry's own shares move with it.
     left_folder_ids = sorted(set(entry.path_ids) - {entry.entry_id, *target.path_ids})
@@ -80,7 +80,7 @@ def find_link_to_suspend(subject: str) -> Link | None:
     It does if it may expose the withdrawn entry and isn't suspended yet.
     """
     link_id, _, entry_id = subject.partition(" ")
-    if entry_id != ANY_ENTRY and link_id not in _links_showing(entry_id):
+    if entry_id != ANY_ENTRY and link_id not in _find_links_showing(entry_id):
         return None
     link: Link | None = Link.get_or_none(Link.link_id == link_id, ~Link.is_suspended, ~Link.is_taken_down)
     return link
@@ -94,10 +94,10 @@ def find_reshared_entry(subject: str) -> Entry | None:
     shared_id, _, entry_id = subject.partition(" ")
     if entry_id == ANY_ENTRY:
         entry_id = shared_id
-    if not _filter_shared([shared_id]) or not tree.is_within(shared_id, entry_id):
+    if not _filter_shared([shared_id]) or not tree.is_ancestor_or_self(shared_id, entry_id):
         return None
     entry: Entry = Entry.get_by_id(entry_id)
-    return entry if tree.is_within(entry.account.root_id, entry_id) else None
+    return entry if tree.is_ancestor_or_self(entry.account.root_id, entry_id) else None
 
 
 def _record_revocations(kind: RevocationKind, audience_ids: Set[str], entry: AccessibleEntry) -> None:
@@ -110,9 +110,9 @@ def _record_revocations(kind: RevocationKind, audience_ids: Set[str], entry: Acc
         revocations.record(kind, f"{audience_id} {entry_id}")
 
 
-def _links_showing(entry_id: str) -> set[str]:
+def _find_links_showing(entry_id: str) -> set[str]:
     path_ids = [path_id for path_id, _ in tree.get_path_entries(entry_id)]
-    return set(_links_at(path_ids)) if path_ids else set()
+    return set(_list_links_to(path_ids)) if path_ids else set()
 
 
 def _select_links_to(entry_ids: Any) -> Any:
@@ -124,12 +124,12 @@ def _select_links_to(entry_ids: Any) -> Any:
 
 
 @prepared.rows(str)
-def _links_at(entry_ids: Sequence[str]) -> Any:
+def _list_links_to(entry_ids: Sequence[str]) -> Any:
     return _select_links_to(entry_ids)
 
 
 @prepared.rows(str)
-def _links_inside(folder_id: str) -> Any:
+def _list_links_inside(folder_id: str) -> Any:
     folders = tree.subfolders_cte(Entry.entry_id == folder_id)
     return _select_links_to(tree.select_entries(folders, Entry.entry_id, by=Entry.parent))
 
@@ -140,7 +140,7 @@ def _filter_shared(entry_ids: Sequence[str]) -> Any:
 
 
 @prepared.rows(str)
-def _shared_inside(folder_id: str) -> Any:
+def _list_shared_inside(folder_id: str) -> Any:
     folders = tree.subfolders_cte(Entry.entry_id == folder_id)
     return Share.select(Share.entry).where(
         Share.entry.in_(tree.select_entries(folders, Entry.entry_id, by=Entry.parent))

@@ -26,7 +26,7 @@ class ActivitySample:
     read_at: int = 0
 
 
-def sample() -> ActivitySample:
+def take_sample() -> ActivitySample:
     now_us = now()
     (row,) = _select_activity()
     due_kinds = [kind for kind, due_at in zip(KINDS, row, strict=False) if due_at is not None and due_at <= now_us]

@@ -9,9 +9,9 @@ from typing import Any
 from peewee import fn
 
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.core.replication.placement import wanted_copies
+from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.core.replication.pool import PoolUsage
-from cloudgrpc.core.replication.tally import compute_redundancy, total
+from cloudgrpc.core.replication.tally import compute_redundancy, sum_tallies
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment
 from cloudgrpc.meta.replication import spread, tallies
@@ -62,18 +62,18 @@ def count(factor: int) -> ClusterTotals:
     """
     members = spread.load_members()
     totals = tallies.get_totals()
-    target_copies = wanted_copies(factor, sum(member.is_staying for member in members.values()))
-    replication = compute_redundancy(totals.tallies, members, target_copies)
-    sums = total(totals.tallies.values())
-    payments, revenue = _payment_totals()
+    target_copies = count_target_copies(factor, sum(node.is_staying for node in members.values()))
+    redundancy = compute_redundancy(totals.tallies, members, target_copies)
+    sums = sum_tallies(totals.tallies.values())
+    payments, revenue = _compute_payment_totals()
     return ClusterTotals(
-        whole=replication.whole,
-        together=replication.together,
-        missing=replication.missing,
-        unreachable=replication.unreachable,
-        lost=replication.lost,
-        copies_missing=replication.copies_missing,
-        bytes_missing=replication.bytes_missing,
+        whole=redundancy.whole,
+        together=redundancy.together,
+        missing=redundancy.missing,
+        unreachable=redundancy.unreachable,
+        lost=redundancy.lost,
+        copies_missing=redundancy.copies_missing,
+        bytes_missing=redundancy.bytes_missing,
         copies_wanted=target_copies,
         unsealed=sums.unsealed,
         bytes_unsealed=sums.bytes_unsealed,
@@ -81,18 +81,16 @@ def count(factor: int) -> ClusterTotals:
         payments=payments,
         revenue=revenue,
         counted_at=totals.counted_at,
-        disk=PoolUsage(
-            replication.live_bytes, replication.history_bytes, sums.deleted_bytes, replication.replica_bytes
-        ),
-        saved_bytes=replication.saved_bytes,
+        disk=PoolUsage(redundancy.live_bytes, redundancy.history_bytes, sums.deleted_bytes, redundancy.replica_bytes),
+        saved_bytes=redundancy.saved_bytes,
     )
 
 
-def _payment_totals() -> tuple[dict[str, int], dict[str, int]]:
+def _compute_payment_totals() -> tuple[dict[str, int], dict[str, int]]:
     """Return the number of payments in each state, and the revenue in each currency."""
     counts: Counter[str] = Counter()
     revenue = {}
-    for state, currency, number, amount in _payments_by_state_and_currency():
+    for state, currency, number, amount in _sum_by_state_and_currency():
         counts[state] += number
         if state == PaymentState.COMPLETED:
             revenue[currency] = int(amount or 0)
@@ -100,7 +98,7 @@ def _payment_totals() -> tuple[dict[str, int], dict[str, int]]:
 
 
 @prepared.rows(tuple[str, str, int, prepared.Sum])
-def _payments_by_state_and_currency() -> Any:
+def _sum_by_state_and_currency() -> Any:
     real_amount = fn.SUM(Payment.amount_xaf).filter(IS_REAL_MONEY)
     query = Payment.select(Payment.state, Payment.currency, fn.COUNT(Payment.payment_id), real_amount)
     return query.group_by(Payment.state, Payment.currency)

@@ -78,7 +78,7 @@ class NodeRecord:
     unproven_us: int
 
 
-def overview(campay_mode: str = "") -> ClusterOverview:
+def get_overview(campay_mode: str = "") -> ClusterOverview:
     """Read the top-level totals and states shown to admins. "Today" starts at midnight UTC.
 
     `allocated_bytes` is the sum of all quotas. `promised_bytes` also includes pending payments and anything that
@@ -91,10 +91,10 @@ def overview(campay_mode: str = "") -> ClusterOverview:
     cluster = Cluster.select().get()
     return ClusterOverview(
         asked_at=now_us,
-        capacity_bytes=nodes.pool_capacity(),
+        capacity_bytes=nodes.get_pool_capacity(),
         allocated_bytes=int(allocated),
         used_bytes=int(used),
-        promised_bytes=overcommit.promised_bytes(),
+        promised_bytes=overcommit.sum_quota_bytes(),
         users=users,
         disabled_users=disabled,
         sessions=Session.select().where(Session.expires_at > now_us).count(),
@@ -106,7 +106,7 @@ def overview(campay_mode: str = "") -> ClusterOverview:
         restored_at=cluster.restored_at,
         last_event_id=cluster.last_event_number,
         clock=confirmed_time.get_state(),
-        resumed_at=uptime.resumed_at(),
+        resumed_at=uptime.get_resumed_at(),
         backups=node_backups.get_series(),
         is_stopped=cluster.is_stopped,
         is_replaced=bool(cluster.replaced_by),
@@ -114,17 +114,17 @@ def overview(campay_mode: str = "") -> ClusterOverview:
     )
 
 
-def node_records() -> list[NodeRecord]:
+def list_node_records() -> list[NodeRecord]:
     """Return all nodes in natural sort order by ID."""
-    states = {state.node_id: state for state in nodes.all_nodes()}
+    states = {state.node_id: state for state in nodes.list_nodes()}
     return [
         NodeRecord(
             row,
             states[row.node_id],
             estimate_copies(row.node_id) if row.draining_at else 0,
             count_stuck_copies(row.node_id) if row.draining_at else 0,
-            silent_us=uptime.elapsed_since(states[row.node_id].last_heartbeat_at),
-            unproven_us=uptime.elapsed_since(row.proved_at),
+            silent_us=uptime.measure_since(states[row.node_id].last_heartbeat_at),
+            unproven_us=uptime.measure_since(row.proved_at),
         )
         for row in sorted(Node.select(), key=lambda node: sort_key(node.node_id))
     ]

@@ -268,13 +268,13 @@ def _mark_offline(node_id: str, moment: int) -> None:
         events.record(kinds.NodeRevoked(node_id=node_id))
 
 
-def revoked_serials() -> list[str]:
+def list_revoked_serials() -> list[str]:
     """Return the serials of revoked certificates, except those that expired at least `MAX_CLOCK_LAG_US` ago."""
-    return _revoked_serials(confirmed_now() - MAX_CLOCK_LAG_US)
+    return _list_revoked_serials(confirmed_now() - MAX_CLOCK_LAG_US)
 
 
 @prepared.rows(str)
-def _revoked_serials(expires_after: int) -> Any:
+def _list_revoked_serials(expires_after: int) -> Any:
     is_listed = Certificate.revoked_at.is_null(False) & (Certificate.expires_at > expires_after)
     return Certificate.select(Certificate.serial).where(is_listed).order_by(Certificate.expires_at)
 
@@ -298,7 +298,7 @@ def list_all() -> CertificateListing:
     now_us = now()
     unused = Invite.select().where((Invite.expires_at > now_us) & (Invite.used_by == ""))
     return CertificateListing(
-        sorted(Certificate.select(), key=lambda each: (sort_key(each.node_id), each.issued_at)),
+        sorted(Certificate.select(), key=lambda certificate: (sort_key(certificate.node_id), certificate.issued_at)),
         list(unused.order_by(Invite.expires_at)),
         now_us,
     )
@@ -307,7 +307,7 @@ def list_all() -> CertificateListing:
 def list_expiring() -> list[ExpiringCertificate]:
     """Return the certificates of online nodes that expire soon and haven't been renewed."""
     now_us = now()
-    if now_us < uptime.resumed_at() + RENEWAL_GRACE_US:
+    if now_us < uptime.get_resumed_at() + RENEWAL_GRACE_US:
         return []
     newest: Any = (
         Certificate.select(Certificate.node_id, fn.MAX(Certificate.issued_at), fn.MAX(Certificate.expires_at))

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.replication.placement import wanted_copies
+from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.core.replication.scrub import NodeProofHistory
 from cloudgrpc.errors import LastNode, NodeNotEmpty, NodeNotOffline, NodeUnknown
 from cloudgrpc.meta.accounts.models import Account
@@ -75,8 +75,8 @@ def drain(node_id: str, factor: int, operator: str) -> DrainResult:
     remaining = {row.node_id for row in all_nodes.values() if row.draining_at is None}
     if remaining <= {node_id}:
         raise LastNode(node_id=node_id)
-    after = wanted_copies(factor, len(remaining - {node_id}))
-    before = wanted_copies(factor, len(remaining | {node_id}))
+    after = count_target_copies(factor, len(remaining - {node_id}))
+    before = count_target_copies(factor, len(remaining | {node_id}))
     if node.draining_at is None:
         Node.update(draining_at=now()).where(Node.node_id == node_id).execute()
         events.record(kinds.NodeDraining(node_id=node_id, copies_wanted=after), operator=operator)
@@ -86,12 +86,12 @@ def drain(node_id: str, factor: int, operator: str) -> DrainResult:
 def undrain(node_id: str, factor: int, operator: str) -> DrainResult:
     """Stop draining a node. Raises: NodeUnknown."""
     node = _lock_node(node_id)
-    before = wanted_copies(factor, count_staying_nodes())
+    before = count_target_copies(factor, count_staying_nodes())
     if node.draining_at is not None:
         Node.update(draining_at=None).where(Node.node_id == node_id).execute()
         events.record(kinds.NodeUndrained(node_id=node_id), operator=operator)
     return DrainResult(
-        wanted_copies(factor, count_staying_nodes()), before, node.draining_at is not None, count_copies(node_id)
+        count_target_copies(factor, count_staying_nodes()), before, node.draining_at is not None, count_copies(node_id)
     )
 
 
@@ -107,7 +107,7 @@ def update_node(
     """
     node = _lock_node(node_id)
     if limit_bytes not in {None, node.limit_bytes}:
-        Node.update(nodes.capacity_columns(node.offered_bytes, limit_bytes or 0)).where(
+        Node.update(nodes.build_capacity_columns(node.offered_bytes, limit_bytes or 0)).where(
             Node.node_id == node_id
         ).execute()
         events.record(kinds.NodeLimited(node_id=node_id, limit_bytes=limit_bytes or 0), operator=operator)
@@ -199,8 +199,8 @@ def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) ->
         raise NodeNotOffline(node_id=node_id)
     if not is_lost and _has_copies(node_id):
         raise NodeNotEmpty(node_id=node_id, copies=f"{count_copies(node_id):,}")
-    lost = _calculate_loss(node_id)
-    lost = replace(lost, copies=lost.copies + forgotten)
+    loss = _calculate_loss(node_id)
+    loss = replace(loss, copies=loss.copies + forgotten)
     audit.request_recount(chunk_id for (chunk_id,) in rows(Copy.select(Copy.chunk).where(Copy.node == node_id)))
     Copy.delete().where(Copy.node == node_id).execute()
     Receipt.delete().where(Receipt.node_id == node_id).execute()
@@ -210,10 +210,10 @@ def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) ->
     RemovedNode.insert(instance_id=node.instance_id, node_id=node_id, removed_at=now_us).on_conflict_ignore().execute()
     serials, _ = certificates.revoke_credentials(node_id, now_us)
     removed = kinds.NodeRemovedEvent(
-        node_id=node_id, copies=lost.copies, chunks_lost=lost.chunks, files_lost=lost.files, serials=serials
+        node_id=node_id, copies=loss.copies, chunks_lost=loss.chunks, files_lost=loss.files, serials=serials
     )
     events.record(removed, operator=operator)
-    return lost
+    return loss
 
 
 def request_repair(operator: str, *, is_immediate: bool) -> None:
@@ -242,7 +242,7 @@ def _calculate_loss(node_id: str) -> NodeRemovalLoss:
     is_preview = fn.EXISTS(Extent.select().where(Extent.chunk == Copy.chunk, ~IS_CONTENT))
     lost = rows(_select_last_copies(node_id).select(Copy.chunk).where(~is_preview))
     files = [entry_id for (entry_id,) in rows(_select_lost_files(node_id))] if lost else []
-    files = _without_purged(files)
+    files = _exclude_purged(files)
     return NodeRemovalLoss(
         count_copies(node_id),
         len(lost),
@@ -275,7 +275,7 @@ def _select_lost_files(node_id: str) -> Any:
     return extents.join(Version, on=(Version.version_id == Extent.version)).distinct().order_by(Version.entry)
 
 
-def _without_purged(entry_ids: list[str]) -> list[str]:
+def _exclude_purged(entry_ids: list[str]) -> list[str]:
     """Return the entries that are not permanently deleted."""
     ancestry = Ancestry()
     ancestry.load(entry_ids)

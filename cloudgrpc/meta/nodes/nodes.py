@@ -87,13 +87,13 @@ class NodeState:
     # When the row was read. Like all times here, it uses the database clock.
     read_at: int
 
-    def matches_registration(self, intro: NodeRegistration) -> bool:
+    def matches_registration(self, registration: NodeRegistration) -> bool:
         """Return whether a registration matches this node's data folder, address and zone.
 
         Heartbeats don't update these fields.
         """
-        is_same_address = (self.host, self.port) == (intro.host, intro.port)
-        return is_same_address and self.instance_id == intro.instance_id and self.zone == intro.zone
+        is_same_address = (self.host, self.port) == (registration.host, registration.port)
+        return is_same_address and self.instance_id == registration.instance_id and self.zone == registration.zone
 
     @property
     def free_bytes(self) -> int:
@@ -129,7 +129,7 @@ class NodeState:
         return max(0, self.read_at - self.answered_at) / 1_000_000
 
 
-def register(intro: NodeRegistration, silence_us: int = 0) -> int:
+def register(registration: NodeRegistration, silence_us: int = 0) -> int:
     """Register a new or returning node, and return the total capacity of all nodes, including this one.
 
     `instance_id` identifies the node's data folder.
@@ -142,36 +142,36 @@ def register(intro: NodeRegistration, silence_us: int = 0) -> int:
     """
     liveness.save()
     now_us = now()
-    existing = _lock_node(intro.node_id)
+    existing = _lock_node(registration.node_id)
     # Check this after taking the lock, so that a concurrent removal is visible.
-    if _is_removed(intro.instance_id):
-        raise NodeRemoved(node_id=intro.node_id)
+    if _is_removed(registration.instance_id):
+        raise NodeRemoved(node_id=registration.node_id)
     is_unreachable = existing is not None and bool(existing.is_unreachable)
-    if existing is not None and existing.instance_id != intro.instance_id:
+    if existing is not None and existing.instance_id != registration.instance_id:
         if existing.is_online or (is_unreachable and existing.last_heartbeat_at > now_us - silence_us):
-            raise NodeIdTaken(node_id=intro.node_id)
+            raise NodeIdTaken(node_id=registration.node_id)
         # The node has a different data folder (after a disk replacement, for example), so its recorded copies aren't
         # there.
         _reset_for_new_folder(existing)
         is_unreachable = False
     elif existing is not None and not existing.is_online and not is_unreachable:
-        _record_end_of_absence(intro.node_id)
-    _propagate_boot_id(existing, intro.machine, silence_us)
-    limit_bytes = _pop_join_code_limit(intro.node_id) or (existing.limit_bytes if existing else 0)
+        _record_end_of_absence(registration.node_id)
+    _propagate_boot_id(existing, registration.machine, silence_us)
+    limit_bytes = _pop_join_code_limit(registration.node_id) or (existing.limit_bytes if existing else 0)
     columns: Columns = {
-        Node.instance_id: intro.instance_id,
-        Node.host: intro.host,
-        Node.port: intro.port,
-        **capacity_columns(intro.capacity_bytes, limit_bytes),
-        Node.machine: intro.machine or (existing.machine if existing else ""),
-        Node.used_bytes: intro.used_bytes,
-        Node.chunk_count: intro.chunk_count,
-        Node.cpu_cores: intro.cpu_cores,
-        Node.is_read_only: intro.is_read_only,
-        Node.read_only_reason: intro.read_only_reason,
-        Node.zone: intro.zone,
-        Node.metrics_address: intro.metrics_address,
-        Node.way: intro.way,
+        Node.instance_id: registration.instance_id,
+        Node.host: registration.host,
+        Node.port: registration.port,
+        **build_capacity_columns(registration.capacity_bytes, limit_bytes),
+        Node.machine: registration.machine or (existing.machine if existing else ""),
+        Node.used_bytes: registration.used_bytes,
+        Node.chunk_count: registration.chunk_count,
+        Node.cpu_cores: registration.cpu_cores,
+        Node.is_read_only: registration.is_read_only,
+        Node.read_only_reason: registration.read_only_reason,
+        Node.zone: registration.zone,
+        Node.metrics_address: registration.metrics_address,
+        Node.way: registration.way,
         Node.last_heartbeat_at: now_us,
         **({} if is_unreachable else _ONLINE),
     }
@@ -179,19 +179,24 @@ def register(intro: NodeRegistration, silence_us: int = 0) -> int:
     if existing is not None and is_back:
         columns |= _probe_grace_columns(existing, silence_us)
     if existing is None:
-        columns |= {Node.node_id: intro.node_id, Node.registered_at: now_us, Node.proved_at: now_us}
+        columns |= {Node.node_id: registration.node_id, Node.registered_at: now_us, Node.proved_at: now_us}
         Node.insert(columns).execute()
     else:
-        Node.update(columns).where(Node.node_id == intro.node_id).execute()
+        Node.update(columns).where(Node.node_id == registration.node_id).execute()
     if existing is None or is_back:
         kind = kinds.NodeJoined if existing is None else kinds.NodeReturned
         events.record(
-            kind(node_id=intro.node_id, capacity_bytes=min(intro.capacity_bytes, limit_bytes or intro.capacity_bytes))
+            kind(
+                node_id=registration.node_id,
+                capacity_bytes=min(registration.capacity_bytes, limit_bytes or registration.capacity_bytes),
+            )
         )
-    if existing is not None and existing.zone != intro.zone:
-        events.record(kinds.ZoneChanged(node_id=intro.node_id, zone=intro.zone))
-    _record_read_only(existing, intro.node_id, is_read_only=intro.is_read_only, reason=intro.read_only_reason)
-    return pool_capacity()
+    if existing is not None and existing.zone != registration.zone:
+        events.record(kinds.ZoneChanged(node_id=registration.node_id, zone=registration.zone))
+    _record_read_only(
+        existing, registration.node_id, is_read_only=registration.is_read_only, reason=registration.read_only_reason
+    )
+    return get_pool_capacity()
 
 
 def record_heartbeat(
@@ -245,7 +250,7 @@ def record_heartbeat(
         Node.machine: machine,
     }
     if offered_bytes:
-        columns |= capacity_columns(offered_bytes, existing.limit_bytes)
+        columns |= build_capacity_columns(offered_bytes, existing.limit_bytes)
     if not existing.is_unreachable:
         columns |= _ONLINE
     if is_back:
@@ -258,7 +263,7 @@ def record_heartbeat(
     return is_back
 
 
-def capacity_columns(offered_bytes: int, limit_bytes: int) -> Columns:
+def build_capacity_columns(offered_bytes: int, limit_bytes: int) -> Columns:
     """Return the values for a node's three capacity columns."""
     capacity_bytes = min(offered_bytes, limit_bytes or offered_bytes)
     return {Node.capacity_bytes: capacity_bytes, Node.offered_bytes: offered_bytes, Node.limit_bytes: limit_bytes}
@@ -305,7 +310,7 @@ def mark_silent_offline(silence_us: int) -> list[str]:
     late = [
         node_id
         for node_id, stored_at in _lock_silent_nodes(before)
-        if liveness.HEARTBEAT.latest(node_id, stored_at) < before
+        if liveness.HEARTBEAT.get_latest(node_id, stored_at) < before
     ]
     for node_id in late:
         Node.update(is_online=False, offline_since_at=now_us).where(Node.node_id == node_id).execute()
@@ -313,26 +318,26 @@ def mark_silent_offline(silence_us: int) -> list[str]:
     return late
 
 
-def all_nodes() -> list[NodeState]:
+def list_nodes() -> list[NodeState]:
     """Return all nodes, sorted by ID."""
     return [
         replace(
             node,
-            last_heartbeat_at=liveness.HEARTBEAT.latest(node.node_id, node.last_heartbeat_at),
-            answered_at=liveness.PROBE_RESPONSE.latest(node.node_id, node.answered_at),
+            last_heartbeat_at=liveness.HEARTBEAT.get_latest(node.node_id, node.last_heartbeat_at),
+            answered_at=liveness.PROBE_RESPONSE.get_latest(node.node_id, node.answered_at),
         )
-        for node in _all_nodes(now())
+        for node in _list_node_rows(now())
     ]
 
 
 @prepared.number
-def pool_capacity() -> Any:
+def get_pool_capacity() -> Any:
     return Node.select(fn.COALESCE(fn.SUM(Node.capacity_bytes), 0))
 
 
-def due_for_inventory(age_us: int) -> list[str]:
+def list_due_for_inventory(age_us: int) -> list[str]:
     """Return the online nodes whose last inventory is older than `age_us`."""
-    return _inventoried_before(now() - age_us)
+    return _list_inventoried_before(now() - age_us)
 
 
 def record_inventory(
@@ -370,7 +375,7 @@ def acquire_leases(names: Sequence[str], holder: str, lease_us: int, *, must_wri
     A database's only gateway can't lose a lease to anyone, so it skips renewing its leases unless `must_write` is set.
     """
     now_us = now()
-    holders = dict(_lease_holders())
+    holders = dict(_list_lease_holders())
     needs_renewal = must_write or not liveness.is_deferring()
     held = set()
     for name in names:
@@ -389,7 +394,7 @@ def announce_gateway(address: str, lease_us: int) -> tuple[list[str], bool]:
     renew both a `GATEWAY_LEASE` and a `ZSTD_LEASE`. An older gateway can be recognised because it only renews the
     first.
     """
-    until_at = dict(_active_leases(now()))
+    until_at = dict(_list_unexpired_leases(now()))
     addresses = {name.removeprefix(GATEWAY_LEASE) for name in until_at if name.startswith(GATEWAY_LEASE)}
     has_older = any(until_at[GATEWAY_LEASE + peer] > until_at.get(ZSTD_LEASE + peer, 0) for peer in addresses)
     acquire_leases([GATEWAY_LEASE + address, ZSTD_LEASE + address], address, lease_us)
@@ -520,12 +525,12 @@ def _save_routine_heartbeat(
 
 
 @prepared.rows(tuple[str, int])
-def _active_leases(moment: int) -> Any:
+def _list_unexpired_leases(moment: int) -> Any:
     return Lease.select(Lease.name, Lease.until_at).where(Lease.until_at >= moment)
 
 
 @prepared.rows(tuple[str, str])
-def _lease_holders() -> Any:
+def _list_lease_holders() -> Any:
     return Lease.select(Lease.name, Lease.holder)
 
 
@@ -558,7 +563,7 @@ def _lock_silent_nodes(before: int) -> Any:
 
 
 @prepared.rows(NodeState)
-def _all_nodes(moment: int) -> Any:
+def _list_node_rows(moment: int) -> Any:
     other = Node.alias()
     machine = fn.NULLIF(Node.machine, "")
     named = other.select(fn.MIN(other.zone)).where(other.machine == machine, other.zone != "")
@@ -568,7 +573,7 @@ def _all_nodes(moment: int) -> Any:
 
 
 @prepared.rows(str)
-def _inventoried_before(before: int) -> Any:
+def _list_inventoried_before(before: int) -> Any:
     return Node.select(Node.node_id).where(Node.is_online, Node.inventory_at.is_null() | (Node.inventory_at < before))
 
 

@@ -14,7 +14,7 @@ from cloudgrpc.core.nodes.upgrades import (
     SWITCHING,
     WAITING,
     UpgradeReport,
-    next_state,
+    decide_next_state,
 )
 from cloudgrpc.meta.clock import liveness
 from cloudgrpc.meta.db import locked, now
@@ -47,7 +47,7 @@ def record_report(node_id: str, report: UpgradeReport, wanted: str) -> None:
     node = locked(Node.select().where(Node.node_id == node_id)).first()
     if node is None:
         return
-    state = next_state(node.upgrade, report, wanted)
+    state = decide_next_state(node.upgrade, report, wanted)
     reason = ""
     if state == FAILED:
         reason = report.reason or node.upgrade_reason or UNKNOWN_FAILURE

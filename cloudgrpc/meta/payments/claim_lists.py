@@ -68,8 +68,11 @@ def list_unclaimed_orders(currency: str) -> list[OpenClaim]:
     """Return the unclaimed orders that may have been paid, each with the transactions that fit it."""
     suggestions = unclaimed_money.list_suggestions()
     first_keys = wallets.list_keys_before_first_balance() if suggestions else set()
-    orders = sorted(describe_orders(suggestions, currency), key=lambda order: order.payment.created_at)
-    return [replace(order, proposals=suggestions[order.payment.payment_id], first_keys=first_keys) for order in orders]
+    open_claims = sorted(describe_orders(suggestions, currency), key=lambda open_claim: open_claim.payment.created_at)
+    return [
+        replace(open_claim, proposals=suggestions[open_claim.payment.payment_id], first_keys=first_keys)
+        for open_claim in open_claims
+    ]
 
 
 def _describe(is_wanted: Any, currency: str) -> list[OpenClaim]:

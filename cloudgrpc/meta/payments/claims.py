@@ -92,7 +92,7 @@ def claim(
     payment_id: str,
     transaction_id: str,
     payer: str,
-    visitor: PeerInfo,
+    peer: PeerInfo,
     *,
     sealed_phone: str = "",
     other_id: str = "",
@@ -119,7 +119,7 @@ def claim(
     if keeps_number:
         payer, sealed_phone = payment.payer, payment.sealed_phone
     # A claim without an ID gets a key that can't match any transaction or any other claim.
-    key = transaction_ids.key(transaction_id) or f"-{payment_id}"
+    key = transaction_ids.make_key(transaction_id) or f"-{payment_id}"
     is_waiting = payment.state == PaymentState.PROCESSING
     has_nothing_to_correct = payment.completed_at or (is_waiting and payment.payer == payer)
     if payment.transaction_key == key and has_nothing_to_correct:
@@ -128,7 +128,7 @@ def claim(
     is_expired = not is_waiting and payment.created_at < confirmed_now() - transfers.CLAIMABLE_US
     if not _is_undecided(payment) or is_expired:
         raise NotClaimable
-    other_key = transaction_ids.key(other_id)
+    other_key = transaction_ids.make_key(other_id)
     _check_unused(key, transaction_id)
     _check_unused(other_key, other_id)
     _check_limits(payment, key, transaction_id)
@@ -139,7 +139,7 @@ def claim(
         payment_id,
         Payment.mode == TRANSFER,
         kinds.PaymentClaimed,
-        visitor=visitor,
+        peer=peer,
         state=PaymentState.PROCESSING,
         operator_reference=transaction_id,
         transaction_key=key,
@@ -167,7 +167,7 @@ def find_second_payment(caller: Caller, payment_id: str, claimed_ids: list[str])
     Raises: PaymentUnknown, TooManyPayments.
     """
     payment = payments.get_own_payment(caller, payment_id)
-    keys = [key for key in map(transaction_ids.key, claimed_ids) if key]
+    keys = [key for key in map(transaction_ids.make_key, claimed_ids) if key]
     is_paid = payment.mode == TRANSFER and payment.state == PaymentState.COMPLETED
     if not (is_paid and keys) or transactions.find_payment_ids(keys):
         return ""
@@ -199,7 +199,7 @@ def open_claims_warning(url: str) -> ClaimsWaiting | None:
     return ClaimsWaiting(count=sum(counts), totals=owed, amounts=format_totals(owed), url=url, latest_at=max(newest))
 
 
-def confirm(confirmation: ClaimConfirmation, visitor: PeerInfo | None, operator: str) -> Payment:
+def confirm(confirmation: ClaimConfirmation, peer: PeerInfo | None, operator: str) -> Payment:
     """Credit a transfer whose money has been found, reject competing claims, and return the payment.
 
     This also works for a rejected or cancelled transfer. Repeating a confirmation has no effect.
@@ -209,7 +209,7 @@ def confirm(confirmation: ClaimConfirmation, visitor: PeerInfo | None, operator:
     """
     payment = _lock_transfer(confirmation.payment_id)
     payment_id = payment.payment_id
-    key = transaction_ids.key(confirmation.transaction_id)
+    key = transaction_ids.make_key(confirmation.transaction_id)
     is_already_confirmed = (
         payment.state == PaymentState.COMPLETED and transactions.find_payment_ids([key]).get(key) == payment_id
     )
@@ -221,7 +221,7 @@ def confirm(confirmation: ClaimConfirmation, visitor: PeerInfo | None, operator:
     awaits_report = any(item.payment_id == payment_id for item in transactions.list_unlisted_confirmations())
     if payment.state == PaymentState.COMPLETED or (awaits_report and transactions.find(key)):
         _mark_used(payment, confirmation)
-        record(payment, kinds.PaymentAttached, visitor=visitor, operator=operator)
+        record(payment, kinds.PaymentAttached, peer=peer, operator=operator)
         return payment
     if not _is_undecided(payment):
         raise TransactionUsed(transaction_id=payment.operator_reference)
@@ -233,7 +233,7 @@ def confirm(confirmation: ClaimConfirmation, visitor: PeerInfo | None, operator:
         payment_id,
         Payment.mode == TRANSFER,
         kinds.PaymentAutoConfirmed if confirmation.is_automatic else kinds.PaymentConfirmed,
-        visitor=visitor,
+        peer=peer,
         operator=operator,
         state=PaymentState.PROCESSING if payment.state == PaymentState.PENDING else payment.state,
         claimed_at=payment.claimed_at or now(),
@@ -257,15 +257,15 @@ def _check_claim(payment: Payment, confirmation: ClaimConfirmation) -> None:
         if not payment.operator_reference:
             raise NotClaimed
         seen_id = confirmation.transaction_id
-    if transaction_ids.key(seen_id) != transaction_ids.key(payment.operator_reference):
+    if transaction_ids.make_key(seen_id) != transaction_ids.make_key(payment.operator_reference):
         raise ClaimChanged(transaction_id=payment.operator_reference)
 
 
 def _mark_used(payment: Payment, confirmation: ClaimConfirmation) -> None:
     """Mark every ID of a payment's transaction as used, and reject other claims for those IDs."""
     payment_id = payment.payment_id
-    key = transaction_ids.key(confirmation.transaction_id)
-    claimed_key = transaction_ids.key(payment.operator_reference)
+    key = transaction_ids.make_key(confirmation.transaction_id)
+    claimed_key = transaction_ids.make_key(payment.operator_reference)
     written_id = payment.operator_reference if key == claimed_key else confirmation.transaction_id
     amount = Decimal(confirmation.received_amount)
     typed = ReportedTransaction(key, written_id, TransactionSource.TYPED, amount, payment.currency, created_at=now())
@@ -280,7 +280,7 @@ def _mark_used(payment: Payment, confirmation: ClaimConfirmation) -> None:
     keys = {key, transaction.transaction_key, transaction.other_key}
     # Mark the IDs that the customer entered as used too, unless they identify a stored incoming transaction. If that's
     # a different transaction, it's someone else's money.
-    customer_keys = {claimed_key, _uncontested_other_key(payment)}
+    customer_keys = {claimed_key, _find_uncontested_other_key(payment)}
     is_disputable = claimed_key not in keys - {""}
     # After an automatic match by number, no one has checked those IDs. They may be another payer's whose SMS is late.
     if not (confirmation.is_automatic and is_disputable):
@@ -303,11 +303,11 @@ def _mark_used(payment: Payment, confirmation: ClaimConfirmation) -> None:
     reversals.apply([], [used])
 
     is_rival = Payment.transaction_key.in_(list(keys)) & (Payment.payment_id != payment_id)
-    for rival in list(Payment.select().where(is_rival, Payment.state == PaymentState.PROCESSING)):
-        _reject(rival, reasons.TransactionAlreadyUsed())
+    for conflicting in list(Payment.select().where(is_rival, Payment.state == PaymentState.PROCESSING)):
+        _reject(conflicting, reasons.TransactionAlreadyUsed())
 
 
-def _uncontested_other_key(payment: Payment) -> str:
+def _find_uncontested_other_key(payment: Payment) -> str:
     """Return the key of the second ID in the customer's SMS, or "".
 
     No one has verified this ID, so it must not cause another customer's claim to be rejected.
@@ -319,7 +319,7 @@ def _uncontested_other_key(payment: Payment) -> str:
 
 
 def reject(
-    payment_id: str, reason: str, returned_amount: int, visitor: PeerInfo, operator: str, *, transaction_id: str = ""
+    payment_id: str, reason: str, returned_amount: int, peer: PeerInfo, operator: str, *, transaction_id: str = ""
 ) -> Payment:
     """Reject a claim, tell the customer why, and return the payment.
 
@@ -339,14 +339,12 @@ def reject(
         raise TransactionUsed(transaction_id=payment.operator_reference)
 
     if returned_amount:
-        _check_unused(transaction_ids.key(found_id), found_id)
+        _check_unused(transaction_ids.make_key(found_id), found_id)
         _mark_used(payment, ClaimConfirmation(payment_id, found_id, returned_amount))
         failure = reasons.MoneyReturned(amount=returned_amount, currency=payment.currency, reason=reason)
-        _reject(payment, failure, visitor, operator)
+        _reject(payment, failure, peer, operator)
     else:
-        _reject(
-            payment, reasons.ClosedByAdmin(reason=reason) if reason else reasons.NotInStatement(), visitor, operator
-        )
+        _reject(payment, reasons.ClosedByAdmin(reason=reason) if reason else reasons.NotInStatement(), peer, operator)
         # Put the forwarded SMS for this ID on hold. Otherwise, if the SMS was forged, the customer could override the
         # rejection by claiming it again and having it confirmed automatically.
         listed = transactions.get_by_keys([payment.transaction_key]).values()
@@ -354,33 +352,33 @@ def reject(
     return payments.get_payment(payment_id)
 
 
-def exclude(transaction_id: str, visitor: PeerInfo, operator: str) -> None:
+def exclude(transaction_id: str, peer: PeerInfo, operator: str) -> None:
     """Mark an unused transaction as not for storage, so that no claim matches it.
 
     Raises: TransactionUnknown, TransactionUsed, DriveRestored.
     """
     lock_decisions()
-    transaction = transactions.find(key) if (key := transaction_ids.key(transaction_id)) else None
+    transaction = transactions.find(key) if (key := transaction_ids.make_key(transaction_id)) else None
     if transaction is None:
         raise TransactionUnknown
     _check_unused(transaction.transaction_key, transaction.transaction_id)
     if transaction.hold != TransactionHoldReason.EXCLUDED:
         transactions.hold([transaction], TransactionHoldReason.EXCLUDED)
         event = kinds.TransactionExcluded(reference=transaction.transaction_id)
-        events.record(event, visitor=visitor, operator=operator)
+        events.record(event, peer=peer, operator=operator)
 
 
-def stale_orders(currency: str, limit: int) -> list[str]:
+def list_stale_orders(currency: str, limit: int) -> list[str]:
     """Return the unclaimed orders that have expired or aren't in `currency`, the server's current currency.
 
     A customer with an open order is shown that order instead of a new one, so it must not outlive its currency. Orders
     don't expire while the server's clock is unconfirmed.
     """
-    return _stale_orders(confirmed_now() - transfers.ORDER_TTL_US, currency, limit)
+    return _list_stale_orders(confirmed_now() - transfers.ORDER_TTL_US, currency, limit)
 
 
 @prepared.rows(str)
-def _stale_orders(created_before: int, currency: str, limit: int) -> Any:
+def _list_stale_orders(created_before: int, currency: str, limit: int) -> Any:
     has_expired = Payment.created_at < created_before
     is_stale = (Payment.state == PaymentState.PENDING) & (has_expired | (Payment.currency != currency))
     return Payment.select(Payment.payment_id).where(IS_OPEN_TRANSFER & is_stale).limit(limit)
@@ -449,14 +447,14 @@ def _is_sibling_payment(payment: Payment) -> Any:
 
 
 def _reject(
-    payment: Payment, failure: reasons.PaymentFailureReason, visitor: PeerInfo | None = None, operator: str = ""
+    payment: Payment, failure: reasons.PaymentFailureReason, peer: PeerInfo | None = None, operator: str = ""
 ) -> None:
     account = locked(Account.select().where(Account.account_id == payment.account_id, Account.root_id != "")).first()
     change(
         payment.payment_id,
         Payment.state.in_(CREDITABLE),
         kinds.PaymentRejected,
-        visitor=visitor,
+        peer=peer,
         operator=operator,
         state=PaymentState.FAILED,
         reason=failure,

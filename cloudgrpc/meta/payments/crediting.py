@@ -61,7 +61,7 @@ def _grant_storage(payment: Payment, account: Account) -> None:
         payment=payment_id,
         account_id=account_id,
         storage_bytes=payment.storage_bytes,
-        granted_at=plans.next_granted_at(account_id) if payment.days else payment.completed_at,
+        granted_at=plans.compute_next_granted_at(account_id) if payment.days else payment.completed_at,
         is_timed=bool(payment.days),
         # On a grant, this means storage from a free voucher. It's unrelated to `Payment.is_gift`.
         is_gift=not payment.amount_xaf,

@@ -48,7 +48,7 @@ def find_candidates(days: Mapping[str, float], free_bytes: int) -> list[tuple[st
         return []
     pairs = set(rows(Countdown.select(Countdown.account, Countdown.kind)))
     for kind in filter(days.get, days):
-        matching = Account.select(Account.account_id).where(_account_condition(kind, days[kind], free_bytes))
+        matching = Account.select(Account.account_id).where(_build_account_condition(kind, days[kind], free_bytes))
         pairs |= {(account_id, kind) for (account_id,) in rows(matching)}
     return sorted(pairs)
 
@@ -68,7 +68,7 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
         return False
     is_match = (Countdown.account == account_id) & (Countdown.kind == kind)
     account = locked(
-        Account.select().where(Account.account_id == account_id, _account_condition(kind, days, free_bytes))
+        Account.select().where(Account.account_id == account_id, _build_account_condition(kind, days, free_bytes))
     ).first()
     if account is None or not days:
         Countdown.delete().where(is_match).execute()
@@ -121,7 +121,7 @@ def _is_unused(account_id: str) -> bool:
     return Account.select().where(Account.account_id == account_id, overcommit.is_idle(now() - IN_USE_US)).exists()
 
 
-def _account_condition(kind: str, days: float, free_bytes: int) -> Any:
+def _build_account_condition(kind: str, days: float, free_bytes: int) -> Any:
     """Return the SQL condition that matches accounts subject to this kind of countdown.
 
     For IDLE, the account must be empty, have nothing shared with it, have only free storage (up to `free_bytes`), and
@@ -138,7 +138,7 @@ def _account_condition(kind: str, days: float, free_bytes: int) -> Any:
         & is_empty
         & ~is_member
         & overcommit.is_free(free_bytes)
-        & overcommit.is_idle(uptime.time_before(now(), int(days * DAY_US)))
+        & overcommit.is_idle(uptime.compute_time_before(now(), int(days * DAY_US)))
     )
 
 

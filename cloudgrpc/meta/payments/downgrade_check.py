@@ -50,9 +50,9 @@ class IncompatibleSaleCounts:
     in_other_currencies: int
 
 
-def unsupported_conditions() -> dict[type[Table], Any]:
+def build_unsupported_conditions() -> dict[type[Table], Any]:
     """Map the payment and voucher tables to conditions matching the rows that 0.4.0 can't represent."""
-    is_part_of_gift = Payment.is_gift | Payment.payment_id.in_(_gift_redemptions())
+    is_part_of_gift = Payment.is_gift | Payment.payment_id.in_(_select_gift_redemptions())
     # These values are 0 in a rebuilt payment until its customer is found. The checks in 0.4.0 reject that, and 0.4.0
     # rebuilds the payment from Campay's history by itself.
     has_unknown_offer = (Payment.storage_bytes == 0) | (Payment.price_xaf == 0)
@@ -71,7 +71,9 @@ def count() -> IncompatibleSaleCounts:
     payments = Payment.select().where(Payment.state.in_([*OPEN, PaymentState.COMPLETED]))
     own_purchases = payments.where(~Payment.is_gift)
     other_payments = own_purchases.where(
-        Payment.currency != DEFAULT_CURRENCY, Payment.mode != TRANSFER, Payment.payment_id.not_in(_gift_redemptions())
+        Payment.currency != DEFAULT_CURRENCY,
+        Payment.mode != TRANSFER,
+        Payment.payment_id.not_in(_select_gift_redemptions()),
     )
     unused_vouchers = Voucher.select().where(
         Voucher.currency != DEFAULT_CURRENCY, Voucher.purchase_id == "", Voucher.payment_id == "", ~Voucher.is_revoked
@@ -83,6 +85,6 @@ def count() -> IncompatibleSaleCounts:
     )
 
 
-def _gift_redemptions() -> Any:
+def _select_gift_redemptions() -> Any:
     """Return a query for the IDs of the payments that redeemed gifts."""
     return Voucher.select(Voucher.payment_id).where(Voucher.purchase_id != "")

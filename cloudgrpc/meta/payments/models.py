@@ -93,7 +93,7 @@ class Payment(Table):
     # The remaining columns only apply to transfers. These two are the payment number chosen in the order.
     place_name = TextField(default="")
     place_number = TextField(default="")
-    # The claimed `operator_reference`, normalised by `transaction_ids.key`. Null until the first claim.
+    # The claimed `operator_reference`, normalised by `transaction_ids.make_key`. Null until the first claim.
     transaction_key = TextField(null=True)
     # The name or number that the customer says they paid from. Kept until the account is removed.
     payer = TextField(default="")
@@ -126,7 +126,7 @@ class LastClaim(Table):
     payment_id = TextField(primary_key=True)
     # Unlike `Payment.claimed_at`, this is updated by every correction.
     claimed_at = BigIntegerField()
-    # A second ID in the customer's SMS, from their own mobile network. Normalised by `transaction_ids.key`, or "".
+    # A second ID in the customer's SMS, from their own mobile network. Normalised by `transaction_ids.make_key`, or "".
     other_key = TextField()
 
 

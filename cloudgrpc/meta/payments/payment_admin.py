@@ -18,13 +18,13 @@ from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.payments import plans
 from cloudgrpc.meta.payments.models import Payment, StorageGrant
 from cloudgrpc.meta.payments.payment_changes import change, record
-from cloudgrpc.meta.payments.payments import get_payment, unless_cancelled
+from cloudgrpc.meta.payments.payments import get_payment, state_unless_cancelled
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
 
 
-def refund(payment_id: str, reason: str, visitor: PeerInfo, operator: str) -> tuple[Payment, int, int]:
+def refund(payment_id: str, reason: str, peer: PeerInfo, operator: str) -> tuple[Payment, int, int]:
     """Mark a payment as refunded and remove its storage from the account.
 
     Return the payment and the account's quota and usage in bytes (both 0 if the account was deleted). For a redeemed
@@ -40,16 +40,16 @@ def refund(payment_id: str, reason: str, visitor: PeerInfo, operator: str) -> tu
     # To avoid a deadlock, lock the account that has the storage before the payment, as `payments.complete` does.
     holder_id = (redemption or payment).account_id
     holder = locked(Account.select().where(Account.account_id == holder_id, Account.root_id != "")).first()
-    if not _mark_refunded(payment, reason, visitor, operator):
+    if not _mark_refunded(payment, reason, peer, operator):
         raise NotRefundable(status_=get_payment(payment_id).state)
     # The reason is meant for the customer who bought the gift, so don't show it to the recipient.
-    if redemption and _mark_refunded(redemption, "", visitor, operator) and holder:
+    if redemption and _mark_refunded(redemption, "", peer, operator) and holder:
         notifications.add(holder.email, GiftRefunded(tier_name=redemption.tier_name, bytes=redemption.storage_bytes))
     account = Account.get_or_none(Account.account_id == payment.account_id)
     return get_payment(payment_id), account.quota_bytes if account else 0, account.used_bytes if account else 0
 
 
-def _mark_refunded(payment: Payment, reason: str, visitor: PeerInfo, operator: str) -> bool:
+def _mark_refunded(payment: Payment, reason: str, peer: PeerInfo, operator: str) -> bool:
     """Mark a payment as refunded and remove the storage it added. Return False if it isn't completed."""
     payment_id = payment.payment_id
     refunded_at = now()
@@ -57,7 +57,7 @@ def _mark_refunded(payment: Payment, reason: str, visitor: PeerInfo, operator: s
         payment_id,
         Payment.state == PaymentState.COMPLETED,
         kinds.PaymentRefunded,
-        visitor=visitor,
+        peer=peer,
         operator=operator,
         state=PaymentState.REFUNDED,
         refunded_at=refunded_at,
@@ -74,7 +74,7 @@ def _mark_refunded(payment: Payment, reason: str, visitor: PeerInfo, operator: s
     return True
 
 
-def close(payment_id: str, reason: str, visitor: PeerInfo, operator: str) -> Payment:
+def close(payment_id: str, reason: str, peer: PeerInfo, operator: str) -> Payment:
     """Close a payment whose money is no longer expected.
 
     If the money arrives later, the storage will still be added.
@@ -86,9 +86,9 @@ def close(payment_id: str, reason: str, visitor: PeerInfo, operator: str) -> Pay
         payment_id,
         Payment.state.in_(states.CREDITABLE) & is_waiting,
         kinds.PaymentClosed,
-        visitor=visitor,
+        peer=peer,
         operator=operator,
-        state=unless_cancelled(PaymentState.FAILED),
+        state=state_unless_cancelled(PaymentState.FAILED),
         is_unclear=False,
         reason=reasons.ClosedByAdmin(reason=reason),
         attention="",
@@ -99,6 +99,6 @@ def close(payment_id: str, reason: str, visitor: PeerInfo, operator: str) -> Pay
     return get_payment(payment_id)
 
 
-def record_reconciliation(payment_id: str, visitor: PeerInfo, operator: str) -> None:
+def record_reconciliation(payment_id: str, peer: PeerInfo, operator: str) -> None:
     """Record that an admin checked a payment with Campay. Raises: PaymentUnknown."""
-    record(get_payment(payment_id), kinds.PaymentReconciled, visitor=visitor, operator=operator)
+    record(get_payment(payment_id), kinds.PaymentReconciled, peer=peer, operator=operator)

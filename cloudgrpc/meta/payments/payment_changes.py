@@ -46,7 +46,7 @@ def change(
     condition: Any,
     kind: type[PaymentEvent],
     *,
-    visitor: PeerInfo | None = None,
+    peer: PeerInfo | None = None,
     operator: str = "",
     **columns: Unpack[PaymentUpdate],
 ) -> bool:
@@ -60,14 +60,14 @@ def change(
         columns["attention_coded"] = json.dumps(attention.serialize())
     if not Payment.update(**columns).where((Payment.payment_id == payment_id) & condition).execute():
         return False
-    record(Payment.get_by_id(payment_id), kind, visitor=visitor, operator=operator)
+    record(Payment.get_by_id(payment_id), kind, peer=peer, operator=operator)
     return True
 
 
-def record(payment: Payment, kind: type[PaymentEvent], *, visitor: PeerInfo | None = None, operator: str = "") -> None:
+def record(payment: Payment, kind: type[PaymentEvent], *, peer: PeerInfo | None = None, operator: str = "") -> None:
     """Record an event for a payment.
 
-    The event is attributed to the admin (`operator`) if given, otherwise to the customer (`visitor`), otherwise to the
+    The event is attributed to the admin (`operator`) if given, otherwise to the customer (`peer`), otherwise to the
     cluster.
     """
     event = kind(
@@ -83,4 +83,4 @@ def record(payment: Payment, kind: type[PaymentEvent], *, visitor: PeerInfo | No
         reason=payment.refund_reason or payment.reason,
         for_operators=payment.attention,
     )
-    events.record(event, account_id=payment.account_id, visitor=visitor, operator=operator, by=None if visitor else "")
+    events.record(event, account_id=payment.account_id, peer=peer, operator=operator, by=None if peer else "")

@@ -41,7 +41,7 @@ class PaymentListFilter:
     # A reference from either Campay or the mobile network.
     reference: str = ""
 
-    def condition(self) -> Any:
+    def build_condition(self) -> Any:
         clause = Payment.payment_id != ""
         if self.account_id:
             clause &= Payment.account_id == self.account_id
@@ -62,7 +62,7 @@ class PaymentListFilter:
             # IDs are hexadecimal, so appending "g" sorts after every ID with this prefix.
             clause &= (Payment.payment_id >= self.id_begins) & (Payment.payment_id < self.id_begins + "g")
         if self.reference:
-            key = transaction_ids.key(self.reference)
+            key = transaction_ids.make_key(self.reference)
             aliased = TransactionAlias.select(TransactionAlias.payment_id).where(
                 TransactionAlias.transaction_key == key
             )
@@ -99,10 +99,10 @@ class PaymentTotals:
 
 
 def get_page(
-    wanted: PaymentListFilter, after: PageCursor | None, limit: int
+    payment_filter: PaymentListFilter, after: PageCursor | None, limit: int
 ) -> tuple[list[Payment], PageCursor | None]:
     """Return a page of payments, newest first, and the next page's `after` cursor (None at the end)."""
-    condition = wanted.condition()
+    condition = payment_filter.build_condition()
     if after:
         earlier = (Payment.created_at == after[0]) & (Payment.payment_id < after[1])
         condition &= (Payment.created_at < after[0]) | earlier
@@ -112,13 +112,13 @@ def get_page(
     return results[:limit], (last.created_at, last.payment_id) if last else None
 
 
-def calculate_totals(wanted: PaymentListFilter, currency: str, campay_mode: str = "") -> PaymentTotals:
+def calculate_totals(payment_filter: PaymentListFilter, currency: str, campay_mode: str = "") -> PaymentTotals:
     """Calculate totals for the payments that match a filter.
 
     Revenue and sold storage exclude refunded payments. Amounts only include payments in `currency`. Test payments
     are left out of every amount except `by_mode` and `test_days`.
     """
-    condition = wanted.condition()
+    condition = payment_filter.build_condition()
     is_in_currency = Payment.currency == currency
     is_paid = Payment.completed_at.is_null(False)
     amount_in_currency = Case(None, [(is_in_currency & IS_REAL_MONEY, Payment.amount_xaf)], 0)
@@ -147,12 +147,12 @@ def calculate_totals(wanted: PaymentListFilter, currency: str, campay_mode: str 
         revenue_xaf=money.get(PaymentState.COMPLETED, 0),
         refunded_xaf=money.get(PaymentState.REFUNDED, 0),
         sold_bytes=sizes.get(PaymentState.COMPLETED, 0),
-        days=_daily_totals(condition & is_in_currency & IS_REAL_MONEY),
-        test_days=_daily_totals(condition & is_in_currency & is_test_sale(campay_mode)),
+        days=_compute_daily_totals(condition & is_in_currency & IS_REAL_MONEY),
+        test_days=_compute_daily_totals(condition & is_in_currency & is_test_sale(campay_mode)),
     )
 
 
-def _daily_totals(condition: Any) -> dict[int, tuple[int, int]]:
+def _compute_daily_totals(condition: Any) -> dict[int, tuple[int, int]]:
     """Return each day's revenue and number of completed payments, excluding refunded and free ones."""
     completed = condition & (Payment.state == PaymentState.COMPLETED) & (Payment.amount_xaf > 0)
     # Integer division rounds down to the start of the day. Don't use %, which peewee translates to LIKE.

@@ -35,7 +35,13 @@ class PaymentNumberList(msgspec.Struct, frozen=True):
 
     @property
     def summary(self) -> str:
-        return "; ".join(f"{place.name} {place.number} ({place.holder})" for place in self.places) or "none"
+        return (
+            "; ".join(
+                f"{payment_number.name} {payment_number.number} ({payment_number.holder})"
+                for payment_number in self.places
+            )
+            or "none"
+        )
 
 
 # Built at import time, because msgspec can crash if two threads first use a type concurrently.
@@ -51,16 +57,16 @@ def get_current() -> tuple[PaymentNumber, ...]:
     return load().places
 
 
-def replace(places: Sequence[PaymentNumber], visitor: PeerInfo, operator: str) -> None:
+def replace(numbers: Sequence[PaymentNumber], peer: PeerInfo, operator: str) -> None:
     """Replace all payment numbers. An identical list changes nothing and triggers no alert."""
     named_locks.lock(SETTING)
     before = load()
-    if tuple(places) == before.places:
+    if tuple(numbers) == before.places:
         return
     # A replay keeps the newer of two lists, so the timestamp must increase even if the clock went back.
-    after = PaymentNumberList(tuple(places), max(now(), before.changed_at + 1), operator)
+    after = PaymentNumberList(tuple(numbers), max(now(), before.changed_at + 1), operator)
     _store(after)
-    events.record(kinds.PaymentNumbersChanged(places=after.summary), visitor=visitor, operator=operator)
+    events.record(kinds.PaymentNumbersChanged(places=after.summary), peer=peer, operator=operator)
 
 
 def replay(value: str) -> None:

@@ -67,15 +67,15 @@ class PaymentOrder:
 
 
 def begin(
-    caller: Caller, order: PaymentOrder, promise: OvercommitPolicy, rules: Sequence[RateLimit], visitor: PeerInfo
+    caller: Caller, order: PaymentOrder, overcommit_policy: OvercommitPolicy, rules: Sequence[RateLimit], peer: PeerInfo
 ) -> tuple[Payment, bool]:
     """Return a payment for this order, and whether it's new.
 
     A customer can only have one open payment and one unclaimed gift per tier, and one payment per `request_id`. If a
     matching payment already exists, it's returned. `rules` are the rate limits for new payments.
 
-    `promise` is the policy that limits the sum of all quotas. A new payment is only recorded as pending. The caller
-    must call `mark_requested` before asking Campay to collect the money.
+    `overcommit_policy` is the policy that limits the sum of all quotas. A new payment is only recorded as pending. The
+    caller must call `mark_requested` before asking Campay to collect the money.
 
     Raises: RequestIdReused, InvalidField, TooManyPayments, SoldOut.
     """
@@ -91,9 +91,9 @@ def begin(
         raise TooManyPayments(seconds=ceil_seconds(wait))
     offer = order.offer
     if offer.is_gift:
-        _check_gift_available(caller.account_id, offer.storage_bytes, promise)
+        _check_gift_available(caller.account_id, offer.storage_bytes, overcommit_policy)
     else:
-        check_available(caller.account_id, offer.storage_bytes, offer.days, promise)
+        check_available(caller.account_id, offer.storage_bytes, offer.days, overcommit_policy)
     is_renewable = bool(offer.days) and not offer.is_gift
     is_transfer = order.place is not None
     if is_renewable and not is_transfer:
@@ -128,7 +128,7 @@ def begin(
         look_at=None if order.mode == TRANSFER else now() + states.NEVER_SENT_US,
         created_at=now(),
     )
-    record(payment, kinds.PaymentStarted, visitor=visitor)
+    record(payment, kinds.PaymentStarted, peer=peer)
     if order.place:
         notifications.add(caller.email, _build_order_notification(offer, order.place))
     return payment, True
@@ -146,7 +146,7 @@ def _build_order_notification(offer: StorageOffer, payment_number: PaymentNumber
     )
 
 
-def check_available(account_id: str, storage_bytes: int, days: int, promise: OvercommitPolicy) -> None:
+def check_available(account_id: str, storage_bytes: int, days: int, overcommit_policy: OvercommitPolicy) -> None:
     """Check that this storage can be sold. Raises: SoldOut.
 
     A renewal is always allowed, even a late one while the account is over quota. So is a purchase that only covers
@@ -160,7 +160,7 @@ def check_available(account_id: str, storage_bytes: int, days: int, promise: Ove
     is_late_renewal = purchase_to_renew is not None and storage_bytes <= purchase_to_renew.storage_bytes
     needs_more_capacity = new_quota > max(quota, account.used_bytes)
     if needs_more_capacity and not is_late_renewal:
-        overcommit.check_sale(account_id, new_quota, promise)
+        overcommit.check_sale(account_id, new_quota, overcommit_policy)
     if new_quota > MAX_QUOTA:
         raise SoldOut(
             needed=SizeFact(size_bytes=storage_bytes),
@@ -169,10 +169,12 @@ def check_available(account_id: str, storage_bytes: int, days: int, promise: Ove
         )
 
 
-def _check_gift_available(customer_id: str, storage_bytes: int, promise: OvercommitPolicy) -> None:
+def _check_gift_available(customer_id: str, storage_bytes: int, overcommit_policy: OvercommitPolicy) -> None:
     """Check that a gift's full storage can be sold, on top of the customer's own. Raises: SoldOut."""
     customer = Account.get_by_id(customer_id)
-    overcommit.check_sale(customer_id, max(customer.quota_bytes, customer.used_bytes) + storage_bytes, promise)
+    overcommit.check_sale(
+        customer_id, max(customer.quota_bytes, customer.used_bytes) + storage_bytes, overcommit_policy
+    )
 
 
 def find_accepted_offer(caller: Caller, tier_id: str, request_id: str | None) -> StorageOffer | None:
@@ -220,13 +222,13 @@ def record_reference(
     ussd_code: str,
     wait_us: int,
     *,
-    visitor: PeerInfo | None = None,
+    peer: PeerInfo | None = None,
     operator: str = "",
 ) -> bool:
     """Record Campay's reference for a payment.
 
     Return False if the payment already has a reference or another payment has this one. The gateway polls Campay for
-    the result after `wait_us`. If an admin entered the reference manually, `visitor` is the caller and `operator` is
+    the result after `wait_us`. If an admin entered the reference manually, `peer` is the caller and `operator` is
     the admin key's name.
 
     A reference only means that Campay accepted the request, not that the customer has paid. The customer can dial
@@ -238,7 +240,7 @@ def record_reference(
         payment_id,
         Payment.reference.is_null(),
         kinds.PaymentReferenced,
-        visitor=visitor,
+        peer=peer,
         operator=operator,
         reference=reference,
         ussd_code=ussd_code,
@@ -261,7 +263,7 @@ def mark_rejected(payment_id: str, reason: reasons.PaymentFailureReason) -> bool
         & Payment.state.in_([PaymentState.PROCESSING, PaymentState.CANCELLED])
         & Payment.is_unclear,
         kinds.PaymentFailed,
-        state=unless_cancelled(PaymentState.FAILED),
+        state=state_unless_cancelled(PaymentState.FAILED),
         is_unclear=False,
         reason=reason,
         look_at=None,
@@ -297,7 +299,7 @@ def fail_if_unsent(payment_id: str) -> bool:
     )
 
 
-def record_details(payment_id: str, operator_reference: str, fee_cents: int | None) -> None:
+def record_transaction_details(payment_id: str, operator_reference: str, fee_cents: int | None) -> None:
     """Store the mobile network's transaction ID, and Campay's fee if it's known."""
     details: Columns = {Payment.operator_reference: operator_reference}
     if fee_cents is not None:
@@ -330,17 +332,17 @@ def fail(payment_id: str, reason: reasons.PaymentFailureReason) -> bool:
     )
 
 
-def flag(payment_id: str, attention: reasons.PaymentReviewReason, *, is_fallback: bool = False) -> bool:
+def flag(payment_id: str, review_reason: reasons.PaymentReviewReason, *, is_fallback: bool = False) -> bool:
     """Flag a payment for admin review. Return False if it was already flagged for this reason.
 
     With `is_fallback`, a payment that's already flagged keeps its existing, more specific reason.
     """
-    needs_flag = Payment.attention == "" if is_fallback else Payment.attention != str(attention)
+    needs_flag = Payment.attention == "" if is_fallback else Payment.attention != str(review_reason)
     return change(
         payment_id,
         Payment.state.in_(states.CREDITABLE) & needs_flag,
         kinds.PaymentFlagged,
-        attention=attention,
+        attention=review_reason,
     )
 
 
@@ -360,7 +362,7 @@ def flag_unknown_to_campay(payment_id: str) -> bool:
     return flag(payment_id, reasons.UnknownToCampay())
 
 
-def cancel(caller: Caller, payment_id: str, visitor: PeerInfo) -> Payment:
+def cancel(caller: Caller, payment_id: str, peer: PeerInfo) -> Payment:
     """Cancel a payment for the customer. If the money arrives later, the storage will still be added.
 
     Raises: PaymentUnknown, PaymentEnded.
@@ -372,7 +374,7 @@ def cancel(caller: Caller, payment_id: str, visitor: PeerInfo) -> Payment:
         payment_id,
         Payment.state.in_(states.CANCELLABLE),
         kinds.PaymentCancelled,
-        visitor=visitor,
+        peer=peer,
         state=PaymentState.CANCELLED,
         # A pending payment was never sent to Campay, so there's nothing to poll for.
         look_at=Case(None, [(Payment.state == PaymentState.PENDING, None)], Payment.look_at),
@@ -445,10 +447,10 @@ def _compute_polling_age_us(payment: Payment, current_time: int) -> int:
     return int(max(confirmed_age_us, capped_age_us))
 
 
-def _flag_if_unresolved(payment: Payment, attention: reasons.PaymentReviewReason) -> None:
+def _flag_if_unresolved(payment: Payment, review_reason: reasons.PaymentReviewReason) -> None:
     """Ask an admin to review a payment that will no longer be polled, if its result is still unknown."""
     if payment.state == PaymentState.PROCESSING or payment.is_unclear:
-        flag(payment.payment_id, attention, is_fallback=True)
+        flag(payment.payment_id, review_reason, is_fallback=True)
 
 
 def get_payment(payment_id: str) -> Payment:
@@ -533,7 +535,7 @@ def _is_reference_taken(reference: str) -> bool:
     return bool(rows(Payment.select(Payment.payment_id).where(Payment.reference == reference)))
 
 
-def unless_cancelled(state: PaymentState) -> Any:
+def state_unless_cancelled(state: PaymentState) -> Any:
     """Return an SQL expression that sets a payment to `state`, but leaves a cancelled payment cancelled."""
     return Case(None, [(Payment.state == PaymentState.CANCELLED, PaymentState.CANCELLED)], state)
 

@@ -75,7 +75,7 @@ def remember_payer(account_id: str, provider: str, sealed_phone: str) -> None:
     Plan.update(provider=provider, sealed_phone=sealed_phone).where(Plan.account == account_id).execute()
 
 
-def next_granted_at(account_id: str) -> int:
+def compute_next_granted_at(account_id: str) -> int:
     """Return a timestamp for a new purchase that follows all earlier ones, even if the clock went back."""
     query = StorageGrant.select(fn.MAX(StorageGrant.granted_at)).join(Payment).where(Payment.account_id == account_id)
     return int(max(now(), (query.where(Payment.days > 0).scalar() or 0) + 1, get_plan(account_id).settled_at))
@@ -99,7 +99,7 @@ def settle(account_id: str) -> list[PlanPeriod]:
     plan = get_plan(account_id)
     periods = get_timeline(account_id)
     at = confirmed_now() or plan.settled_at
-    period = plans.current_period(periods, at)
+    period = plans.find_current_period(periods, at)
     renewals = list_claimed_renewals(account_id)
     extension = plans.find_extension(periods, renewals, at)
     storage_bytes = period.storage_bytes if period else 0
@@ -119,7 +119,7 @@ def settle(account_id: str) -> list[PlanPeriod]:
     # Check the plan daily even after it expires, because a wrong clock may have caused the expiry.
     plan.check_at = now() + DAY_US
     if period:
-        reminder_times = plans.reminder_times(period)
+        reminder_times = plans.list_reminder_times(period)
         due_count = sum(remind_at <= at for remind_at in reminder_times)
         # Send one reminder whenever more are due than before. The count resets if the expiry date has moved by a day or
         # more.

@@ -9,7 +9,7 @@ from typing import Any
 from peewee import fn
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
@@ -59,8 +59,8 @@ def build(free_bytes: int, campay_mode: str = "") -> ShopReport:
         Plan.until_at
     )
     return ShopReport(
-        _monthly_totals(IS_REAL_MONEY),
-        _monthly_totals(is_test_sale(campay_mode)),
+        _compute_monthly_totals(IS_REAL_MONEY),
+        _compute_monthly_totals(is_test_sale(campay_mode)),
         rows(expiring.limit(MAX_EXPIRING_PLANS)),
         *_count_renewals(current_time),
         _sum_accounts(is_free),
@@ -68,7 +68,7 @@ def build(free_bytes: int, campay_mode: str = "") -> ShopReport:
     )
 
 
-def _monthly_totals(condition: Any) -> dict[tuple[str, str], Counter[str]]:
+def _compute_monthly_totals(condition: Any) -> dict[tuple[str, str], Counter[str]]:
     """Total the revenue, payments, fees and refunds by UTC month and currency, e.g. ("2026-03", "KES").
 
     A refunded payment stays in its original month's revenue, and the refund counts in the month it was made.
@@ -83,7 +83,7 @@ def _monthly_totals(condition: Any) -> dict[tuple[str, str], Counter[str]]:
         query = query.where(Payment.amount_xaf > 0)
         for day_at, currency, amount, count, fees in rows(query):
             extra = {"payments": count, "fees_cents": int(fees or 0)} if name == "revenue_xaf" else {}
-            months[rfc3339(day_at)[:7], currency].update({name: int(amount), **extra})
+            months[format_rfc3339(day_at)[:7], currency].update({name: int(amount), **extra})
     return dict(sorted(months.items()))
 
 

@@ -46,7 +46,9 @@ def match_by_number(keys: Collection[str]) -> dict[str, ReportedTransaction]:
     candidates = [item for item in unclaimed if item.transaction_key in keys]
     if not candidates:
         return {}
-    sent_at = {step.transaction_key: step.sent_at for wallet in wallets.load_all() for step in wallet.balance.verified}
+    sent_at = {
+        change.transaction_key: change.sent_at for wallet in wallets.load_all() for change in wallet.balance.verified
+    }
     matches = {}
     for item in candidates:
         used_numbers = _list_used_numbers()

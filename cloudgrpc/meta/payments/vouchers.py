@@ -85,11 +85,11 @@ def revoke(voucher_id: str, operator: str) -> None:
     events.record(kinds.VoucherRevoked(voucher_id=voucher_id), operator=operator)
 
 
-def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) -> Payment:
+def redeem(caller: Caller, digest: str, overcommit_policy: OvercommitPolicy, seller: str) -> Payment:
     """Redeem a voucher by creating and completing a payment for it, and return that payment.
 
-    If this account has already redeemed it, return the earlier payment. `promise` is the policy that limits the sum of
-    all quotas, and `seller` is the seller text for the receipt.
+    If this account has already redeemed it, return the earlier payment. `overcommit_policy` is the policy that limits
+    the sum of all quotas, and `seller` is the seller text for the receipt.
 
     Raises: VoucherUnknown, VoucherUsed, SoldOut (in which case the voucher stays valid).
     """
@@ -99,7 +99,7 @@ def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) 
         return payments.get_payment(voucher.payment_id)
     # A gift's storage was already reserved when it was paid for.
     if not voucher.purchase_id:
-        payments.check_available(caller.account_id, voucher.storage_bytes, voucher.days, promise)
+        payments.check_available(caller.account_id, voucher.storage_bytes, voucher.days, overcommit_policy)
     # A renewal reuses the quantity, which is only stored on a gift's purchase, not on the voucher.
     quantity = payments.get_payment(voucher.purchase_id).quantity if voucher.purchase_id else 1
     names = ("tier_id", "tier_name", "storage_bytes", "days", "price_xaf", "amount_xaf", "currency")
@@ -138,7 +138,7 @@ def preview(caller: Caller, digest: str) -> VoucherPreview:
     account_id = caller.account_id
     if voucher.payment_id or not voucher.days:
         return VoucherPreview(voucher, [], None)
-    at = plans.next_granted_at(account_id)
+    at = plans.compute_next_granted_at(account_id)
     purchase = PlanPurchase(
         "",
         voucher.storage_bytes,

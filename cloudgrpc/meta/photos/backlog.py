@@ -90,7 +90,7 @@ def claim(version_id: str, *, is_urgent: bool = False) -> ClaimedMediaJob | None
             queue.remove(PREVIEW, version_id)
         return None
     owner_id, kind = waiting
-    ((entry_id, name, size_bytes),) = _version_details(version_id)
+    ((entry_id, name, size_bytes),) = _get_version_details(version_id)
     if not tree.is_retained(entry_id):
         give_up(version_id)
         return None
@@ -111,15 +111,19 @@ def give_up(version_id: str, needs: str = "") -> None:
     queue.remove(PREVIEW, version_id)
 
 
-def finish_undecoded(claimed: ClaimedMediaJob, facts: DecodedMetadata, needs: str) -> None:
+def finish_undecoded(claimed: ClaimedMediaJob, metadata: DecodedMetadata, needs: str) -> None:
     """Call `give_up`, and save the metadata that could be read without a decoder."""
     tree.lock([claimed.owner_id])
     give_up(claimed.version_id, needs)
-    location = locations.unless_locked(claimed.owner_id, claimed.version_id, facts.location)
+    location = locations.location_unless_locked(claimed.owner_id, claimed.version_id, metadata.location)
     update_row(
-        Media.version, claimed.version_id, duration_ms=facts.duration_ms, is_motion=facts.is_motion, location=location
+        Media.version,
+        claimed.version_id,
+        duration_ms=metadata.duration_ms,
+        is_motion=metadata.is_motion,
+        location=location,
     )
-    photo_dates.refresh_date(claimed.version_id, facts.taken)
+    photo_dates.refresh_date(claimed.version_id, metadata.taken)
 
 
 def retry() -> int:
@@ -163,9 +167,9 @@ def plan_chunks(chunks: Sequence[tuple[str, int]], *, is_sealed: bool) -> None:
 
 
 def finish(
-    claimed: ClaimedMediaJob, facts: DecodedMetadata, pictures: Sequence[StoredRendition], grace_us: int
+    claimed: ClaimedMediaJob, metadata: DecodedMetadata, renditions: Sequence[StoredRendition], grace_us: int
 ) -> bool:
-    """Attach a version's thumbnail and preview as extents, replacing any earlier ones, and save `facts`.
+    """Attach a version's thumbnail and preview as extents, replacing any earlier ones, and save `metadata`.
 
     Return False if it's too late, leaving the chunks to garbage collection. That happens if the version was deleted or
     is no longer waiting, if a chunk has no copy, or if a chunk was planned more than `grace_us` ago, after which
@@ -174,53 +178,53 @@ def finish(
     version_id = claimed.version_id
     # The lock stops the version from being copied or purged concurrently.
     tree.lock([claimed.owner_id])
-    if not confirm_chunks(version_id, pictures, grace_us) or _lock_if_waiting(version_id) is None:
+    if not confirm_chunks(version_id, renditions, grace_us) or _lock_if_waiting(version_id) is None:
         return False
     if _has_previews(version_id):
         purging.release_previews(version_id, Extent.position.in_(list(POSITIONS.values())))
-    attach_chunks(version_id, pictures)
+    attach_chunks(version_id, renditions)
     update_row(
         Media.version,
         version_id,
         state="ready",
-        width=facts.width,
-        height=facts.height,
-        duration_ms=facts.duration_ms,
-        is_transposed=facts.is_transposed,
-        is_motion=facts.is_motion,
-        location=locations.unless_locked(claimed.owner_id, version_id, facts.location),
+        width=metadata.width,
+        height=metadata.height,
+        duration_ms=metadata.duration_ms,
+        is_transposed=metadata.is_transposed,
+        is_motion=metadata.is_motion,
+        location=locations.location_unless_locked(claimed.owner_id, version_id, metadata.location),
     )
-    photo_dates.refresh_date(version_id, facts.taken)
+    photo_dates.refresh_date(version_id, metadata.taken)
     # The gateway's thumbnail replaces any thumbnail that a client uploaded.
     plain_data.drop_thumbnail(version_id)
     queue.remove(PREVIEW, version_id)
     return True
 
 
-def confirm_chunks(version_id: str, pictures: Sequence[StoredRendition], grace_us: int) -> bool:
+def confirm_chunks(version_id: str, renditions: Sequence[StoredRendition], grace_us: int) -> bool:
     """Record the copies of new chunks, and return whether the chunks can still be attached to the version."""
     # Build a list to avoid short-circuiting: every chunk's copies must be recorded, even if an earlier chunk is
     # unusable.
-    are_usable = [_record_copies(picture, grace_us) for picture in pictures]
+    are_usable = [_record_copies(rendition, grace_us) for rendition in renditions]
     if not all(are_usable):
         return False
-    return any(tree.is_retained(entry_id) for entry_id, _, _ in _version_details(version_id))
+    return any(tree.is_retained(entry_id) for entry_id, _, _ in _get_version_details(version_id))
 
 
-def attach_chunks(version_id: str, pictures: Sequence[StoredRendition]) -> None:
+def attach_chunks(version_id: str, renditions: Sequence[StoredRendition]) -> None:
     """Attach confirmed chunks to a version as extents."""
-    for picture in pictures:
-        chunk_id = picture.chunk.chunk_id
-        insert_row(Extent, version=version_id, position=picture.position, chunk=chunk_id, length=picture.length)
+    for rendition in renditions:
+        chunk_id = rendition.chunk.chunk_id
+        insert_row(Extent, version=version_id, position=rendition.position, chunk=chunk_id, length=rendition.length)
         update_row(Chunk.chunk_id, chunk_id, unreferenced_at=None)
 
 
-def _record_copies(picture: StoredRendition, grace_us: int) -> bool:
+def _record_copies(rendition: StoredRendition, grace_us: int) -> bool:
     """Record a new chunk's copies. Return False if it has none or garbage collection may be deleting it."""
-    planned_at = _lock_planned(picture.chunk.chunk_id)
+    planned_at = _lock_planned(rendition.chunk.chunk_id)
     if planned_at is None:
         return False
-    has_copies = plain_data.record_copies(picture.chunk)
+    has_copies = plain_data.record_copies(rendition.chunk)
     return bool(has_copies) and now() - planned_at < grace_us
 
 
@@ -242,7 +246,7 @@ def _lock_if_waiting(version_id: str) -> Any:
 
 
 @prepared.rows(tuple[str, str, int])
-def _version_details(version_id: str) -> Any:
+def _get_version_details(version_id: str) -> Any:
     query = Version.select(Entry.entry_id, Entry.name, Version.size_bytes)
     return query.join(Entry).where(Version.version_id == version_id)
 

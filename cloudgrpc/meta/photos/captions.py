@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 _CONTENT = StoredCaption.text, StoredCaption.people, StoredCaption.search_key
 
 
-def store(person: Principal, captions: Mapping[str, Caption], *, keeps_existing: bool) -> list[str]:
+def store(principal: Principal, captions: Mapping[str, Caption], *, keeps_existing: bool) -> list[str]:
     """Store captions by file ID. Skip and return any IDs that aren't the user's own photos.
 
     An empty caption still has a row, so that an import with `keeps_existing` doesn't restore a caption that the owner
@@ -34,29 +34,29 @@ def store(person: Principal, captions: Mapping[str, Caption], *, keeps_existing:
 
     Raises: AccessKeyReadOnly.
     """
-    tree.lock([person.account_id])
+    tree.lock([principal.account_id])
     skipped_ids = []
     for file_id, raw_caption in captions.items():
-        if not _is_own_photo(person, file_id):
+        if not _is_own_photo(principal, file_id):
             skipped_ids.append(file_id)
             continue
         if not keeps_existing:
             _delete(file_id)
-        caption = raw_caption.cleaned()
-        _insert(file_id, person.account_id, caption.text, "\n".join(caption.people), caption.key())
+        caption = raw_caption.clean()
+        _insert(file_id, principal.account_id, caption.text, "\n".join(caption.people), caption.key())
     return skipped_ids
 
 
 def get_for_file(file_id: str) -> Caption:
     """Return a file's caption, which may be empty. The caller must have checked access."""
-    text, people = _caption(file_id) or ("", "")
+    text, people = _get_caption(file_id) or ("", "")
     return Caption(text, tuple(people.splitlines()))
 
 
-def merge(person: Principal, from_file_id: str, to_file_id: str) -> None:
+def merge(principal: Principal, from_file_id: str, to_file_id: str) -> None:
     """Merge the caption of one of the user's photos into the caption of another."""
-    if _caption(from_file_id):
-        store(person, {to_file_id: get_for_file(to_file_id).joined(get_for_file(from_file_id))}, keeps_existing=False)
+    if _get_caption(from_file_id):
+        store(principal, {to_file_id: get_for_file(to_file_id).merge(get_for_file(from_file_id))}, keeps_existing=False)
 
 
 @prepared.rows(str)
@@ -65,7 +65,7 @@ def filter_captioned(ids: Sequence[str]) -> Any:
     return StoredCaption.select(StoredCaption.entry).where(StoredCaption.entry.in_(ids), StoredCaption.search_key != "")
 
 
-def values_for_copy(entry_id: Any, account_id: Any) -> dict[Any, Any]:
+def build_copy_values(entry_id: Any, account_id: Any) -> dict[Any, Any]:
     """Return the column values for copying a caption row to another file and owner."""
     kept: dict[Any, Any] = {column: column for column in _CONTENT}
     return kept | {StoredCaption.entry: entry_id, StoredCaption.account_id: account_id}
@@ -74,15 +74,15 @@ def values_for_copy(entry_id: Any, account_id: Any) -> dict[Any, Any]:
 @prepared.change
 def copy_if_missing(from_entry_id: str, to_entry_id: str) -> Any:
     """Copy a caption to a file that doesn't have one. The caller must have locked the target drive."""
-    values = values_for_copy(Entry.entry_id, Entry.account)
+    values = build_copy_values(Entry.entry_id, Entry.account)
     original = StoredCaption.select(*values.values()).join(Entry, JOIN.CROSS)
     original = original.where(StoredCaption.entry == from_entry_id, Entry.entry_id == to_entry_id)
     return StoredCaption.insert_from(original, list(values)).on_conflict_ignore()
 
 
-def _is_own_photo(person: Principal, file_id: str) -> bool:
+def _is_own_photo(principal: Principal, file_id: str) -> bool:
     try:
-        file = tree.resolve_entry(person, file_id)
+        file = tree.resolve_entry(principal, file_id)
     except Missing:
         return False
     return file.is_own and _is_photo(file.check_writable().version_id or "")
@@ -94,7 +94,7 @@ def _is_photo(version_id: str) -> Any:
 
 
 @prepared.row(tuple[str, str])
-def _caption(file_id: str) -> Any:
+def _get_caption(file_id: str) -> Any:
     return StoredCaption.select(StoredCaption.text, StoredCaption.people).where(StoredCaption.entry == file_id)
 
 

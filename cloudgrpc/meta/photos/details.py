@@ -23,14 +23,14 @@ class PhotoDetails:
     motions: list[File]
 
 
-def get_for_photo(person: Principal, file_id: str) -> PhotoDetails:
+def get_for_photo(principal: Principal, file_id: str) -> PhotoDetails:
     """Return the details of a file that the user can view. Raises: Missing."""
-    file = tree.resolve_entry(person, file_id)
+    file = tree.resolve_entry(principal, file_id)
     motions: list[File] = []
     # A member who only has access to the still image can't access its folder, and must not find out about the video
     # next to it.
     with suppress(Missing):
-        folder = tree.resolve_folder(person, file.parent_id or "")
+        folder = tree.resolve_folder(principal, file.parent_id or "")
         video_ids = [video_id for _, video_id in live_photos.find_videos([file.entry_id])]
-        motions += file_search.get_files_by_id(person, folder, video_ids).values()
+        motions += file_search.get_files_by_id(principal, folder, video_ids).values()
     return PhotoDetails(captions.get_for_file(file.entry_id), motions)

@@ -48,7 +48,7 @@ def is_shown(owner_id: str, despite_mark: Any = None) -> Any:
 def is_in_hidden_folder(owner_id: str) -> Any:
     """Return a condition that is true if `Entry` is anywhere inside a hidden folder."""
     # Concatenating turns the column into an expression, which stops the database from using an index on it.
-    return Entry.parent.concat("").in_(_hidden_folder_ids(owner_id))
+    return Entry.parent.concat("").in_(_select_hidden_folder_ids(owner_id))
 
 
 def is_in_locked_folder(owner_id: str) -> Any:
@@ -69,7 +69,7 @@ def _select_locked_folders(owner_ids: Collection[str]) -> Any:
 
 def keep_hidden(owner_id: str, entry_id: str, former_folder_id: str) -> None:
     """Hide an entry that has left one of this owner's folders without being moved, if that folder is hidden."""
-    was_hidden = Value(former_folder_id).in_(_hidden_folder_ids(owner_id))
+    was_hidden = Value(former_folder_id).in_(_select_hidden_folder_ids(owner_id))
     Entry.update(is_hidden=True).where(Entry.entry_id == entry_id, was_hidden).execute()
 
 
@@ -88,17 +88,17 @@ def keep_folders_hidden(owner_id: str, copy_ids: Mapping[str, str]) -> None:
 
 def is_directly_hidden(owner_id: str, kind: str) -> Any:
     """Return a condition for files or folders that are hidden regardless of their parent, even if deleted."""
-    return is_in(Entry.entry_id, _directly_hidden_ids(owner_id, kind))
+    return is_in(Entry.entry_id, _select_directly_hidden_ids(owner_id, kind))
 
 
 def is_hidden_file(owner_id: str) -> Any:
     """Return a condition that matches all files that `is_shown` excludes, without scanning the rest."""
     inner = Entry.alias("hidden_file")
-    in_folders = inner.select(inner.entry_id).where(is_in(inner.parent, _hidden_folder_ids(owner_id)))
-    return is_in(Entry.entry_id, _directly_hidden_ids(owner_id, "file") + in_folders.where(inner.kind == "file"))
+    in_folders = inner.select(inner.entry_id).where(is_in(inner.parent, _select_hidden_folder_ids(owner_id)))
+    return is_in(Entry.entry_id, _select_directly_hidden_ids(owner_id, "file") + in_folders.where(inner.kind == "file"))
 
 
-def _directly_hidden_ids(owner_id: str, kind: str) -> Any:
+def _select_directly_hidden_ids(owner_id: str, kind: str) -> Any:
     top = Entry.alias("hidden_top")
     entries = top.select(top.entry_id).where(top.account == owner_id, top.kind == kind)
     unmarked = entries.where(top.is_hidden.is_null())
@@ -124,8 +124,8 @@ def is_in(column: Any, query: Any) -> Any:
     return column == fn.ANY(fn.ARRAY(query)) if is_postgres() else column.in_(query)
 
 
-def _hidden_folder_ids(owner_id: str) -> Any:
-    return with_subfolders(_directly_hidden_ids(owner_id, "folder"))
+def _select_hidden_folder_ids(owner_id: str) -> Any:
+    return with_subfolders(_select_directly_hidden_ids(owner_id, "folder"))
 
 
 def with_subfolders(folder_ids: Any) -> Any:

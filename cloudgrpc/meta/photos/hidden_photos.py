@@ -36,7 +36,7 @@ class HiddenPhotosPage:
 
 
 def set_hidden(
-    person: Principal, entry_ids: Sequence[str], *, is_hidden: bool | None, keeps_choice: bool = False
+    principal: Principal, entry_ids: Sequence[str], *, is_hidden: bool | None, keeps_choice: bool = False
 ) -> list[str]:
     """Hide or show the user's own files and folders, along with their Live Photo videos.
 
@@ -45,9 +45,9 @@ def set_hidden(
 
     Raises: Missing, OwnerOnly, AccessKeyReadOnly, InvalidField.
     """
-    tree.lock([person.account_id])
+    tree.lock([principal.account_id])
     for entry_id in entry_ids:
-        entry = tree.resolve_entry(person, entry_id).check_own().check_writable()
+        entry = tree.resolve_entry(principal, entry_id).check_own().check_writable()
         if entry.parent_id is None:
             raise InvalidField(
                 field="file_ids", reason="can't include the root folder; select files or folders inside it instead"
@@ -60,26 +60,28 @@ def set_hidden(
     else:
         received_photos.record_owners_choice([*entry_ids, *video_ids])
     update.execute()
-    return filter_in_hidden_folders(person.account_id, entry_ids)
+    return filter_in_hidden_folders(principal.account_id, entry_ids)
 
 
-def set_screenshots_hidden(person: Principal, *, is_hidden: bool) -> None:
+def set_screenshots_hidden(principal: Principal, *, is_hidden: bool) -> None:
     """Hide or show all current and future screenshots. A mark on an individual screenshot overrides this."""
-    Account.update(hides_screenshots=is_hidden).where(Account.account_id == person.account_id).execute()
-    change_tokens.touch(person.root_id)
+    Account.update(hides_screenshots=is_hidden).where(Account.account_id == principal.account_id).execute()
+    change_tokens.touch(principal.root_id)
 
 
-def list_page(person: Principal, after: tuple[int, str] | None, limit: int) -> HiddenPhotosPage:
+def list_page(principal: Principal, after: tuple[int, str] | None, limit: int) -> HiddenPhotosPage:
     """Return the hidden folders and up to `limit` hidden photos, newest first."""
-    root = tree.resolve_folder(person, "")
+    root = tree.resolve_folder(principal, "")
     prefer_indexes()
-    photos = _select_top_level_hidden(person, "file").select(Media.taken_at, Entry.entry_id, Entry.parent, Entry.name)
+    photos = _select_top_level_hidden(principal, "file").select(
+        Media.taken_at, Entry.entry_id, Entry.parent, Entry.name
+    )
     photos = photos.join(Media, JOIN.CROSS).where(Media.version == Entry.version_id, ~live_photos.has_still())
     entries, last = file_search.build_dated_page(
-        person, root, rows(file_search.paginate_by_time(photos, after, limit + 1)), limit
+        principal, root, rows(file_search.paginate_by_time(photos, after, limit + 1)), limit
     )
-    folders = [] if after else _list_folders(person)
-    return HiddenPhotosPage([*folders, *entries], last, Account.get_by_id(person.account_id).hides_screenshots)
+    folders = [] if after else _list_folders(principal)
+    return HiddenPhotosPage([*folders, *entries], last, Account.get_by_id(principal.account_id).hides_screenshots)
 
 
 @prepared.rows(str)
@@ -94,13 +96,13 @@ def filter_marked(ids: Sequence[str]) -> Any:
     return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), Entry.is_hidden)
 
 
-def _list_folders(person: Principal) -> list[SearchHit]:
-    query = _select_top_level_hidden(person, "folder").order_by(Entry.is_hidden.is_null(), Entry.sort_key)
-    reached = [tree.resolve_entry(person, folder_id) for (folder_id,) in rows(query.limit(MAX_LISTED_FOLDERS))]
-    return [SearchHit(files.locate(folder, person).entry, folder.path) for folder in reached]
+def _list_folders(principal: Principal) -> list[SearchHit]:
+    query = _select_top_level_hidden(principal, "folder").order_by(Entry.is_hidden.is_null(), Entry.sort_key)
+    accessible = [tree.resolve_entry(principal, folder_id) for (folder_id,) in rows(query.limit(MAX_LISTED_FOLDERS))]
+    return [SearchHit(files.locate(folder, principal).entry, folder.path) for folder in accessible]
 
 
-def _select_top_level_hidden(person: Principal, kind: str) -> Any:
-    owner_id = person.account_id
+def _select_top_level_hidden(principal: Principal, kind: str) -> Any:
+    owner_id = principal.account_id
     query = Entry.select(Entry.entry_id).where(hidden_filter.is_directly_hidden(owner_id, kind))
-    return tree.filter_live(query.where(~hidden_filter.is_in_hidden_folder(owner_id)), owner_id, person.root_id)
+    return tree.filter_live(query.where(~hidden_filter.is_in_hidden_folder(owner_id)), owner_id, principal.root_id)

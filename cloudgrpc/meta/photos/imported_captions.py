@@ -19,21 +19,21 @@ if TYPE_CHECKING:
 
 
 def store(
-    person: Principal, by_file_id: Mapping[str, Caption], folder_name: str, *, keeps_existing: bool
+    principal: Principal, by_file_id: Mapping[str, Caption], folder_name: str, *, keeps_existing: bool
 ) -> tuple[list[str], list[str]]:
     """Store captions like `captions.store`, for an import that fills the top-level folder `folder_name`.
 
     Return the IDs of the files that were skipped, and of those whose caption was withheld.
     """
-    tree.lock([person.account_id])
-    root = tree.resolve_folder(person, "")
+    tree.lock([principal.account_id])
+    root = tree.resolve_folder(principal, "")
     expected = readers.list_grants(tree.resolve_own_child(root, tree.replace_nul(folder_name)) or root)
     withheld_ids = []
     for file_id in by_file_id:
         with suppress(Missing):
-            file = tree.resolve_entry(person, file_id)
+            file = tree.resolve_entry(principal, file_id)
             is_unchanged = keeps_existing and captions.filter_captioned([file.entry_id])
             if file.is_own and not is_unchanged and reveals_captions(readers.list_grants(file), expected):
                 withheld_ids.append(file_id)
     allowed = {file_id: caption for file_id, caption in by_file_id.items() if file_id not in withheld_ids}
-    return captions.store(person, allowed, keeps_existing=keeps_existing), withheld_ids
+    return captions.store(principal, allowed, keeps_existing=keeps_existing), withheld_ids

@@ -28,12 +28,12 @@ _SALT_BYTES = 9
 _RECORD = struct.Struct(f">ff{_SALT_BYTES}s")
 
 
-def encrypt(seal: ContentCipher | None, location: tuple[float, float] | None) -> str:
-    """Return the value to `store` for a latitude and longitude. `seal` is the content's cipher."""
+def encrypt(cipher: ContentCipher | None, location: tuple[float, float] | None) -> str:
+    """Return the value to `store` for a latitude and longitude. `cipher` is the content's cipher."""
     if location is None:
         return ""
     record = _RECORD.pack(*location, secrets.token_bytes(_SALT_BYTES))
-    return (seal or sealing.get_spare_cipher()).encrypt_location(record)
+    return (cipher or sealing.get_spare_cipher()).encrypt_location(record)
 
 
 def store(version_id: str, encrypted: str) -> None:
@@ -41,10 +41,10 @@ def store(version_id: str, encrypted: str) -> None:
     if row := _get_row(version_id):
         owner_id, _ = row
         tree.lock([owner_id])
-        update_row(Media.version, version_id, location=unless_locked(owner_id, version_id, encrypted))
+        update_row(Media.version, version_id, location=location_unless_locked(owner_id, version_id, encrypted))
 
 
-def unless_locked(owner_id: str, version_id: str, encrypted: str) -> str | None:
+def location_unless_locked(owner_id: str, version_id: str, encrypted: str) -> str | None:
     """Return the value for `Media.location`. A photo in Locked Folder stays unread until it's moved out."""
     return None if encrypted and _is_locked(owner_id, version_id) else encrypted
 

@@ -128,23 +128,25 @@ def add_if_needed(version_id: str | None) -> None:
 
     `version_id` is None for a folder.
     """
-    version = _named_version(version_id) if version_id else None
+    version = _get_named_version(version_id) if version_id else None
     if version and not version.has_row:
         add(version, version.version_id, version.created_at, version.modified_at)
 
 
 def get_time_zone(account_id: str) -> tzinfo:
     """Return the time zone that the UTC times of an account's photos are converted to."""
-    name, offset_s = _zone(account_id) or ("", 0)
+    name, offset_s = _get_time_zone(account_id) or ("", 0)
     return locales.get_zone(name, timezone(timedelta(seconds=offset_s)))
 
 
-def year_range(account_id: str) -> tuple[int, int]:
+def get_year_range(account_id: str) -> tuple[int, int]:
     """Return the years of a drive's oldest and newest photos, including the trash and previous versions."""
-    return anniversaries.year_taken(_first_taken_at(account_id)), anniversaries.year_taken(_last_taken_at(account_id))
+    return anniversaries.year_taken(_get_first_taken_at(account_id)), anniversaries.year_taken(
+        _get_last_taken_at(account_id)
+    )
 
 
-def values_for_copy(version_id: Any, account_id: Any) -> dict[Any, Any]:
+def build_copy_values(version_id: Any, account_id: Any) -> dict[Any, Any]:
     """Return the column values for copying a `Media` row to another version and owner."""
     kept = Media.kind, Media.taken_at, Media.is_dated, Media.width, Media.height, Media.duration_ms, Media.state
     changed_at = Version.select(fn.COALESCE(Version.modified_ns / 1000, Version.created_at))
@@ -159,7 +161,7 @@ def values_for_copy(version_id: Any, account_id: Any) -> dict[Any, Any]:
 def add_missing() -> None:
     """Backfill rows and jobs for versions that were stored by an earlier release."""
     after = ""
-    while versions := _versions_without_row(after):
+    while versions := _list_versions_without_media(after):
         with batch_inserts(insert, insert_sidecar):
             for version in versions:
                 _add_row(version, version.version_id, version.created_at, version.modified_at)
@@ -251,29 +253,29 @@ def insert_sidecar(version_id: str) -> Any:
 
 
 @prepared.row(tuple[str, int])
-def _zone(account_id: str) -> Any:
+def _get_time_zone(account_id: str) -> Any:
     query = Account.select(Account.time_zone, Cluster.utc_offset_s).join(Cluster, JOIN.CROSS)
     return query.where(Account.account_id == account_id)
 
 
 # MIN and MAX are separate queries because SQLite only reads them from the end of an index when they're selected alone.
 @prepared.number
-def _first_taken_at(account_id: str) -> Any:
+def _get_first_taken_at(account_id: str) -> Any:
     return Media.select(fn.MIN(Media.taken_at)).where(Media.account_id == account_id)
 
 
 @prepared.number
-def _last_taken_at(account_id: str) -> Any:
+def _get_last_taken_at(account_id: str) -> Any:
     return Media.select(fn.MAX(Media.taken_at)).where(Media.account_id == account_id)
 
 
 @prepared.row(_NamedVersion)
-def _named_version(version_id: str) -> Any:
+def _get_named_version(version_id: str) -> Any:
     return _select_named_versions().where(Version.version_id == version_id)
 
 
 @prepared.rows(_NamedVersion)
-def _versions_without_row(after: str) -> Any:
+def _list_versions_without_media(after: str) -> Any:
     query = _select_named_versions().where(
         Version.version_id > after, Media.version.is_null(), SideFile.version.is_null()
     )

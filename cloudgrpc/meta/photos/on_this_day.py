@@ -59,21 +59,21 @@ class OnThisDayPreferencesUpdate:
     day_to_show: date | None = None
 
 
-def list_earlier_days(person: Principal, today: date) -> list[EarlierDay]:
+def list_earlier_days(principal: Principal, today: date) -> list[EarlierDay]:
     """Return the most recent days with today's date that have photos in the user's drive and aren't hidden."""
-    preferences = choices(person.account_id)
+    preferences = get_preferences(principal.account_id)
     if not preferences.is_enabled:
         return []
-    first_year, last_year = media.year_range(person.account_id)
+    first_year, last_year = media.get_year_range(principal.account_id)
     days: list[EarlierDay] = []
     for day in anniversaries.find_earlier_days(today, first_year, last_year):
         since, before = anniversaries.day_bounds(day)
 
         # Most days have no photos, and one lookup in the date index is much cheaper than fetching an empty page.
-        if day in preferences.hidden_days or not _has_media(person.account_id, since, before):
+        if day in preferences.hidden_days or not _has_media(principal.account_id, since, before):
             continue
         day_filter = PhotoFilter(since=since, before=before, joins_live_photos=True)
-        photos, _ = timeline.list_page(person, day_filter, after=None, limit=PHOTOS_PER_DAY)
+        photos, _ = timeline.list_page(principal, day_filter, after=None, limit=PHOTOS_PER_DAY)
 
         # The index also covers PDFs, previous versions and the trash, which the timeline excludes.
         if photos:
@@ -83,9 +83,9 @@ def list_earlier_days(person: Principal, today: date) -> list[EarlierDay]:
     return days
 
 
-def choices(account_id: str) -> OnThisDayPreferences:
+def get_preferences(account_id: str) -> OnThisDayPreferences:
     """Return the account's "On this day" preferences."""
-    hidden_days = [date.fromisoformat(day) for day in _hidden_days(account_id)]
+    hidden_days = [date.fromisoformat(day) for day in _list_hidden_days(account_id)]
     return OnThisDayPreferences(is_enabled=_is_enabled(account_id), hidden_days=sorted(hidden_days, reverse=True))
 
 
@@ -100,7 +100,7 @@ def update_preferences(account_id: str, change: OnThisDayPreferencesUpdate) -> O
         HiddenDay.delete().where(is_day_to_show).execute()
     if change.day_to_hide:
         HiddenDay.insert(account=account_id, day=change.day_to_hide.isoformat()).on_conflict_ignore().execute()
-    preferences = choices(account_id)
+    preferences = get_preferences(account_id)
 
     # Raising rolls back the transaction, including the new row.
     if len(preferences.hidden_days) > MAX_HIDDEN_DAYS:
@@ -114,7 +114,7 @@ def _is_enabled(account_id: str) -> Any:
 
 
 @prepared.rows(str)
-def _hidden_days(account_id: str) -> Any:
+def _list_hidden_days(account_id: str) -> Any:
     return HiddenDay.select(HiddenDay.day).where(HiddenDay.account == account_id)
 
 

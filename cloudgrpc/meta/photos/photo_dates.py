@@ -69,21 +69,21 @@ def refresh_date(version_id: str, content_dates: Sequence[str] = (), *, imported
     UTC date from a sidecar file that isn't stored next to the photo. A sidecar file hiding the photo also counts as a
     change.
     """
-    photo = _photo(version_id)
+    photo = _get_photo(version_id)
     if photo is None:
         return False
     sidecar = sidecar_matching.find_sidecar_facts(
         photo.owner_id, photo.parent_id or "", name_key(photo.name), is_motion=photo.is_motion
     )
     is_newly_hidden = sidecar.hides_photo and _hide_if_unmarked(photo.entry_id) > 0
-    best = _best_date(photo, content_dates, sidecar.taken_at if imported_at is None else imported_at)
+    best = _choose_best_date(photo, content_dates, sidecar.taken_at if imported_at is None else imported_at)
     prepared.update_row(
         Media.version, version_id, taken_at=best.taken_at, is_dated=not best.is_guessed, dated_by=best.dated_by
     )
     return best.taken_at != photo.taken_at or is_newly_hidden
 
 
-def override_date(person: Principal, file_id: str, taken_at: int | None, *, keeps_correction: bool = False) -> None:
+def override_date(principal: Principal, file_id: str, taken_at: int | None, *, keeps_correction: bool = False) -> None:
     """Override the date of a photo, including all its versions and its Live Photo video.
 
     The correction takes priority over all other sources. If `taken_at` is None, remove the correction and queue the
@@ -91,8 +91,8 @@ def override_date(person: Principal, file_id: str, taken_at: int | None, *, keep
 
     Raises: Missing, ReadOnlyShare, InvalidField.
     """
-    file = lock_entry(person, file_id).check_writable()
-    photo = _photo(file.version_id or "")
+    file = lock_entry(principal, file_id).check_writable()
+    photo = _get_photo(file.version_id or "")
     if photo is None:
         raise InvalidField(field="file_id", reason="must be a photo or video")
     if taken_at is not None and not dates.EARLIEST_US <= taken_at <= now() + dates.MAX_FUTURE_US:
@@ -118,8 +118,8 @@ def override_date(person: Principal, file_id: str, taken_at: int | None, *, keep
 
 def copy_if_better(from_version_id: str, to_version_id: str) -> None:
     """Copy a photo's date to its duplicate if the date comes from a higher-priority source."""
-    source = _photo(from_version_id)
-    target = _photo(to_version_id)
+    source = _get_photo(from_version_id)
+    target = _get_photo(to_version_id)
     if source and target and SOURCES.index(source.dated_by) > SOURCES.index(target.dated_by):
         prepared.update_row(
             Media.version, to_version_id, taken_at=source.taken_at, is_dated=True, dated_by=source.dated_by
@@ -127,14 +127,14 @@ def copy_if_better(from_version_id: str, to_version_id: str) -> None:
         change_tokens.touch(target.parent_id)
 
 
-def record_sidecar(version_id: str, owner_id: str, facts: SidecarMetadata) -> None:
+def record_sidecar(version_id: str, owner_id: str, metadata: SidecarMetadata) -> None:
     """Save a sidecar file's metadata, finish its job, and update the dates of photos uploaded before it.
 
     A sidecar file is the JSON file with a similar name that Google Takeout puts next to a photo.
     """
     tree.lock([owner_id])
     prepared.update_row(
-        SideFile.version, version_id, is_read=True, taken_at=facts.taken_at, hides_photo=facts.hides_photo
+        SideFile.version, version_id, is_read=True, taken_at=metadata.taken_at, hides_photo=metadata.hides_photo
     )
     queue.remove(SIDECAR, version_id)
     folder_and_name = _find_current_location(version_id)
@@ -165,15 +165,15 @@ def queue_if_sidecar(file: media.MediaCandidate, parent_id: str, path: str, *, i
         sidecar_matching.queue_named(file.owner_id, parent_id, [name])
 
 
-def _best_date(photo: _Photo, content_dates: Sequence[str], sidecar_utc_at: int | None) -> _PhotoDate:
+def _choose_best_date(photo: _Photo, content_dates: Sequence[str], sidecar_utc_at: int | None) -> _PhotoDate:
     """Return the date from the highest-priority source. `content_dates` lists the dates just read from the file."""
-    corrected_at = _corrected_at(photo.entry_id)
+    corrected_at = _get_corrected_at(photo.entry_id)
     if corrected_at is not None:
         return _PhotoDate(corrected_at, dated_by="owner")
 
     zone = media.get_time_zone(photo.owner_id)
-    content_at = _date_in_content(photo, content_dates, zone)
-    sidecar_at = _date_in_sidecar(photo, sidecar_utc_at, zone)
+    content_at = _get_content_date(photo, content_dates, zone)
+    sidecar_at = _get_sidecar_date(photo, sidecar_utc_at, zone)
     # If the dates differ by no more than a time zone offset, prefer the embedded date, because the camera knew the
     # local time.
     if sidecar_at is not None and (content_at is None or abs(sidecar_at - content_at) > dates.MAX_UTC_OFFSET_US):
@@ -183,7 +183,7 @@ def _best_date(photo: _Photo, content_dates: Sequence[str], sidecar_utc_at: int 
     return _PhotoDate(dates.from_name(photo.name, photo.modified_ns, photo.stored_at, zone), is_guessed=True)
 
 
-def _date_in_content(photo: _Photo, content_dates: Sequence[str], zone: tzinfo) -> int | None:
+def _get_content_date(photo: _Photo, content_dates: Sequence[str], zone: tzinfo) -> int | None:
     """Return the date just read from the content, falling back to one saved by an earlier read."""
     read_at = dates.from_content(content_dates, photo.name, photo.stored_at, zone)
     if read_at is None and photo.is_dated and not photo.dated_by:
@@ -191,7 +191,7 @@ def _date_in_content(photo: _Photo, content_dates: Sequence[str], zone: tzinfo) 
     return read_at
 
 
-def _date_in_sidecar(photo: _Photo, utc_at: int | None, zone: tzinfo) -> int | None:
+def _get_sidecar_date(photo: _Photo, utc_at: int | None, zone: tzinfo) -> int | None:
     """Return a sidecar file's date in local time, falling back to one saved from a sidecar that's now gone."""
     local_at = dates.to_local(utc_at, photo.stored_at, zone)
     if local_at is None and photo.dated_by == "side":
@@ -200,7 +200,7 @@ def _date_in_sidecar(photo: _Photo, utc_at: int | None, zone: tzinfo) -> int | N
 
 
 @prepared.row(_Photo)
-def _photo(version_id: str) -> Any:
+def _get_photo(version_id: str) -> Any:
     query = Media.select(
         Media.taken_at,
         Media.is_dated,
@@ -217,7 +217,7 @@ def _photo(version_id: str) -> Any:
 
 
 @prepared.row(int)
-def _corrected_at(entry_id: str) -> Any:
+def _get_corrected_at(entry_id: str) -> Any:
     """Return the date that the owner set on any version of a file, or None."""
     query = Version.select(Media.taken_at).join(Media).where(Version.entry == entry_id, Media.dated_by == "owner")
     return query.order_by(Version.number.desc()).limit(1)

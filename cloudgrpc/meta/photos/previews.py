@@ -44,27 +44,27 @@ class PreviewLookup:
 
 
 def find_many(
-    person: Principal, wanted: Sequence[RequestedVersion], size: Size
+    principal: Principal, requested: Sequence[RequestedVersion], size: Size
 ) -> list[tuple[File, PreviewLookup] | CloudError]:
-    """Look up files with their thumbnails or previews (depending on `size`), in the order of `wanted`.
+    """Look up files with their thumbnails or previews (depending on `size`), in the order of `requested`.
 
     Files in the user's trash are found too, but only their latest version. If a lookup fails, an error is returned in
     place of that file: Missing, VersionUnknown, KeyDamaged or MasterKeyMissing.
     """
-    newest = files.find_in_accessible_folders(person, [request.file_id for request in wanted])
+    newest = files.find_in_accessible_folders(principal, [request.file_id for request in requested])
     stored = chunk_lists.get_chunks_at(POSITIONS[size], {file.version_id: file.seal for file in newest.values()})
 
     def find_one(request: RequestedVersion) -> tuple[File, PreviewLookup] | CloudError:
         try:
             file = newest.get(request.file_id)
             if file is None or request.version not in {0, file.version}:
-                file = _find_file(person, request)
-            piece = stored.get(file.version_id)
-            return file, PreviewLookup(piece, is_waiting=False) if piece else find(file.version_id, size)
+                file = _find_file(principal, request)
+            chunk = stored.get(file.version_id)
+            return file, PreviewLookup(chunk, is_waiting=False) if chunk else find(file.version_id, size)
         except CloudError as error:
             return error
 
-    return [find_one(request) for request in wanted]
+    return [find_one(request) for request in requested]
 
 
 def find(version_id: str, size: Size) -> PreviewLookup:
@@ -73,9 +73,9 @@ def find(version_id: str, size: Size) -> PreviewLookup:
     Raises: KeyDamaged.
     """
     # Read the state first, so that images stored between the two queries are still found.
-    _, state = _state(version_id) or ("", "")
-    for piece in chunk_lists.list_chunks(version_id, POSITIONS[size] - 1, 1):
-        return PreviewLookup(piece, is_waiting=False)
+    _, state = _get_state(version_id) or ("", "")
+    for chunk in chunk_lists.list_chunks(version_id, POSITIONS[size] - 1, 1):
+        return PreviewLookup(chunk, is_waiting=False)
     return PreviewLookup(thumbnails.read(version_id) if size == "thumbnail" else None, state == "waiting")
 
 
@@ -84,7 +84,7 @@ def find_lost(after: str) -> tuple[list[str], str]:
 
     Return the versions that have an image with no good copy, and the chunk ID to continue from.
     """
-    page = _page(after)
+    page = _list_preview_page(after)
     versions = {version_id for _, version_id, is_kept in page if not is_kept}
     return sorted(versions), page[-1][0] if len(page) == PAGE else ""
 
@@ -94,7 +94,7 @@ def discard(version_id: str) -> None:
 
     This deletes the extents of its thumbnail, preview and small video copy, and queues the preview job.
     """
-    row = _state(version_id)
+    row = _get_state(version_id)
     if row is None or is_read_only():
         return
     # The lock stops a concurrent copy of the file from adding new references to the chunks.
@@ -104,18 +104,18 @@ def discard(version_id: str) -> None:
     media.queue_waiting(Media.version == version_id)
 
 
-def _find_file(person: Principal, wanted: RequestedVersion) -> File:
+def _find_file(principal: Principal, requested: RequestedVersion) -> File:
     try:
-        return files.find_file(person, wanted.file_id, wanted.version)
+        return files.find_file(principal, requested.file_id, requested.version)
     except Missing:
-        file = files.find_including_trash(person, wanted.file_id)
-        if wanted.version not in {0, file.version}:
+        file = files.find_including_trash(principal, requested.file_id)
+        if requested.version not in {0, file.version}:
             raise
         return file
 
 
 @prepared.rows(tuple[str, str, int])
-def _page(after: str) -> Any:
+def _list_preview_page(after: str) -> Any:
     good = Copy.select(Copy.chunk).where(Copy.chunk == Extent.chunk, Copy.state == "good")
     query = Extent.select(Extent.chunk, Extent.version, fn.EXISTS(good))
     # SQLite only uses the partial index if the condition has no bound parameters.
@@ -123,5 +123,5 @@ def _page(after: str) -> Any:
 
 
 @prepared.row(tuple[str, str])
-def _state(version_id: str) -> Any:
+def _get_state(version_id: str) -> Any:
     return Media.select(Media.account_id, Media.state).where(Media.version == version_id)

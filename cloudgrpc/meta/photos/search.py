@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, NodeList
 
-from cloudgrpc.core.photos.search import key_parts
+from cloudgrpc.core.photos.search import build_key_parts
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.photos import hidden_filter, media
 from cloudgrpc.meta.photos.models import Media, StoredCaption
@@ -38,12 +38,12 @@ def apply_search(photos: Any, owner_id: str, search: PhotoSearch) -> Any:
 
 def _has_words(words: str) -> Any:
     # Spell out LIKE, because peewee's `like` becomes GLOB on SQLite.
-    conditions = [NodeList([StoredCaption.search_key, SQL("LIKE"), f"%{part}%"]) for part in key_parts(words)]
+    conditions = [NodeList([StoredCaption.search_key, SQL("LIKE"), f"%{part}%"]) for part in build_key_parts(words)]
     return NodeList(conditions or [_NOTHING], glue=" AND ", parens=True)
 
 
 def _is_on_date(owner_id: str, search: PhotoSearch) -> Any:
-    first_year, last_year = (search.year, search.year) if search.year else media.year_range(owner_id)
-    spans = filter(None, map(search.span_in, range(first_year, last_year + 1)))
+    first_year, last_year = (search.year, search.year) if search.year else media.get_year_range(owner_id)
+    spans = filter(None, map(search.get_period_in_year, range(first_year, last_year + 1)))
     conditions = [Media.taken_at.between(start_at, end_at - 1) for start_at, end_at in spans]
     return NodeList(conditions or [_NOTHING], glue=" OR ", parens=True)

@@ -29,10 +29,10 @@ def find_ids(files: Sequence[File]) -> set[str]:
     return _find_sidecar_ids({file.file_id: file.name for file in files})
 
 
-def owners_among(files: Sequence[File]) -> set[str]:
+def find_hidden_ids(files: Sequence[File]) -> set[str]:
     """Return the IDs of the sidecar files that a list leaves out: the owner's own, unless they're too large to read."""
     readable = [file for file in files if not (file.name.endswith(".json") and file.size_bytes > MAX_BYTES)]
-    return set(_owners_among(sorted(find_ids(readable))))
+    return set(_list_owned_ids(sorted(find_ids(readable))))
 
 
 def count_below(folder_ids: Sequence[str]) -> int:
@@ -50,13 +50,13 @@ def count_below(folder_ids: Sequence[str]) -> int:
 
 def count_per_folder(folder_ids: Sequence[str]) -> Counter[str]:
     """Count the owner's sidecar files directly inside each of these folders."""
-    candidates = _candidates_in(folder_ids)
+    candidates = _list_candidates_in(folder_ids)
     sidecar_ids = _find_sidecar_ids({file_id: name for file_id, name, _ in candidates})
     return Counter(folder_id for file_id, _, folder_id in candidates if file_id in sidecar_ids)
 
 
 @prepared.rows(tuple[str, str, str])
-def _candidates_in(folder_ids: Sequence[str]) -> Any:
+def _list_candidates_in(folder_ids: Sequence[str]) -> Any:
     files = Entry.select(Entry.entry_id, Entry.name, Entry.parent).where(Entry.parent.in_(folder_ids))
     return files.where(
         Entry.kind == "file", Entry.name.endswith(".json") | Entry.name.endswith(".xmp"), is_owners_own(Entry)
@@ -64,7 +64,7 @@ def _candidates_in(folder_ids: Sequence[str]) -> Any:
 
 
 @prepared.rows(str)
-def _owners_among(ids: Sequence[str]) -> Any:
+def _list_owned_ids(ids: Sequence[str]) -> Any:
     return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), is_owners_own(Entry))
 
 

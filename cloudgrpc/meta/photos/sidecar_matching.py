@@ -47,7 +47,7 @@ class _Neighbour:
     def fits(self, sidecar_name: str) -> bool:
         if self.version_id is None:
             return False
-        return sidecar_name in takeout.sidecar_names(self.name_key, is_motion=bool(self.is_motion))
+        return sidecar_name in takeout.guess_sidecar_names(self.name_key, is_motion=bool(self.is_motion))
 
 
 def find_sidecar_facts(owner_id: str, folder_id: str, photo_name: str, *, is_motion: bool) -> SidecarMetadata:
@@ -56,8 +56,8 @@ def find_sidecar_facts(owner_id: str, folder_id: str, photo_name: str, *, is_mot
     This also queues files such as `a.json`, which can only be recognised as sidecar files by the photo next to them.
     Other people's sidecar files are read too, so that links can withhold them.
     """
-    names = takeout.sidecar_names(photo_name, is_motion=is_motion)
-    found = {one.name_key: one for one in queue_named(owner_id, folder_id, list(names))}
+    names = takeout.guess_sidecar_names(photo_name, is_motion=is_motion)
+    found = {candidate.name_key: candidate for candidate in queue_named(owner_id, folder_id, list(names))}
     for name, is_truncated in names.items():
         sidecar = found.get(name)
         if sidecar is None or not sidecar.is_owners_own:
@@ -72,27 +72,36 @@ def find_sidecar_facts(owner_id: str, folder_id: str, photo_name: str, *, is_mot
 
 def queue_named(owner_id: str, folder_id: str, names: Sequence[str]) -> list[Candidate]:
     """Return the readable files with these names, and queue those that aren't known as sidecar files yet."""
-    found = [one for one in _candidates(folder_id, names) if takeout.is_small_json(one.name_key, one.size_bytes)]
-    for candidate in found:
+    candidates = [
+        candidate
+        for candidate in _list_candidates(folder_id, names)
+        if takeout.is_small_json(candidate.name_key, candidate.size_bytes)
+    ]
+    for candidate in candidates:
         if candidate.is_read is None:
             media.add_sidecar(candidate.version_id, owner_id)
-    return found
+    return candidates
 
 
 def find_matching_photos(folder_id: str, sidecar_name: str) -> list[str]:
     """Return the version IDs of the photos that match a sidecar file's name."""
     neighbours = dict.fromkeys(
-        one for first, end in takeout.photo_ranges(sidecar_name) for one in _neighbours(folder_id, first, end)
+        neighbour
+        for first, end in takeout.list_photo_ranges(sidecar_name)
+        for neighbour in _list_neighbours(folder_id, first, end)
     )
-    return [one.version_id for one in neighbours if one.version_id and one.fits(sidecar_name)]
+    return [neighbour.version_id for neighbour in neighbours if neighbour.version_id and neighbour.fits(sidecar_name)]
 
 
 def _is_ambiguous(folder_id: str, sidecar_name: str, photo_name: str) -> bool:
     """Return whether a truncated name also matches a photo that isn't a variant of this one."""
-    neighbours = _neighbours(folder_id, *takeout.truncated_range(sidecar_name))
+    neighbours = _list_neighbours(folder_id, *takeout.get_truncated_range(sidecar_name))
     if len(neighbours) == MAX_NEIGHBOURS:
         return True
-    return any(not takeout.is_same_shot(one.name_key, photo_name) and one.fits(sidecar_name) for one in neighbours)
+    return any(
+        not takeout.is_same_shot(neighbour.name_key, photo_name) and neighbour.fits(sidecar_name)
+        for neighbour in neighbours
+    )
 
 
 def _is_in_folder(folder_id: str) -> Any:
@@ -100,7 +109,7 @@ def _is_in_folder(folder_id: str) -> Any:
 
 
 @prepared.rows(Candidate)
-def _candidates(folder_id: str, names: Sequence[str]) -> Any:
+def _list_candidates(folder_id: str, names: Sequence[str]) -> Any:
     query = Entry.select(
         Version.version_id,
         Entry.name_key,
@@ -116,7 +125,7 @@ def _candidates(folder_id: str, names: Sequence[str]) -> Any:
 
 
 @prepared.rows(_Neighbour)
-def _neighbours(folder_id: str, first: str, end: str) -> Any:
+def _list_neighbours(folder_id: str, first: str, end: str) -> Any:
     query = Entry.select(Entry.name_key, Media.version.alias("version_id"), Media.is_motion)
     query = query.join(Media, JOIN.LEFT_OUTER, on=(Media.version == Entry.version_id))
     query = query.where(_is_in_folder(folder_id), Entry.name_key >= first, Entry.name_key < end)

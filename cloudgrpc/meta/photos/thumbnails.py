@@ -18,13 +18,13 @@ if TYPE_CHECKING:
 MIN_SIZE_RATIO = 4
 
 
-def store(person: Principal, file_id: str, version: int, picture: bytes) -> None:
+def store(principal: Principal, file_id: str, version: int, picture: bytes) -> None:
     """Store a thumbnail for a version, unless it already has one.
 
     Raises: Missing, VersionUnknown, ReadOnlyShare, InvalidField.
     """
-    tree.lock([tree.resolve_file(person, file_id).check_writable().owner_id])
-    file = files.find_file(person, file_id, version)
+    tree.lock([tree.resolve_file(principal, file_id).check_writable().owner_id])
+    file = files.find_file(principal, file_id, version)
     if len(picture) * MIN_SIZE_RATIO > file.size_bytes:
         raise InvalidField(field="body", reason=f"must be at least {MIN_SIZE_RATIO} times smaller than the file")
     if file.media is None or file.media.state != "ready":
@@ -34,12 +34,12 @@ def store(person: Principal, file_id: str, version: int, picture: bytes) -> None
 
 def read(version_id: str) -> bytes | None:
     """Return the thumbnail of a version. Raises: KeyDamaged."""
-    for content in _content(version_id):
-        seal = checksums.get_content(version_id).seal
-        return seal.decrypt_thumbnail(content) if seal else base64.b64decode(content)
+    for content in _get_content(version_id):
+        cipher = checksums.get_content(version_id).seal
+        return cipher.decrypt_thumbnail(content) if cipher else base64.b64decode(content)
     return None
 
 
 @prepared.rows(str)
-def _content(version_id: str) -> Any:
+def _get_content(version_id: str) -> Any:
     return Thumbnail.select(Thumbnail.content).where(Thumbnail.version == version_id)

@@ -60,26 +60,28 @@ class _TimelineFolder(NamedTuple):
     depth: int
 
 
-def list_months(person: Principal, wanted: PhotoFilter) -> list[tuple[str, int]]:
+def list_months(principal: Principal, photo_filter: PhotoFilter) -> list[tuple[str, int]]:
     """Return each month that has photos (as "2024-03") with its photo count, newest first. Raises: Missing."""
-    folder = tree.resolve_folder(person, wanted.folder_id)
+    folder = tree.resolve_folder(principal, photo_filter.folder_id)
     # Without this hint, PostgreSQL would start a search by kind or date from all entries, instead of from the few
     # matching photos.
-    prefer_indexes(for_order=wanted.search != NO_SEARCH and wanted.uses_date_index)
-    plain = replace(wanted, joins_live_photos=False)
+    prefer_indexes(for_order=photo_filter.search != NO_SEARCH and photo_filter.uses_date_index)
+    plain = replace(photo_filter, joins_live_photos=False)
     # For a whole drive with no filter, use the running totals to avoid reading every photo. They include Live Photo
     # videos, so subtract those unless they're listed separately.
-    if folder.depth == 0 and plain == PhotoFilter(wanted.folder_id):
+    if folder.depth == 0 and plain == PhotoFilter(photo_filter.folder_id):
         counts = _count_drive_by_month(folder)
-        if wanted.joins_live_photos:
-            counts -= _count_by_month(_select_photos(person.account_id, folder, plain).where(live_photos.has_still()))
+        if photo_filter.joins_live_photos:
+            counts -= _count_by_month(
+                _select_photos(principal.account_id, folder, plain).where(live_photos.has_still())
+            )
     else:
-        counts = _count_by_month(_select_photos(person.account_id, folder, wanted))
+        counts = _count_by_month(_select_photos(principal.account_id, folder, photo_filter))
     return sorted(counts.items(), reverse=True)
 
 
 def list_page(
-    person: Principal, wanted: PhotoFilter, after: tuple[int, str] | None, limit: int
+    principal: Principal, photo_filter: PhotoFilter, after: tuple[int, str] | None, limit: int
 ) -> tuple[list[SearchHit], tuple[int, str] | None]:
     """Return up to `limit` photos, newest first, starting after the cursor `after`.
 
@@ -87,40 +89,44 @@ def list_page(
 
     Raises: Missing.
     """
-    folder = tree.resolve_folder(person, wanted.folder_id)
-    if wanted.is_undecoded:
-        undecoded = file_search.paginate_by_time(_select_undecoded(folder, wanted), after, limit + 1)
-        return file_search.build_dated_page(person, folder, rows(undecoded), limit)
-    prefer_indexes(for_order=wanted.uses_date_index)
-    page_rows = _read_page(person, folder, wanted, after, limit + 1)
-    photos, last = file_search.build_dated_page(person, folder, page_rows, limit)
-    return attach_live_videos(person, folder, photos) if wanted.joins_live_photos else photos, last
+    folder = tree.resolve_folder(principal, photo_filter.folder_id)
+    if photo_filter.is_undecoded:
+        undecoded = file_search.paginate_by_time(_select_undecoded(folder, photo_filter), after, limit + 1)
+        return file_search.build_dated_page(principal, folder, rows(undecoded), limit)
+    prefer_indexes(for_order=photo_filter.uses_date_index)
+    page_rows = _read_page(principal, folder, photo_filter, after, limit + 1)
+    photos, last = file_search.build_dated_page(principal, folder, page_rows, limit)
+    return attach_live_videos(principal, folder, photos) if photo_filter.joins_live_photos else photos, last
 
 
 def _read_page(
-    person: Principal, folder: AccessibleEntry, wanted: PhotoFilter, after: tuple[int, str] | None, count: int
+    principal: Principal, folder: AccessibleEntry, photo_filter: PhotoFilter, after: tuple[int, str] | None, count: int
 ) -> list[file_search.DatedRow]:
     # Search queries come in too many shapes to prepare each one.
-    if wanted.search != NO_SEARCH:
-        return rows(file_search.paginate_by_time(select_page_rows(person.account_id, folder, wanted), after, count))
+    if photo_filter.search != NO_SEARCH:
+        return rows(
+            file_search.paginate_by_time(select_page_rows(principal.account_id, folder, photo_filter), after, count)
+        )
     # The query is prepared once per filter shape. The shape only records whether each bound is set and whether the
     # folder is the root. The actual values are passed as parameters.
-    bounds = wanted.since, wanted.before
+    bounds = photo_filter.since, photo_filter.before
     since, before = (None if bound is None else 1 for bound in bounds)
-    shape = replace(wanted, folder_id="", since=since, before=before)
-    query = _page_query(shape, min(folder.depth, 1), is_first=after is None)
-    return query(person.account_id, folder.owner_id, folder.entry_id, *bounds, *(after or (0, "")), count)
+    shape = replace(photo_filter, folder_id="", since=since, before=before)
+    query = _build_page_query(shape, min(folder.depth, 1), is_first=after is None)
+    return query(principal.account_id, folder.owner_id, folder.entry_id, *bounds, *(after or (0, "")), count)
 
 
-def select_page_rows(account_id: str, folder: AccessibleEntry | _TimelineFolder, wanted: PhotoFilter) -> Any:
-    return _select_photos(account_id, folder, wanted).select(wanted.moment, Entry.entry_id, Entry.parent, Entry.name)
+def select_page_rows(account_id: str, folder: AccessibleEntry | _TimelineFolder, photo_filter: PhotoFilter) -> Any:
+    return _select_photos(account_id, folder, photo_filter).select(
+        photo_filter.moment, Entry.entry_id, Entry.parent, Entry.name
+    )
 
 
-def attach_live_videos(person: Principal, folder: AccessibleEntry, photos: list[SearchHit]) -> list[SearchHit]:
+def attach_live_videos(principal: Principal, folder: AccessibleEntry, photos: list[SearchHit]) -> list[SearchHit]:
     """Attach each Live Photo's video to its still image, for files under `folder`."""
     ids = [cast("File", photo.entry).file_id for photo in photos]
     pairs = live_photos.find_videos(ids)
-    videos = file_search.get_files_by_id(person, folder, [video_id for _, video_id in pairs])
+    videos = file_search.get_files_by_id(principal, folder, [video_id for _, video_id in pairs])
     motions = defaultdict[str, list["File"]](list)
     for still_id, video_id in pairs:
         motions[still_id] += [videos[video_id]] if video_id in videos else []
@@ -128,7 +134,7 @@ def attach_live_videos(person: Principal, folder: AccessibleEntry, photos: list[
 
 
 @functools.cache
-def _page_query(
+def _build_page_query(
     shape: PhotoFilter, depth: int, *, is_first: bool
 ) -> prepared.PreparedQuery[..., list[file_search.DatedRow]]:
     """Prepare the query for all filters that set the same bounds as `shape`, whatever their values."""
@@ -167,31 +173,35 @@ def _count_by_month(photos: Any) -> Counter[str]:
     return counts
 
 
-def _select_photos(account_id: str, folder: AccessibleEntry | _TimelineFolder, wanted: PhotoFilter) -> Any:
+def _select_photos(account_id: str, folder: AccessibleEntry | _TimelineFolder, photo_filter: PhotoFilter) -> Any:
     """Return a query for the latest versions of the photos and videos under a folder that match the filter.
 
     `account_id` is the user whose favourites are used. They don't have to own the folder.
     """
-    if wanted.only_favourites:
+    if photo_filter.only_favourites:
         favourite_ids = Favourite.select(Favourite.entry).where(Favourite.account == account_id)
         query = _join_in_order(Entry, Version, Media).where(hidden_filter.is_in(Entry.entry_id, favourite_ids))
     else:
         # Few entries match the search words, so a word search starts from entries. The other join order uses a date
         # index, so a page only reads its own rows.
-        query = _join_in_order(Entry, Version, Media) if wanted.search.words else _join_in_order(Media, Version, Entry)
-        if wanted.joins_live_photos:
+        query = (
+            _join_in_order(Entry, Version, Media)
+            if photo_filter.search.words
+            else _join_in_order(Media, Version, Entry)
+        )
+        if photo_filter.joins_live_photos:
             query = query.where(~live_photos.has_still())
     query = _filter_by_folder(
         folder, query.where(Media.account_id == folder.owner_id, Entry.version_id == Version.version_id)
     )
-    if wanted.with_hidden:
+    if photo_filter.with_hidden:
         query = query.where(~hidden_filter.is_in_locked_folder(folder.owner_id))
     else:
         query = query.where(hidden_filter.is_shown(folder.owner_id))
-    return _filter_by_time(apply_search(query, folder.owner_id, wanted.search), wanted.moment, wanted)
+    return _filter_by_time(apply_search(query, folder.owner_id, photo_filter.search), photo_filter.moment, photo_filter)
 
 
-def _select_undecoded(folder: AccessibleEntry, wanted: PhotoFilter) -> Any:
+def _select_undecoded(folder: AccessibleEntry, photo_filter: PhotoFilter) -> Any:
     """Return a query for files under a folder that have an image or video MIME type but no `Media` row.
 
     No index covers these files, so this scans every entry in the drive.
@@ -202,13 +212,13 @@ def _select_undecoded(folder: AccessibleEntry, wanted: PhotoFilter) -> Any:
     is_decoded = fn.EXISTS(Media.select(Media.version).where(Media.version == Version.version_id, Media.kind != "pdf"))
     query = query.where(fn.LOWER(fn.SUBSTR(Version.mime_type, 1, 6)).in_(("image/", "video/")), ~is_decoded)
     query = query.where(~hidden_filter.is_in_locked_folder(folder.owner_id))
-    return _filter_by_time(_filter_by_folder(folder, query), modified_at, wanted)
+    return _filter_by_time(_filter_by_folder(folder, query), modified_at, photo_filter)
 
 
-def _filter_by_time(query: Any, moment: Any, wanted: PhotoFilter) -> Any:
-    if wanted.since is not None:
-        query = query.where(moment >= wanted.since)
-    return query if wanted.before is None else query.where(moment < wanted.before)
+def _filter_by_time(query: Any, moment: Any, photo_filter: PhotoFilter) -> Any:
+    if photo_filter.since is not None:
+        query = query.where(moment >= photo_filter.since)
+    return query if photo_filter.before is None else query.where(moment < photo_filter.before)
 
 
 def _join_in_order(first: Any, *others: Any) -> Any:

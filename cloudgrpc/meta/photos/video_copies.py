@@ -95,18 +95,18 @@ def request(version_id: str, priority: int) -> None:
         queue.set_priority(VIDEO_COPY, version_id, PLAYED)
 
 
-def next_due(after_account_id: str, limits: VideoCopyLimits) -> queue.DueJob | None:
+def find_next_due(after_account_id: str, limits: VideoCopyLimits) -> queue.DueJob | None:
     """Return the first due job within a worker's `limits` for the next account in round-robin order."""
     if not queue.is_any_due(VIDEO_COPY):
         return None
     moment = now()
-    later = _first_due(after_account_id, moment, limits.size_bytes, limits.duration_ms)
-    return later or _first_due("", moment, limits.size_bytes, limits.duration_ms)
+    later = _find_first_due(after_account_id, moment, limits.size_bytes, limits.duration_ms)
+    return later or _find_first_due("", moment, limits.size_bytes, limits.duration_ms)
 
 
 def drop_impossible(limits: VideoCopyLimits) -> None:
     """Delete the jobs for videos that have turned out to be too long, too large or undecodable."""
-    impossible = _due_videos(now()).where(
+    impossible = _select_due_videos(now()).where(
         Media.state != "waiting", ~_is_within_limits(limits.size_bytes, limits.duration_ms)
     )
     for _, version_id in rows(impossible.limit(None)):
@@ -134,11 +134,11 @@ def claim(due: queue.DueJob) -> ClaimedVideo | None:
         queue.remove(VIDEO_COPY, version_id)
         return None
     duration_ms = Media.get_by_id(version_id).duration_ms
-    if not _evict_for(due.account_id, bounds.max_bytes(duration_ms)):
+    if not _evict_for(due.account_id, bounds.estimate_max_bytes(duration_ms)):
         decline(version_id)
         return None
-    video = ClaimedMediaJob(version_id, due.account_id, "video", version.entry.name, version.size_bytes, attempt)
-    return ClaimedVideo(video, duration_ms)
+    job = ClaimedMediaJob(version_id, due.account_id, "video", version.entry.name, version.size_bytes, attempt)
+    return ClaimedVideo(job, duration_ms)
 
 
 def decline(version_id: str) -> None:
@@ -149,16 +149,16 @@ def decline(version_id: str) -> None:
     queue.give_up(VIDEO_COPY, version_id, reason="")
 
 
-def finish(video: ClaimedMediaJob, chunks: Sequence[StoredRendition], grace_us: int) -> bool:
+def finish(job: ClaimedMediaJob, chunks: Sequence[StoredRendition], grace_us: int) -> bool:
     """Attach the chunks to their version as extents.
 
     Return False if it's too late, leaving the chunks to garbage collection.
     """
-    tree.lock([video.owner_id])
-    if not backlog.confirm_chunks(video.version_id, chunks, grace_us) or find_stored(video.version_id):
+    tree.lock([job.owner_id])
+    if not backlog.confirm_chunks(job.version_id, chunks, grace_us) or find_stored(job.version_id):
         return False
-    backlog.attach_chunks(video.version_id, chunks)
-    queue.remove(VIDEO_COPY, video.version_id)
+    backlog.attach_chunks(job.version_id, chunks)
+    queue.remove(VIDEO_COPY, job.version_id)
     return True
 
 
@@ -167,7 +167,7 @@ def _evict_for(owner_id: str, needed_bytes: int) -> bool:
 
     Copies less than a day old are never evicted, which limits how many copies an account can generate per day.
     """
-    copies = _copies_oldest_first(owner_id)
+    copies = _list_copies_oldest_first(owner_id)
     used_bytes = sum(size_bytes for _, size_bytes, _ in copies)
     allowed_bytes = Account.get_by_id(owner_id).quota_bytes * bounds.MAX_QUOTA_FRACTION
     excess_bytes = used_bytes + needed_bytes - allowed_bytes
@@ -185,7 +185,7 @@ def _evict_for(owner_id: str, needed_bytes: int) -> bool:
     return True
 
 
-def _copies_oldest_first(owner_id: str) -> list[tuple[str, int, int]]:
+def _list_copies_oldest_first(owner_id: str) -> list[tuple[str, int, int]]:
     """Return the version ID, size in bytes and creation time of each video copy in an account."""
     created_at = fn.MAX(Chunk.created_at)
     return rows(
@@ -198,7 +198,7 @@ def _copies_oldest_first(owner_id: str) -> list[tuple[str, int, int]]:
     )
 
 
-def _due_videos(moment: int) -> Any:
+def _select_due_videos(moment: int) -> Any:
     query = queue.select_first_due(VIDEO_COPY.name, moment)
     return query.join(Version, on=(Version.version_id == Job.version)).join(Media, on=(Media.version == Job.version))
 
@@ -213,10 +213,12 @@ def _is_within_limits(size_bytes: int, duration_ms: int) -> Any:
 
 
 @prepared.row(queue.DueJob)
-def _first_due(after_account_id: str, moment: int, size_bytes: int, duration_ms: int) -> Any:
-    return _due_videos(moment).where(Job.account_id > after_account_id, _is_within_limits(size_bytes, duration_ms))
+def _find_first_due(after_account_id: str, moment: int, size_bytes: int, duration_ms: int) -> Any:
+    return _select_due_videos(moment).where(
+        Job.account_id > after_account_id, _is_within_limits(size_bytes, duration_ms)
+    )
 
 
 @prepared.exists
 def _is_any_impossible(moment: int, size_bytes: int, duration_ms: int) -> Any:
-    return _due_videos(moment).where(Media.state != "waiting", ~_is_within_limits(size_bytes, duration_ms))
+    return _select_due_videos(moment).where(Media.state != "waiting", ~_is_within_limits(size_bytes, duration_ms))

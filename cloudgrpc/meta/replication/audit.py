@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import EXCLUDED, chunked, fn
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.replication.placement import wanted_copies
+from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.core.replication.tally import EMPTY_TALLY, NO_HOLDERS, TALLY_FIELDS, ChunkTally
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import locked, now
@@ -65,8 +65,8 @@ def request_recount(chunk_ids: Iterable[str]) -> None:
 
 def find_changed_range(after: str) -> IdSpan | None:
     """Return the first range with an audit note after the given ID, wrapping around at the end."""
-    chunk_id = _first_changed_chunk(after) or _first_changed_chunk("")
-    return _to_span(_range_containing(chunk_id)) if chunk_id else None
+    chunk_id = _find_first_changed_chunk(after) or _find_first_changed_chunk("")
+    return _to_span(_find_range_containing(chunk_id)) if chunk_id else None
 
 
 def find_range_with_loss(after: str) -> IdSpan | None:
@@ -75,7 +75,7 @@ def find_range_with_loss(after: str) -> IdSpan | None:
     These ranges are recounted out of turn, so that the alert clears soon after the damaged files are deleted.
     """
     # Check the total first. Otherwise PostgreSQL may read a row for every range just to find that none has lost chunks.
-    if not any(_lost_chunks()):
+    if not any(_count_lost_chunks()):
         return None
     spans = (span for first in (after, "") for span in tallies.find_spans(NO_HOLDERS, UNBOUNDED, first))
     return next((span for span in spans if span != ALL), None)
@@ -83,12 +83,12 @@ def find_range_with_loss(after: str) -> IdSpan | None:
 
 def find_oldest_range() -> IdSpan:
     """Return the least recently counted range."""
-    return _to_span(_oldest_range(UNBOUNDED))
+    return _to_span(_find_oldest_range(UNBOUNDED))
 
 
 def is_up_to_date(idle_since_at: int) -> bool:
     """Return whether every range has been counted since the cluster last changed, and within the last day."""
-    return _oldest_range(max(idle_since_at, now() - DAY_US)) is None
+    return _find_oldest_range(max(idle_since_at, now() - DAY_US)) is None
 
 
 def find_overdue_range() -> IdSpan | None:
@@ -104,7 +104,7 @@ def find_overdue_range() -> IdSpan | None:
         causes += [at for at in timestamps if at and at <= current_time]
     if not causes:
         return None
-    counted_before_last_cause = _oldest_range(max(causes))
+    counted_before_last_cause = _find_oldest_range(max(causes))
     return IdSpan(*counted_before_last_cause) if counted_before_last_cause else None
 
 
@@ -117,8 +117,8 @@ def recount(span: IdSpan) -> RangeRecount:
     """
     counted_at = now()
     # Reload the range, because it may have changed since the caller chose it.
-    span = _to_span(_range_from(span.after))
-    following = _range_from(span.last)
+    span = _to_span(_find_range_from(span.after))
+    following = _find_range_from(span.last)
     if following and following[0] == span.last and not find_split_id(IdSpan(span.after, following[1]), RANGE_ROWS):
         span = IdSpan(span.after, following[1])
     pieces = []
@@ -131,7 +131,7 @@ def recount(span: IdSpan) -> RangeRecount:
         rest = IdSpan(last, span.last)
     # `ALL` covers every ID. A cluster small enough to fit in one range stores no ranges and is counted on demand.
     counted = [tallies.count(piece) for piece in (*pieces, rest) if piece != ALL]
-    return RangeRecount(span, _ranges_in(*span), _notes_in(*span), counted, counted_at)
+    return RangeRecount(span, _list_ranges_in(*span), _list_notes_in(*span), counted, counted_at)
 
 
 def store(result: RangeRecount, factor: int) -> None:
@@ -141,9 +141,9 @@ def store(result: RangeRecount, factor: int) -> None:
     a chunk.
     """
     _lock_cluster()
-    if _ranges_in(*result.span) != result.ranges:
+    if _list_ranges_in(*result.span) != result.ranges:
         return
-    before = {row[:2]: (row[2], ChunkTally(*row[3:])) for row in _tallies_in(*result.span)}
+    before = {row[:2]: (row[2], ChunkTally(*row[3:])) for row in _list_tallies_in(*result.span)}
     after = {
         (counted.span.after, holders): (counted.shortest_bytes.get(holders), tally)
         for counted in result.counted
@@ -158,7 +158,7 @@ def store(result: RangeRecount, factor: int) -> None:
     _delete_notes(result.notes)
     # From now on, an upload with fewer copies than this adds an audit note. A small cluster has no ranges, so it needs
     # no notes.
-    _set_expected_copies(wanted_copies(factor, tallies.count_staying_nodes()) if result.counted else 0)
+    _set_expected_copies(count_target_copies(factor, tallies.count_staying_nodes()) if result.counted else 0)
 
 
 def _replace_tallies(before: _Tallies, after: _Tallies) -> None:
@@ -201,7 +201,7 @@ def _lock_cluster() -> Any:
     return locked(Cluster.select(Cluster.cluster_id))
 
 
-def _ranges() -> Any:
+def _select_range() -> Any:
     return AuditRange.select(AuditRange.after_id, AuditRange.last_id).limit(1)
 
 
@@ -213,28 +213,28 @@ def _add_to_total(holders: str, *change: int) -> Any:
 
 
 @prepared.row(tuple[str, str])
-def _range_containing(chunk_id: str) -> Any:
-    return _ranges().where(AuditRange.after_id < chunk_id).order_by(AuditRange.after_id.desc())
+def _find_range_containing(chunk_id: str) -> Any:
+    return _select_range().where(AuditRange.after_id < chunk_id).order_by(AuditRange.after_id.desc())
 
 
 @prepared.row(tuple[str, str])
-def _range_from(after: str) -> Any:
-    return _ranges().where(AuditRange.after_id <= after).order_by(AuditRange.after_id.desc())
+def _find_range_from(after: str) -> Any:
+    return _select_range().where(AuditRange.after_id <= after).order_by(AuditRange.after_id.desc())
 
 
 @prepared.row(tuple[str, str])
-def _oldest_range(before: int) -> Any:
-    return _ranges().where(AuditRange.counted_at < before).order_by(AuditRange.counted_at)
+def _find_oldest_range(before: int) -> Any:
+    return _select_range().where(AuditRange.counted_at < before).order_by(AuditRange.counted_at)
 
 
 @prepared.rows(tuple[str, int])
-def _ranges_in(after: str, last: str) -> Any:
+def _list_ranges_in(after: str, last: str) -> Any:
     query = AuditRange.select(AuditRange.after_id, AuditRange.counted_at)
     return query.where(_starts_in_span(AuditRange.after_id, after, last)).order_by(AuditRange.after_id)
 
 
 @prepared.rows(tuple[str, str, int | None, *tuple[int, ...]])
-def _tallies_in(after: str, last: str) -> Any:
+def _list_tallies_in(after: str, last: str) -> Any:
     columns = (getattr(RangeTally, name) for name in ("after_id", "holders", "shortest_bytes", *TALLY_FIELDS))
     return RangeTally.select(*columns).where(_starts_in_span(RangeTally.after_id, after, last))
 
@@ -256,7 +256,7 @@ def _insert_note(chunk_id: str, note_id: str) -> Any:
 
 
 @prepared.rows(tuple[str, str])
-def _notes_in(after: str, last: str) -> Any:
+def _list_notes_in(after: str, last: str) -> Any:
     return AuditNote.select(AuditNote.note_id, AuditNote.chunk_id).where(within(AuditNote.chunk_id, after, last))
 
 
@@ -271,12 +271,12 @@ def _set_expected_copies(copies: int) -> Any:
 
 
 @prepared.row(str | None)
-def _first_changed_chunk(after: str) -> Any:
+def _find_first_changed_chunk(after: str) -> Any:
     return AuditNote.select(fn.MIN(AuditNote.chunk_id)).where(AuditNote.chunk_id > after)
 
 
 @prepared.rows(int)
-def _lost_chunks() -> Any:
+def _count_lost_chunks() -> Any:
     return TotalTally.select(TotalTally.chunks).where(TotalTally.holders == NO_HOLDERS)
 
 

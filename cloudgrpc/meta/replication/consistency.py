@@ -14,7 +14,7 @@ from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.item_limits import NO_ITEMS, ItemCounts
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication.consistency import ChunkIdRange, RecordedChunk
-from cloudgrpc.core.replication.placement import wanted_copies
+from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.errors import KeyDamaged, Missing
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
@@ -78,10 +78,10 @@ def check_accounts(after: str, limit: int = PAGE) -> ConsistencyPage:
     used = _sum_used_bytes(ids)
     reserved = _sum_reserved_bytes(ids)
     unreachable = _find_detached(ids)
-    faults = _check_item_counts(ids)
+    inconsistencies = _check_item_counts(ids)
     for account_id, email, recorded_used, recorded_reserved, root_id in page:
         if recorded_used != used.get(account_id, 0):
-            faults.append(
+            inconsistencies.append(
                 MetadataInconsistency(
                     email, f"uses {used.get(account_id, 0)} bytes, but the recorded usage is {recorded_used}"
                 )
@@ -91,13 +91,13 @@ def check_accounts(after: str, limit: int = PAGE) -> ConsistencyPage:
                 f"unfinished uploads reserve {reserved.get(account_id, 0)} bytes, but the recorded total is "
                 f"{recorded_reserved}"
             )
-            faults.append(MetadataInconsistency(email, message))
+            inconsistencies.append(MetadataInconsistency(email, message))
         root = Entry.get_or_none(Entry.entry_id == root_id)
         if root is None or root.account_id != account_id or root.kind != "folder" or root.parent_id is not None:
-            faults.append(MetadataInconsistency(email, f"root folder {root_id} is invalid"))
+            inconsistencies.append(MetadataInconsistency(email, f"root folder {root_id} is invalid"))
         if account_id in unreachable:
-            faults.append(MetadataInconsistency(email, unreachable[account_id]))
-    return ConsistencyPage(_next_cursor(ids, limit), len(page), faults)
+            inconsistencies.append(MetadataInconsistency(email, unreachable[account_id]))
+    return ConsistencyPage(_next_cursor(ids, limit), len(page), inconsistencies)
 
 
 def check_entries(after: str, limit: int = PAGE) -> ConsistencyPage:
@@ -193,15 +193,17 @@ def check_chunks(after: str, limit: int = PAGE) -> ConsistencyPage:
     page = rows(query.order_by(Chunk.chunk_id).limit(limit))
     in_page = (Extent.chunk > after) & (Extent.chunk <= (page[-1][0] if page else after))
     referenced = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk).distinct().where(in_page))}
-    faults = []
+    inconsistencies = []
     for chunk_id, unreferenced_at in page:
         if chunk_id in referenced and unreferenced_at is not None:
-            faults.append(MetadataInconsistency(f"chunk {chunk_id}", "is used by a file, but is marked as unused"))
+            inconsistencies.append(
+                MetadataInconsistency(f"chunk {chunk_id}", "is used by a file, but is marked as unused")
+            )
         if chunk_id not in referenced and unreferenced_at is None:
-            faults.append(
+            inconsistencies.append(
                 MetadataInconsistency(f"chunk {chunk_id}", "isn't used by any file, but isn't marked as unused")
             )
-    return ConsistencyPage(_next_cursor([chunk_id for chunk_id, _ in page], limit), len(page), faults)
+    return ConsistencyPage(_next_cursor([chunk_id for chunk_id, _ in page], limit), len(page), inconsistencies)
 
 
 def read_range(after: str, end: str, limit: int = PAGE) -> ChunkIdRange:
@@ -235,7 +237,7 @@ def read_ids(ids: Sequence[str]) -> ChunkIdRange:
 
 def get_target_copies(factor: int) -> int:
     """Return the current target number of copies per chunk."""
-    return wanted_copies(factor, count_staying_nodes())
+    return count_target_copies(factor, count_staying_nodes())
 
 
 def list_files_using(chunk_id: str) -> list[str]:
@@ -250,7 +252,9 @@ def list_files_using(chunk_id: str) -> list[str]:
     ancestry = Ancestry()
     ancestry.load(entry_id for entry_id, _ in version_rows)
     return [
-        _file_label(entry_id, version_id) for entry_id, version_id in version_rows if not ancestry.is_purged(entry_id)
+        _format_file_label(entry_id, version_id)
+        for entry_id, version_id in version_rows
+        if not ancestry.is_purged(entry_id)
     ]
 
 
@@ -266,7 +270,7 @@ def find_lost(limit: int) -> LostDataSummary:
     ((chunks, files),) = rows(affected.select(fn.COUNT(Chunk.chunk_id.distinct()), fn.COUNT(Version.entry.distinct())))
     sample = rows(affected.select(Version.entry, fn.MAX(Version.version_id)).group_by(Version.entry).limit(limit))
     return LostDataSummary(
-        int(chunks), int(files), [_file_label(entry_id, version_id) for entry_id, version_id in sample]
+        int(chunks), int(files), [_format_file_label(entry_id, version_id) for entry_id, version_id in sample]
     )
 
 
@@ -325,18 +329,18 @@ def _sum_used_bytes(account_ids: Sequence[str]) -> dict[str, int]:
 
 def _check_item_counts(account_ids: Sequence[str]) -> list[MetadataInconsistency]:
     counted = item_counts.count_drives(account_ids)
-    faults = []
+    inconsistencies = []
     for account in Account.select().where(Account.account_id.in_(account_ids)):
         actual = counted.get(account.account_id, NO_ITEMS)
         recorded = ItemCounts(account.entry_count, account.version_count, account.property_bytes)
         if actual != recorded:
-            faults.append(
+            inconsistencies.append(
                 MetadataInconsistency(
                     account.email,
                     f"contains {_format_items(actual)}, but the recorded totals are {_format_items(recorded)}",
                 )
             )
-    return faults
+    return inconsistencies
 
 
 def _format_items(items: ItemCounts) -> str:
@@ -358,7 +362,7 @@ def _find_detached(account_ids: Sequence[str]) -> dict[str, str]:
         Entry.trashed_at.is_null(False)
         | Entry.purged_at.is_null(False)
         | (Entry.entry_id == Account.root_id)
-        | Entry.entry_id.in_(detached.entry_ids(jobs.COPY))
+        | Entry.entry_id.in_(detached.select_entry_ids(jobs.COPY))
     )
     tops = Entry.select(Entry.entry_id).join(Account).where(in_accounts & is_top)
     reachable = subtree_cte(Entry.entry_id.in_(tops))
@@ -386,21 +390,21 @@ def _to_faults(faults: Sequence[tuple[str, str]]) -> list[MetadataInconsistency]
             entry_id for (entry_id,) in rows(select_entries(purged, Entry.entry_id).where(Entry.entry_id.in_(ids)))
         )
     return [
-        MetadataInconsistency(_owner_and_path(entry_id), message)
+        MetadataInconsistency(_get_owner_and_path(entry_id), message)
         for entry_id, message in faults
         if entry_id not in purged_ids
     ]
 
 
-def _owner_and_path(entry_id: str) -> str:
+def _get_owner_and_path(entry_id: str) -> str:
     entry = Entry.get_by_id(entry_id)
     email = Account.get_by_id(entry.account_id).email
     return f"{email}: {get_owner_path(entry_id)}"
 
 
-def _file_label(entry_id: str, version_id: str) -> str:
+def _format_file_label(entry_id: str, version_id: str) -> str:
     is_newest = Entry.get_by_id(entry_id).version_id == version_id
-    return _owner_and_path(entry_id) if is_newest else f"{_owner_and_path(entry_id)} (previous version)"
+    return _get_owner_and_path(entry_id) if is_newest else f"{_get_owner_and_path(entry_id)} (previous version)"
 
 
 def _next_cursor(ids: Sequence[str], limit: int) -> str:

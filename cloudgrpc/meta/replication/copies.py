@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.replication.placement import wanted_copies
+from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.core.replication.repair import UnderReplicatedChunk
 from cloudgrpc.core.replication.spread import find_shortfall
 from cloudgrpc.meta import prepared
@@ -16,7 +16,7 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files.chunk_lists import ChunkReplica
 from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.prepared import records
+from cloudgrpc.meta.prepared import fetch_records
 from cloudgrpc.meta.replication import audit, spread
 from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
 from cloudgrpc.meta.replication.tallies import ALL, END, IdSpan, count_staying_nodes
@@ -74,7 +74,7 @@ def mark_bad(chunk_id: str, node_id: str, reason: str) -> bool:
     return bool(changed or deleted_acks)
 
 
-def add_good(chunk_id: str, node_id: str) -> bool:
+def record_good_copy(chunk_id: str, node_id: str) -> bool:
     """Record that a node now has a verified copy.
 
     Return False without recording anything if the copy is marked for deletion, the chunk is no longer needed, or the
@@ -110,7 +110,7 @@ def record_copy_events(orders: Sequence[CopyOrder]) -> None:
 
 
 def find_shortages(
-    survey: CopyDistribution, limit: int, delayed_ids: Collection[str] = frozenset()
+    distribution: CopyDistribution, limit: int, delayed_ids: Collection[str] = frozenset()
 ) -> list[UnderReplicatedChunk]:
     """Return referenced chunks that have too few good copies, or whose copies could span more zones.
 
@@ -120,7 +120,9 @@ def find_shortages(
 
     A copy counts if its node isn't draining and is either online or only briefly offline.
     """
-    deficit_by_group = {group: find_shortfall(group.holders, survey.members, survey.wanted) for group in survey.groups}
+    deficit_by_group = {
+        group: find_shortfall(group.holders, distribution.members, distribution.wanted) for group in distribution.groups
+    }
     deficit_by_holders = {group.holders: deficit for group, deficit in deficit_by_group.items() if deficit}
     groups_by_priority: dict[tuple[bool, int, int], list[ChunkGroup]] = {}
     for group, deficit in deficit_by_group.items():
@@ -138,7 +140,7 @@ def find_shortages(
         _build_shortage(
             chunk,
             deficit_by_holders[frozenset(chunk.holders)],
-            survey.members,
+            distribution.members,
             excluded_ids.get(chunk.chunk_id, frozenset()),
         )
         for chunk in chosen
@@ -199,16 +201,16 @@ def find_recheck_candidates(limit: int, span: IdSpan = ALL) -> list[SuspectCopy]
         .order_by(fn.RANDOM())
         .limit(limit)
     )
-    return records(SuspectCopy, query)
+    return fetch_records(SuspectCopy, query)
 
 
-def find_replaced_bad(factor: int, limit: int, span: IdSpan = ALL) -> list[tuple[str, str]]:
+def find_replaced_bad_copies(factor: int, limit: int, span: IdSpan = ALL) -> list[tuple[str, str]]:
     """Return (chunk ID, node ID) pairs for bad copies whose chunks have enough good copies again."""
     bad = Copy.select(Copy.chunk, Copy.node).where(_is_bad_in(span))
     return rows(bad.where(_has_enough_copies(factor)).limit(limit))
 
 
-def delete_bad(pairs: Sequence[tuple[str, str]], factor: int) -> None:
+def delete_bad_copies(pairs: Sequence[tuple[str, str]], factor: int) -> None:
     """Delete the rows for these bad copies, provided that their chunks still have enough good copies.
 
     If a node still has the file, its next inventory records it as a stray.
@@ -227,7 +229,7 @@ def _has_enough_copies(factor: int) -> Any:
     """Build the SQL condition that a copy's chunk has at least the target number of good copies."""
     good = Copy.alias()
     count = good.select(fn.COUNT(good.node)).where((good.chunk == Copy.chunk) & (good.state == "good"))
-    return count >= wanted_copies(factor, count_staying_nodes())
+    return count >= count_target_copies(factor, count_staying_nodes())
 
 
 def _find_nodes_with_pending_deletion(chunk_ids: Sequence[str]) -> dict[str, frozenset[str]]:

@@ -18,10 +18,10 @@ from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.clock import TOLERANCE_US
-from cloudgrpc.core.replication.placement import wanted_copies
+from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.errors import NodeUnknown
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.backups.abandoned_timelines import deletion_cutoff
+from cloudgrpc.meta.backups.abandoned_timelines import get_deletion_cutoff
 from cloudgrpc.meta.backups.restore_mode import is_read_only
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
@@ -93,7 +93,7 @@ def mark_orphans_for_deletion(grace_us: int, limit: int) -> int:
         chunk.chunk_id
         for chunk in locked(
             Chunk.select(Chunk.chunk_id)
-            .where(Chunk.unreferenced_at < deletion_cutoff(grace_us))
+            .where(Chunk.unreferenced_at < get_deletion_cutoff(grace_us))
             .where(fn.EXISTS(Copy.select().where((Copy.chunk == Chunk.chunk_id) & (Copy.state != "doomed"))))
             .limit(limit)
         )
@@ -111,7 +111,7 @@ def list_pending_deletions(node_id: str, limit: int) -> list[str]:
     """
     if not _is_collecting(node_id) or is_read_only():
         return []
-    return [*_copies_to_delete(node_id, limit), *_strays_to_delete(node_id, limit)][:limit]
+    return [*_list_copies_to_delete(node_id, limit), *_list_strays_to_delete(node_id, limit)][:limit]
 
 
 def confirm_deleted(node_id: str, chunk_ids: Sequence[str]) -> None:
@@ -216,7 +216,9 @@ def find_differences(
     }
     absent = copies - on_node
     return InventoryDifferences(
-        missing=sorted(_find_ids_in(Copy.chunk, absent, _good_copy_condition(node_id, listed_at))) if absent else [],
+        missing=sorted(_find_ids_in(Copy.chunk, absent, _build_good_copy_condition(node_id, listed_at)))
+        if absent
+        else [],
         strays_gone=is_marked_by_stray.keys() - on_node,
         new_strays=unrecorded - rescued - is_marked_by_stray.keys(),
         rescued=rescued,
@@ -235,13 +237,13 @@ def record_differences(
     """
     diff = find_differences(node_id, listed, span, listed_at, wanted)
     timestamp = now()
-    for batch in _batches(diff.rescued):
+    for batch in _iter_batches(diff.rescued):
         Copy.insert_many(
             [{"chunk": chunk_id, "node": node_id, "state": "bad", "created_at": timestamp} for chunk_id in batch]
         ).on_conflict_ignore().execute()
-    for batch in _batches(diff.rescued | diff.strays_gone):
+    for batch in _iter_batches(diff.rescued | diff.strays_gone):
         Stray.delete().where((Stray.node == node_id) & Stray.chunk_id.in_(batch)).execute()
-    for batch in _batches(diff.new_strays):
+    for batch in _iter_batches(diff.new_strays):
         Stray.insert_many(
             [{"node": node_id, "chunk_id": chunk_id, "first_seen_at": timestamp} for chunk_id in batch]
         ).on_conflict_ignore().execute()
@@ -259,12 +261,14 @@ def find_due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> lis
     """
     if not _has_strays(node_id) or not _is_collecting(node_id):
         return []
-    wanted = wanted_copies(factor, count_staying_nodes())
+    wanted = count_target_copies(factor, count_staying_nodes())
     is_needed = fn.EXISTS(Extent.select().where(Extent.chunk == Stray.chunk_id))
     good_copy_count = Copy.select(fn.COUNT(Copy.node)).where((Copy.chunk == Stray.chunk_id) & (Copy.state == "good"))
     query = (
         Stray.select(Stray.chunk_id, is_needed)
-        .where((Stray.node == node_id) & Stray.doomed_at.is_null() & (Stray.first_seen_at < deletion_cutoff(grace_us)))
+        .where(
+            (Stray.node == node_id) & Stray.doomed_at.is_null() & (Stray.first_seen_at < get_deletion_cutoff(grace_us))
+        )
         .where(~is_needed | (good_copy_count >= wanted))
     )
     due = []
@@ -292,7 +296,7 @@ def mark_stray_for_deletion(node_id: str, chunk_id: str, grace_us: int, verified
     if (
         stray is None
         or stray.doomed_at is not None
-        or stray.first_seen_at >= deletion_cutoff(grace_us)
+        or stray.first_seen_at >= get_deletion_cutoff(grace_us)
         or is_read_only()
     ):
         return False
@@ -307,7 +311,7 @@ def mark_stray_for_deletion(node_id: str, chunk_id: str, grace_us: int, verified
             keeper
             for (keeper,) in rows(Copy.select(Copy.node).where((Copy.chunk == chunk_id) & (Copy.state == "good")))
         }
-        if len(keepers & set(verified)) < wanted_copies(factor, count_staying_nodes()):
+        if len(keepers & set(verified)) < count_target_copies(factor, count_staying_nodes()):
             return False
     Stray.update(doomed_at=now()).where((Stray.node == node_id) & (Stray.chunk_id == chunk_id)).execute()
     return True
@@ -318,7 +322,7 @@ def _has_orphan_older_than(age_us: int) -> bool:
     return _has_chunk_unreferenced_before(confirmed_now() - age_us)
 
 
-def _good_copy_condition(node_id: str, listed_at: int) -> Any:
+def _build_good_copy_condition(node_id: str, listed_at: int) -> Any:
     """Build the SQL condition for a node's good copies that were recorded before it listed its files."""
     # A timestamp in the future comes from a clock that was ahead, so it doesn't make a copy count as newer than the
     # list.
@@ -329,8 +333,8 @@ def _good_copy_condition(node_id: str, listed_at: int) -> Any:
 def _record_missing(node_id: str, ids: set[str], listed_at: int) -> int:
     """Mark copies as bad if they haven't changed since `find_differences` read them. Return the number marked."""
     missing: list[str] = []
-    for batch in _batches(ids):
-        query = Copy.select(Copy.chunk).where(Copy.chunk.in_(batch), _good_copy_condition(node_id, listed_at))
+    for batch in _iter_batches(ids):
+        query = Copy.select(Copy.chunk).where(Copy.chunk.in_(batch), _build_good_copy_condition(node_id, listed_at))
         unchanged = [chunk_id for (chunk_id,) in rows(locked(query.order_by(Copy.chunk)))]
         Copy.update(state="bad").where(Copy.chunk.in_(unchanged), Copy.node == node_id).execute()
         missing += unchanged
@@ -350,16 +354,16 @@ def _is_referenced(chunk_id: str) -> bool:
 def _count_good_copies(ids: set[str]) -> dict[str, int]:
     """Return the number of good copies of each chunk that has any."""
     counts = Copy.select(Copy.chunk, fn.COUNT(Copy.node)).where(Copy.state == "good").group_by(Copy.chunk)
-    return dict(pair for batch in _batches(ids) for pair in rows(counts.where(Copy.chunk.in_(batch))))
+    return dict(pair for batch in _iter_batches(ids) for pair in rows(counts.where(Copy.chunk.in_(batch))))
 
 
 def _find_ids_in(column: Any, ids: set[str], condition: Any = True) -> set[str]:
     """Return the given IDs that appear in `column`, considering only rows that match `condition`."""
     query = column.model.select(column).where(condition)
-    return {chunk_id for batch in _batches(ids) for (chunk_id,) in rows(query.where(column.in_(batch)))}
+    return {chunk_id for batch in _iter_batches(ids) for (chunk_id,) in rows(query.where(column.in_(batch)))}
 
 
-def _batches(ids: set[str]) -> Iterator[list[str]]:
+def _iter_batches(ids: set[str]) -> Iterator[list[str]]:
     """Yield the IDs in sorted batches that fit in a single statement on both database engines."""
     ordered = sorted(ids)
     for start in range(0, len(ordered), BATCH):
@@ -397,13 +401,13 @@ def _has_strays(node_id: str) -> Any:
 
 
 @prepared.rows(str)
-def _copies_to_delete(node_id: str, limit: int) -> Any:
+def _list_copies_to_delete(node_id: str, limit: int) -> Any:
     # `NOT_GOOD` looks redundant, but SQLite needs it to use the partial index.
     return Copy.select(Copy.chunk).where((Copy.node == node_id) & (Copy.state == "doomed") & NOT_GOOD).limit(limit)
 
 
 @prepared.rows(str)
-def _strays_to_delete(node_id: str, limit: int) -> Any:
+def _list_strays_to_delete(node_id: str, limit: int) -> Any:
     return Stray.select(Stray.chunk_id).where((Stray.node == node_id) & Stray.doomed_at.is_null(False)).limit(limit)
 
 

@@ -73,32 +73,39 @@ class ExcessUnusedChunks:
     rest_bytes: int
 
 
-def free_node_space(node_id: str, excess_bytes: int, holds: ChunkRetentionPeriods, limit: int) -> int:
+def free_node_space(node_id: str, excess_bytes: int, retention_periods: ChunkRetentionPeriods, limit: int) -> int:
     """Mark a node's longest-unused copies for deletion until they total `excess_bytes`. Return their size.
 
     This lets a node that's too full delete copies before their grace period expires. Copies that are already marked
-    count towards `excess_bytes`. `holds` specifies how long transfers and backups still protect an unused chunk.
+    count towards `excess_bytes`. `retention_periods` specifies how long transfers and backups still protect an unused
+    chunk.
     """
     if is_read_only():
         return 0
     this_node = Node.node_id == node_id
     excess_bytes -= _sum_copy_bytes((Copy.node == node_id) & (Copy.state == "doomed") & NOT_GOOD)
     # Only delete chunks that older backups refer to if there's nothing else left.
-    chunks = _lock_deletable(_is_unprotected(holds, confirmed_now()), this_node, limit)
-    chunks = chunks or _lock_deletable(_is_unprotected(holds, confirmed_now(), is_full=True), this_node, limit)
+    chunks = _lock_deletable(_is_unprotected(retention_periods, confirmed_now()), this_node, limit)
+    chunks = chunks or _lock_deletable(
+        _is_unprotected(retention_periods, confirmed_now(), is_full=True), this_node, limit
+    )
     size = _mark_for_deletion(_take_bytes(chunks, excess_bytes), this_node)
     if size:
         events.record(kinds.NodeSpaceReclaimed(node_id=node_id, bytes=size))
     return size
 
 
-def find_excess(account_id: str, allowed_bytes: int, holds: ChunkRetentionPeriods, limit: int) -> ExcessUnusedChunks:
+def find_excess(
+    account_id: str, allowed_bytes: int, retention_periods: ChunkRetentionPeriods, limit: int
+) -> ExcessUnusedChunks:
     """Choose up to `limit` of an account's unused chunks to delete, so that the rest fit in `allowed_bytes`.
 
     Each chunk is counted once. Chunks kept for a finished backup aren't counted, because the account has no control
     over that. This reads all of the account's unused chunks, so it must not run in a transaction that blocks others.
     """
-    backups = Backup.select(SQL("1")).where(refers_to_chunk(holds.backup_us) & Backup.made_at.is_null(False))
+    backups = Backup.select(SQL("1")).where(
+        refers_to_chunk(retention_periods.backup_us) & Backup.made_at.is_null(False)
+    )
     is_unused = _is_unused_in_account(account_id)
     # Small chunks are counted at a minimum size, because each one still uses a disk block and database rows.
     weight = Case(None, [(Chunk.length < MIN_COUNTED_CHUNK_BYTES, MIN_COUNTED_CHUNK_BYTES)], Chunk.length)
@@ -110,18 +117,18 @@ def find_excess(account_id: str, allowed_bytes: int, holds: ChunkRetentionPeriod
     # deleted files.
     order = (Chunk.created_at == Chunk.unreferenced_at).desc(), Chunk.unreferenced_at
     deletable = Chunk.select(Chunk.chunk_id, weight).where(
-        is_unused & _is_unprotected(holds, confirmed_now()) & _has_file(True)
+        is_unused & _is_unprotected(retention_periods, confirmed_now()) & _has_file(True)
     )
     chosen = _take_bytes(dict(rows(deletable.order_by(*order).limit(limit))), excess_bytes)
     return ExcessUnusedChunks(list(chosen), max(0, excess_bytes - sum(chosen.values())))
 
 
-def mark_excess(account_id: str, chunk_ids: Sequence[str], holds: ChunkRetentionPeriods) -> int:
+def mark_excess(account_id: str, chunk_ids: Sequence[str], retention_periods: ChunkRetentionPeriods) -> int:
     """Mark the chunks chosen by `find_excess` for deletion, unless they're now protected. Return the number marked."""
     if is_read_only():
         return 0
     chosen = _lock_deletable(
-        Chunk.chunk_id.in_(chunk_ids) & _is_unprotected(holds, confirmed_now()), True, len(chunk_ids)
+        Chunk.chunk_id.in_(chunk_ids) & _is_unprotected(retention_periods, confirmed_now()), True, len(chunk_ids)
     )
     if size := _mark_for_deletion(chosen, True):
         events.record(kinds.AccountSpaceReclaimed(owner_id=account_id, bytes=size))
@@ -141,12 +148,14 @@ def prune_deleted(account_id: str, age_us: int, limit: int) -> int:
     return orphans.prune_matching_chunk_rows(_is_unused_in_account(account_id), age_us, limit)
 
 
-def is_freeing_space(holds: ChunkRetentionPeriods, within_us: int, report_us: int) -> bool:
+def is_freeing_space(retention_periods: ChunkRetentionPeriods, within_us: int, report_us: int) -> bool:
     """Return whether a full node can delete a chunk within `within_us`, or did so in the last `report_us`."""
     if is_read_only():
         return False
-    is_due = _is_unprotected(holds, confirmed_now() + within_us, is_full=True) & _has_file(Node.is_online)
-    doomed = Copy.select().where((Copy.state == "doomed") & NOT_GOOD & Copy.node.in_(_collecting_nodes(Node.is_online)))
+    is_due = _is_unprotected(retention_periods, confirmed_now() + within_us, is_full=True) & _has_file(Node.is_online)
+    doomed = Copy.select().where(
+        (Copy.state == "doomed") & NOT_GOOD & Copy.node.in_(_list_collecting_nodes(Node.is_online))
+    )
     deleted = Event.select().where(Event.at.between(now() - report_us, now()) & (Event.kind == "chunks.collected"))
     return bool(Chunk.select().where(is_due).exists() or doomed.exists() or deleted.exists())
 
@@ -201,31 +210,31 @@ def _is_unused_in_account(account_id: str) -> Any:
     return (Chunk.account_id == account_id) & _IS_UNUSED
 
 
-def _is_unprotected(holds: ChunkRetentionPeriods, moment: int, *, is_full: bool = False) -> Any:
-    """Build the SQL condition that none of the retention periods in `holds` covers a chunk at `moment`.
+def _is_unprotected(retention_periods: ChunkRetentionPeriods, moment: int, *, is_full: bool = False) -> Any:
+    """Build the SQL condition that none of the retention periods in `retention_periods` covers a chunk at `moment`.
 
     Set `is_full` when freeing space on a full node. Backups that let full nodes delete their chunks
     (`Backup.is_yielding`) are then ignored.
     """
-    keeps = refers_to_chunk(holds.backup_us)
+    keeps = refers_to_chunk(retention_periods.backup_us)
     return (
-        (Chunk.unreferenced_at < moment - holds.transfer_us)
-        & (Chunk.is_sealed | (Chunk.unreferenced_at < moment - holds.unsealed_us))
+        (Chunk.unreferenced_at < moment - retention_periods.transfer_us)
+        & (Chunk.is_sealed | (Chunk.unreferenced_at < moment - retention_periods.unsealed_us))
         & ~fn.EXISTS(Backup.select(SQL("1")).where(keeps & ~Backup.is_yielding if is_full else keeps))
     )
 
 
-def _collecting_nodes(nodes: Any) -> Any:
+def _list_collecting_nodes(nodes: Any) -> Any:
     return Node.select(Node.node_id).where(Node.is_collecting & nodes)
 
 
 def _is_unmarked_copy(nodes: Any) -> Any:
     # The concatenation stops the database from reading every row for these nodes instead of just the few for one chunk.
-    return (Copy.state != "doomed") & Copy.node.concat("").in_(_collecting_nodes(nodes))
+    return (Copy.state != "doomed") & Copy.node.concat("").in_(_list_collecting_nodes(nodes))
 
 
 def _is_unmarked_stray(nodes: Any) -> Any:
-    return Stray.doomed_at.is_null() & Stray.node.concat("").in_(_collecting_nodes(nodes))
+    return Stray.doomed_at.is_null() & Stray.node.concat("").in_(_list_collecting_nodes(nodes))
 
 
 def _has_row(column: Any, which: Any = True) -> Any:

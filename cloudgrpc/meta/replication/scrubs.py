@@ -19,8 +19,8 @@ from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.nodes.nodes import NodeState, all_nodes
-from cloudgrpc.meta.prepared import records, update_row
+from cloudgrpc.meta.nodes.nodes import NodeState, list_nodes
+from cloudgrpc.meta.prepared import fetch_records, update_row
 from cloudgrpc.meta.replication import copies
 from cloudgrpc.meta.replication.models import Chunk, Copy
 
@@ -57,7 +57,7 @@ def find_due_passes(span_us: float) -> list[ScrubPass]:
     `span_us` is the period over which every chunk is read once.
     """
     timestamp = now()
-    nodes = [node for node in all_nodes() if node.is_online and _is_due(node, timestamp, span_us)]
+    nodes = [node for node in list_nodes() if node.is_online and _is_due(node, timestamp, span_us)]
     return [
         ScrubPass(node.node_id, node.scrub_began_at or 0, node.scrub_after, node.scrub_asked_at is not None)
         for node in nodes
@@ -88,7 +88,7 @@ def list_claims(node_id: str, after: str, limit: int) -> list[ExpectedChunk]:
         .order_by(Copy.chunk)
         .limit(limit)
     )
-    return records(ExpectedChunk, query)
+    return fetch_records(ExpectedChunk, query)
 
 
 def record_progress(node_id: str, began_at: int, after: str, bad: Sequence[tuple[str, str]]) -> ScrubBatchResult:
@@ -192,15 +192,15 @@ def record_loss(node_id: str) -> None:
         set_trust(node, _get_trust(node).after(ProofResult.LOST))
 
 
-def set_trust(node: Node, trust: NodeProofHistory, operator: str = "") -> None:
+def set_trust(node: Node, proof_history: NodeProofHistory, operator: str = "") -> None:
     """Save a node's trust, and record an event if it becomes trusted or untrusted. Its row must be locked."""
-    since_at = (node.distrusted_at or now()) if trust.is_distrusted else None
+    since_at = (node.distrusted_at or now()) if proof_history.is_distrusted else None
     update_row(
         Node.node_id,
         node.node_id,
-        proofs=trust.proofs,
-        proofs_owed=trust.owed,
-        proofs_lost=trust.lost,
+        proofs=proof_history.proofs,
+        proofs_owed=proof_history.owed,
+        proofs_lost=proof_history.lost,
         distrusted_at=since_at,
     )
     if since_at != node.distrusted_at:
@@ -221,4 +221,4 @@ def _is_due(node: NodeState, moment: int, span_us: float) -> bool:
     if node.scrub_began_at is not None:
         return scrub.wait_us(node.scrub_began_at, node.scrub_after, moment, span_us) <= 0
     # A new node's chunks were verified when it received them, so its first pass can wait.
-    return scrub.next_pass_at(node.scrubbed_at or node.registered_at, span_us) <= moment
+    return scrub.compute_next_pass_at(node.scrubbed_at or node.registered_at, span_us) <= moment

@@ -14,14 +14,14 @@ from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.nodes import absences
-from cloudgrpc.core.replication.placement import wanted_copies, zone_key
+from cloudgrpc.core.replication.placement import count_target_copies, zone_key
 from cloudgrpc.core.replication.spread import ChunkGroup, CopyDistribution, ReplicaNode
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import locked, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.nodes.nodes import NodeState, all_nodes
+from cloudgrpc.meta.nodes.nodes import NodeState, list_nodes
 from cloudgrpc.meta.replication import audit, tallies
 from cloudgrpc.meta.replication.models import Chunk, Copy
 
@@ -62,7 +62,7 @@ def take_survey(factor: int, delay_us: int, takers: Collection[str] | None = Non
     or None for all online, writable nodes.
     """
     members = load_members(delay_us, takers)
-    wanted = wanted_copies(factor, sum(member.is_staying for member in members.values()))
+    wanted = count_target_copies(factor, sum(node.is_staying for node in members.values()))
     totals = sorted(tallies.get_totals().tallies.items())
     return CopyDistribution(
         [ChunkGroup(key, tally.chunks, tally.size_bytes) for key, tally in totals if key and tally.chunks],
@@ -111,7 +111,7 @@ def find_unreferenced_on(node_id: str, limit: int) -> list[ChunkLocations]:
     ]
 
 
-def mark_surplus_for_deletion(spares: Sequence[SurplusCopy], factor: int) -> list[str]:
+def mark_surplus_for_deletion(surplus_copies: Sequence[SurplusCopy], factor: int) -> list[str]:
     """Recheck surplus copies, mark the unneeded ones for deletion, and return their chunk IDs.
 
     Enough verified copies must remain: the target number, or one if no file needs the chunk. Copies on offline nodes
@@ -121,9 +121,9 @@ def mark_surplus_for_deletion(spares: Sequence[SurplusCopy], factor: int) -> lis
     marked_by_node: Counter[str] = Counter()
     chunk_ids = []
     staying = {node_id for (node_id,) in rows(Node.select(Node.node_id).where(Node.draining_at.is_null()))}
-    wanted = wanted_copies(factor, len(staying))
+    wanted = count_target_copies(factor, len(staying))
     # Lock all the rows together and always in the same order, so that two of these transactions can't deadlock.
-    ids = sorted({spare.chunk_id for spare in spares})
+    ids = sorted({surplus_copy.chunk_id for surplus_copy in surplus_copies})
     is_needed = {
         chunk.chunk_id: chunk.unreferenced_at is None
         for chunk in locked(Chunk.select().where(Chunk.chunk_id.in_(ids)).order_by(Chunk.chunk_id))
@@ -136,20 +136,22 @@ def mark_surplus_for_deletion(spares: Sequence[SurplusCopy], factor: int) -> lis
         states_by_chunk[chunk_id][node_id] = state
     online = {node_id for (node_id,) in rows(Node.select(Node.node_id).where(Node.is_online))}
     trusted = {node_id for (node_id,) in rows(Node.select(Node.node_id).where(Node.distrusted_at.is_null()))}
-    for spare in spares:
-        states = states_by_chunk[spare.chunk_id]
+    for surplus_copy in surplus_copies:
+        states = states_by_chunk[surplus_copy.chunk_id]
         good = {node_id for node_id, state in states.items() if state == "good"}
         # A node may have gone offline since its copy was read.
-        keepers = (good & staying & online & trusted & set(spare.verified)) - {spare.node_id}
+        keepers = (good & staying & online & trusted & set(surplus_copy.verified)) - {surplus_copy.node_id}
         # `deletable` is the nodes whose copy can be marked for deletion, and `min_keepers` is how many verified copies
         # must remain on other nodes.
-        deletable, min_keepers = (good, wanted) if is_needed.get(spare.chunk_id, True) else (states.keys(), 1)
-        if spare.node_id not in deletable & online or len(keepers) < min_keepers:
+        deletable, min_keepers = (good, wanted) if is_needed.get(surplus_copy.chunk_id, True) else (states.keys(), 1)
+        if surplus_copy.node_id not in deletable & online or len(keepers) < min_keepers:
             continue
-        Copy.update(state="doomed").where((Copy.chunk == spare.chunk_id) & (Copy.node == spare.node_id)).execute()
-        del states[spare.node_id]
-        marked_by_node[spare.node_id] += 1
-        chunk_ids.append(spare.chunk_id)
+        Copy.update(state="doomed").where(
+            (Copy.chunk == surplus_copy.chunk_id) & (Copy.node == surplus_copy.node_id)
+        ).execute()
+        del states[surplus_copy.node_id]
+        marked_by_node[surplus_copy.node_id] += 1
+        chunk_ids.append(surplus_copy.chunk_id)
     audit.request_recount(chunk_ids)
     for node_id, count in sorted(marked_by_node.items()):
         events.record(kinds.CopiesMarkedForDeletion(node_id=node_id, copies=count))
@@ -159,7 +161,7 @@ def mark_surplus_for_deletion(spares: Sequence[SurplusCopy], factor: int) -> lis
 def load_members(delay_us: int = 0, takers: Collection[str] | None = None) -> dict[str, ReplicaNode]:
     """Return all nodes, keyed by ID. See `take_survey` for the arguments."""
     repair_asked_at = _repair_requested_at()
-    return {node.node_id: _build_member(node, delay_us, repair_asked_at, takers) for node in all_nodes()}
+    return {node.node_id: _build_member(node, delay_us, repair_asked_at, takers) for node in list_nodes()}
 
 
 def _build_member(node: NodeState, delay_us: int, repair_asked_at: int, takers: Collection[str] | None) -> ReplicaNode:
@@ -212,7 +214,7 @@ def _search(
             for span in tallies.split_span(candidate):
                 chunks = [
                     ChunkLocations(chunk_id, length, checksum, tuple(key.split(",")))
-                    for chunk_id, length, checksum, joined in _referenced_chunks_in(*span)
+                    for chunk_id, length, checksum, joined in _list_referenced_chunks_in(*span)
                     if length <= max_length
                     if (key := tallies.sort_holders(joined)) in keys
                 ]
@@ -220,7 +222,7 @@ def _search(
 
 
 @prepared.rows(tuple[str, int, str, str | None])
-def _referenced_chunks_in(after: str, last: str) -> Any:
+def _list_referenced_chunks_in(after: str, last: str) -> Any:
     return (
         Chunk.select(Chunk.chunk_id, Chunk.length, Chunk.checksum, tallies.chunk_holders_sql())
         .where(tallies.within(Chunk.chunk_id, after, last), Chunk.unreferenced_at.is_null())

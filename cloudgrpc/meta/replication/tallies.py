@@ -58,14 +58,14 @@ class AuditTotals:
 
 def get_totals() -> AuditTotals:
     """Return the stored totals, or count them now if there aren't any, as in a small cluster."""
-    oldest_at = _oldest_counted_at()
+    oldest_at = _get_oldest_counted_at()
     if oldest_at is None:
         sums: defaultdict[str, ChunkTally] = defaultdict(ChunkTally)
         for part in split_span(ALL):
             for holders, tally in count(part).tallies.items():
                 sums[holders] += tally
         return AuditTotals(dict(sums), now())
-    return AuditTotals({row[0]: ChunkTally(*row[1:]) for row in _totals()}, oldest_at)
+    return AuditTotals({row[0]: ChunkTally(*row[1:]) for row in _list_totals()}, oldest_at)
 
 
 def count(span: IdSpan) -> SpanTallies:
@@ -75,14 +75,14 @@ def count(span: IdSpan) -> SpanTallies:
     latest version of a file outside the trash, and otherwise counts as history. An unused chunk only counts towards
     `deleted_bytes`, once for each copy on disk.
     """
-    newest = _newest_in(*span)
-    files = [folder_id for folder_id, kind in _entries_in(*span) if kind == "file"]
+    newest = _list_chunk_folders_in(*span)
+    files = [folder_id for folder_id, kind in _list_entries_in(*span) if kind == "file"]
     live_folders = _find_live_folders({*files, *(folder_id for _, folder_id in newest)})
     live = {chunk_id for chunk_id, folder_id in newest if folder_id in live_folders}
-    previews = set(_previews_in(*span))
+    previews = set(_list_previews_in(*span))
     sums: defaultdict[str, Counter[str]] = defaultdict(Counter)
     shortest: dict[str, int] = {}
-    for chunk_id, length, saved_bytes, is_sealed, joined, unused_copies in _chunks_in(*span):
+    for chunk_id, length, saved_bytes, is_sealed, joined, unused_copies in _list_chunks_in(*span):
         holders = sort_holders(joined)
         counter = sums[holders]
         if unused_copies is not None:
@@ -124,7 +124,7 @@ def find_spans(holders: str, max_bytes: int, first: str = "") -> Iterator[IdSpan
     if not _has_ranges():
         yield ALL
         return
-    while page := _ranges_with(holders, max_bytes, first):
+    while page := _find_ranges_with(holders, max_bytes, first):
         yield from (IdSpan(*row) for row in page)
         first = page[-1][1]
 
@@ -159,7 +159,7 @@ def _find_live_folders(folder_ids: Iterable[str | None]) -> set[str]:
     todo = {folder_id for folder_id in folder_ids if folder_id}
     while todo:
         seen |= todo
-        parent_rows = _parents(sorted(todo))
+        parent_rows = _list_parents(sorted(todo))
         undeleted = [(entry_id, parent_id) for entry_id, parent_id, deleted_at in parent_rows if deleted_at is None]
         for entry_id, parent_id in undeleted:
             children[parent_id].append(entry_id)
@@ -173,7 +173,7 @@ def _find_live_folders(folder_ids: Iterable[str | None]) -> set[str]:
 
 # These queries use a lookup per row, because with a join PostgreSQL may scan the whole of the other table.
 @prepared.rows(tuple[str, int, int, int, str | None, int | None])
-def _chunks_in(after: str, last: str) -> Any:
+def _list_chunks_in(after: str, last: str) -> Any:
     on_disk = Copy.select(fn.COUNT(SQL("*"))).where(Copy.chunk == Chunk.chunk_id, Copy.state != "bad")
     unused_copies = Case(None, [(Chunk.unreferenced_at.is_null(False), on_disk)])
     columns = Chunk.chunk_id, Chunk.length, Chunk.saved_bytes, Chunk.is_sealed, chunk_holders_sql(), unused_copies
@@ -181,7 +181,7 @@ def _chunks_in(after: str, last: str) -> Any:
 
 
 @prepared.rows(tuple[str, str | None])
-def _newest_in(after: str, last: str) -> Any:
+def _list_chunk_folders_in(after: str, last: str) -> Any:
     """Return each extent's chunk, along with its file's folder if the extent belongs to the latest version."""
     if_newest = Case(None, [(Entry.version_id == Version.version_id, Entry.parent)])
     folder = Entry.select(if_newest).where(Entry.entry_id == Version.entry)
@@ -190,7 +190,7 @@ def _newest_in(after: str, last: str) -> Any:
 
 
 @prepared.rows(tuple[str, str])
-def _ranges_with(holders: str, max_bytes: int, first: str) -> Any:
+def _find_ranges_with(holders: str, max_bytes: int, first: str) -> Any:
     last_id = AuditRange.select(AuditRange.last_id).where(AuditRange.after_id == RangeTally.after_id)
     return (
         RangeTally.select(RangeTally.after_id, last_id)
@@ -201,7 +201,7 @@ def _ranges_with(holders: str, max_bytes: int, first: str) -> Any:
     )
 
 
-def _rows_after(column: Any) -> prepared.PreparedQuery[[str, str, int], list[str]]:
+def _prepare_rows_after(column: Any) -> prepared.PreparedQuery[[str, str, int], list[str]]:
     @prepared.rows(str)
     def build(after: str, last: str, skipped: int) -> Any:
         return column.model.select(column).where(within(column, after, last)).order_by(column).limit(2).offset(skipped)
@@ -209,33 +209,33 @@ def _rows_after(column: Any) -> prepared.PreparedQuery[[str, str, int], list[str
     return build
 
 
-_ROWS_AFTER = [_rows_after(column) for column in (Chunk.chunk_id, Extent.chunk, Entry.entry_id)]
+_ROWS_AFTER = [_prepare_rows_after(column) for column in (Chunk.chunk_id, Extent.chunk, Entry.entry_id)]
 
 
 @prepared.rows(tuple[str, *tuple[int, ...]])
-def _totals() -> Any:
+def _list_totals() -> Any:
     return TotalTally.select(TotalTally.holders, *(getattr(TotalTally, name) for name in TALLY_FIELDS))
 
 
 # SQLite only uses the partial index if the condition has no bound parameters.
 @prepared.rows(str)
-def _previews_in(after: str, last: str) -> Any:
+def _list_previews_in(after: str, last: str) -> Any:
     return Extent.select(Extent.chunk).where(SQL("position < 0"), within(Extent.chunk, after, last))
 
 
 @prepared.rows(tuple[str | None, str])
-def _entries_in(after: str, last: str) -> Any:
+def _list_entries_in(after: str, last: str) -> Any:
     return Entry.select(Entry.parent, Entry.kind).where(within(Entry.entry_id, after, last))
 
 
 @prepared.rows(tuple[str, str | None, int | None])
-def _parents(ids: Sequence[str]) -> Any:
+def _list_parents(ids: Sequence[str]) -> Any:
     query = Entry.select(Entry.entry_id, Entry.parent, fn.COALESCE(Entry.trashed_at, Entry.purged_at))
     return query.where(Entry.entry_id.in_(ids))
 
 
 @prepared.row(int | None)
-def _oldest_counted_at() -> Any:
+def _get_oldest_counted_at() -> Any:
     return AuditRange.select(fn.MIN(AuditRange.counted_at))
 
 

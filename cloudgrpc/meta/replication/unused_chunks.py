@@ -38,12 +38,14 @@ class UploadOwner:
 
 def get_chunk_owners(chunk_ids: Sequence[str]) -> dict[str, UploadOwner]:
     """Return the owner of each given chunk that still belongs to an open upload."""
-    return {chunk_id: UploadOwner(account_id, quota_bytes) for chunk_id, account_id, quota_bytes in _owners(chunk_ids)}
+    return {
+        chunk_id: UploadOwner(account_id, quota_bytes) for chunk_id, account_id, quota_bytes in _list_owners(chunk_ids)
+    }
 
 
 def get_upload_owner(upload_id: str) -> UploadOwner:
     """Return the owner of an upload. Raises: UploadEnded."""
-    row = _owner(upload_id)
+    row = _get_owner(upload_id)
     if row is None:
         raise UploadEnded
     return row
@@ -126,13 +128,13 @@ def _insert_strays(places: Any) -> Any:
 
 
 @prepared.rows(tuple[str, str, int])
-def _owners(ids: Sequence[str]) -> Any:
+def _list_owners(ids: Sequence[str]) -> Any:
     query = UploadChunk.select(UploadChunk.chunk_id, Account.account_id, Account.quota_bytes)
     return query.join(Upload).join(Account).where(UploadChunk.chunk_id.in_(ids))
 
 
 @prepared.row(UploadOwner)
-def _owner(upload_id: str) -> Any:
+def _get_owner(upload_id: str) -> Any:
     return Upload.select(Account.account_id, Account.quota_bytes).join(Account).where(Upload.upload_id == upload_id)
 
 

@@ -19,20 +19,20 @@ if TYPE_CHECKING:
 
 
 def list_downloadable(
-    person: Principal, owner_id: str, folders: Mapping[str, SearchedFolder], files: Sequence[tuple[str, str, str]]
+    principal: Principal, owner_id: str, folders: Mapping[str, SearchedFolder], files: Sequence[tuple[str, str, str]]
 ) -> set[str]:
     """Return the IDs of the files in one drive that the person can download now.
 
     `files` are (ID, parent ID, version ID), with "" as the parent of a file that is itself shared. `folders` lists
     parents first.
     """
-    if access_check.is_visitor(person):
+    if access_check.is_visitor(principal):
         return set()
-    if person.account_id == owner_id or not access_check.is_invited(person):
+    if principal.account_id == owner_id or not access_check.is_invited(principal):
         return {file_id for file_id, _, _ in files}
 
     # Files have the same shares as the nearest shared entry above them, so check each such entry only once.
-    shared_ids = access_check.list_shared_entry_ids(person)
+    shared_ids = access_check.list_shared_entry_ids(principal)
     nearest_ids: dict[str, str] = {}
     for folder_id, folder in folders.items():
         inherits = folder.parent_id and folder_id not in shared_ids
@@ -44,5 +44,5 @@ def list_downloadable(
     return {
         file_ids[version_id]
         for nearest_id, file_ids in groups.items()
-        for version_id in access_check.authorise_versions(person, nearest_id, list(file_ids))
+        for version_id in access_check.authorise_versions(principal, nearest_id, list(file_ids))
     }

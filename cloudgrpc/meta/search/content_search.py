@@ -79,18 +79,18 @@ class _Match(NamedTuple):
 
 
 def search(
-    person: Principal, folder_id: str, query: WordQuery, cursor: Cursor, limit: int
+    principal: Principal, folder_id: str, query: WordQuery, cursor: Cursor, limit: int
 ) -> tuple[SearchPage, Cursor | None]:
     """Return up to `limit` files that only match because of their contents, and the next call's cursor, if any.
 
     A page can be empty even if more pages follow. Raises: Missing.
     """
-    scopes = search_scopes.list_scopes(person, folder_id, with_shares=query.with_shares)
+    scopes = search_scopes.list_scopes(principal, folder_id, with_shares=query.with_shares)
     words = ContentWords(query.words.terms)
     if not words.all or not index_rows.is_enabled():
         return SearchPage([]), None
     prefer_indexes(for_order=True)
-    documents, until = _list_round(person, scopes, query, cursor)
+    documents, until = _list_round(principal, scopes, query, cursor)
     matcher = ContentMatcher(words)
     matches, stopped_at = _rank(documents, query, matcher)
     omitted_ids = {document.version_id for document in documents if document.is_omitted}
@@ -105,8 +105,8 @@ def search(
     fitting_count = count_fitting(len(found.path.encode()) for found in paths)
     if fitting_count < len(confirmed):
         checked_count = matches.index(confirmed[fitting_count][0])
-    hits = search_scopes.load_hits(person, paths[:fitting_count])
-    hits = [replace(hit, content_match=shown) for hit, (_, shown) in zip(hits, confirmed, strict=False)]
+    hits = search_scopes.load_hits(principal, paths[:fitting_count])
+    hits = [replace(hit, content_match=content_match) for hit, (_, content_match) in zip(hits, confirmed, strict=False)]
     hidden_count = sum(number < checked_count for number in hidden_numbers)
     page = SearchPage(hits, len(unread_ids), hidden_count, sweep.is_any_waiting(unread_ids))
     if checked_count < len(matches):
@@ -115,7 +115,7 @@ def search(
 
 
 def _list_round(
-    person: Principal, scopes: list[Scope], query: WordQuery, cursor: Cursor
+    principal: Principal, scopes: list[Scope], query: WordQuery, cursor: Cursor
 ) -> tuple[list[_Document], Position]:
     """Return the round's files that the user can download, and its last position, or `NO_POSITION` if none follow."""
     folders = search_scopes.read_folders(scopes, query.words, with_locked=False)
@@ -132,8 +132,8 @@ def _list_round(
             return documents, _cap((*drive, "", ""), cursor)
         after = max(cursor.after, (*drive, "", ""))
         scanned = _scan_drive(drives[drive], folders, query, after, MAX_FILES_PER_ROUND - scanned_count + 1)
-        files = [(one.entry_id, one.position[2], one.version_id) for one in scanned]
-        allowed_ids = content_access.list_downloadable(person, drives[drive][0].top.owner_id, folders, files)
+        files = [(document.entry_id, document.position[2], document.version_id) for document in scanned]
+        allowed_ids = content_access.list_downloadable(principal, drives[drive][0].top.owner_id, folders, files)
         for document in scanned:
             if cursor.until != NO_POSITION and document.position > cursor.until:
                 return documents, cursor.until
@@ -195,12 +195,12 @@ def _select_documents(scope: Scope, query: WordQuery, stage: int) -> Any:
         # CROSS JOIN makes SQLite start with the folders' index.
         .join(Version, JOIN.CROSS)
         .where(file_search.may_have_extension(extensions), Version.version_id == Entry.version_id)
-        .where(eligibility.is_eligible(owner_id), file_search.build_condition(query.criteria))
+        .where(eligibility.is_eligible(owner_id), file_search.build_condition(query.search_filter))
     )
     is_hidden = file_search.is_hidden_photo(owner_id)
     if query.only_hidden:
         files = files.where(is_hidden)
-    elif query.criteria.without_hidden_photos:
+    elif query.search_filter.without_hidden_photos:
         if query.count_hidden and scope.top.is_own and stage == _PHOTOS:
             return files.select_extend(is_hidden)
         # This applies to documents too, because a photo can be renamed to look like one.
@@ -228,10 +228,10 @@ def _rank(
         for document in batch:
             missing_words = document.folder.missing_words if document.folder else all_words
             wanted = query.words.find_missing(missing_words & all_words, document.name)
-            if not wanted or not query.criteria.matches_name(document.name):
+            if not wanted or not query.search_filter.matches_name(document.name):
                 continue
-            if found := matcher.match(document.scope.top.owner_id, document.version_id, wanted):
-                matches.append(_Match(document, found))
+            if index_match := matcher.match(document.scope.top.owner_id, document.version_id, wanted):
+                matches.append(_Match(document, index_match))
     matches.sort(key=lambda match: match.rank, reverse=True)
     return matches, stopped_at
 
@@ -245,11 +245,11 @@ def _confirm(
     for number, match in enumerate(matches):
         if len(confirmed) == limit or not matcher.may_read_text:
             return confirmed, hidden_numbers, number
-        shown = matcher.confirm(match.found)
-        if shown and match.document.is_omitted:
+        content_match = matcher.confirm(match.found)
+        if content_match and match.document.is_omitted:
             hidden_numbers.append(number)
-        elif shown:
-            confirmed.append((match, shown))
+        elif content_match:
+            confirmed.append((match, content_match))
     return confirmed, hidden_numbers, len(matches)
 
 

@@ -12,7 +12,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.models import first_rows
+from cloudgrpc.meta.models import limit_condition
 from cloudgrpc.meta.search import index_rows
 from cloudgrpc.meta.search.models import SearchIndex, SearchKey, SearchLocalNode, SearchRow
 
@@ -106,8 +106,8 @@ def delete_leftovers() -> None:
     version_ids = SearchRow.select(SearchRow.version).limit(index_rows.VERSIONS_PER_DELETION)
     if index_rows.is_enabled() or SearchRow.delete().where(SearchRow.version.in_(version_ids)).execute():
         return
-    if not Job.delete().where(first_rows(Job, Job.kind.in_(SEARCH_KIND_NAMES))).execute():
-        SearchKey.delete().where(first_rows(SearchKey, SearchKey.wrapped_key != "")).execute()
+    if not Job.delete().where(limit_condition(Job, Job.kind.in_(SEARCH_KIND_NAMES))).execute():
+        SearchKey.delete().where(limit_condition(SearchKey, SearchKey.wrapped_key != "")).execute()
 
 
 @prepared.exists

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from cloudgrpc.core.files.search_words import SearchWords
-from cloudgrpc.core.photos.search import key_parts
+from cloudgrpc.core.photos.search import build_key_parts
 from cloudgrpc.core.search.content_words import ContentWords
 from cloudgrpc.meta.db import prefer_indexes
 from cloudgrpc.meta.files import file_search, search_scopes, totals
@@ -46,49 +46,53 @@ class _Photo(NamedTuple):
 
 
 def list_page(
-    person: Principal, wanted: PhotoFilter, after: Cursor | None, limit: int
+    principal: Principal, photo_filter: PhotoFilter, after: Cursor | None, limit: int
 ) -> tuple[SearchPage, Cursor | None]:
     """Return a page like `timeline.list_page`, which can be empty even if more follow. Raises: Missing."""
-    if not _needs_index(wanted):
-        hits, last = timeline.list_page(person, wanted, after, limit)
+    if not _needs_index(photo_filter):
+        hits, last = timeline.list_page(principal, photo_filter, after, limit)
         return SearchPage(hits), last
-    (scope,) = search_scopes.list_scopes(person, wanted.folder_id, with_shares=False)
-    photos, status, last = _scan(person, scope, wanted, after, limit)
-    hits, last_fitting = file_search.build_dated_page(person, scope.top, [photo[:4] for photo in photos], limit)
-    if wanted.joins_live_photos:
-        hits = timeline.attach_live_videos(person, scope.top, hits)
-    return replace(status, hits=hits), last_fitting or last
+    (scope,) = search_scopes.list_scopes(principal, photo_filter.folder_id, with_shares=False)
+    photos, page, last = _scan(principal, scope, photo_filter, after, limit)
+    hits, last_fitting = file_search.build_dated_page(principal, scope.top, [photo[:4] for photo in photos], limit)
+    if photo_filter.joins_live_photos:
+        hits = timeline.attach_live_videos(principal, scope.top, hits)
+    return replace(page, hits=hits), last_fitting or last
 
 
 def list_months(
-    person: Principal, wanted: PhotoFilter, after: Cursor | None
+    principal: Principal, photo_filter: PhotoFilter, after: Cursor | None
 ) -> tuple[list[tuple[str, int]], SearchPage, Cursor | None]:
     """Return counts like `timeline.list_months`, a page with only the unread count, and the next call's cursor."""
-    if not _needs_index(wanted):
-        return timeline.list_months(person, wanted), SearchPage([]), None
-    (scope,) = search_scopes.list_scopes(person, wanted.folder_id, with_shares=False)
-    photos, status, last = _scan(person, scope, wanted, after, MAX_PHOTOS_PER_CALL)
+    if not _needs_index(photo_filter):
+        return timeline.list_months(principal, photo_filter), SearchPage([]), None
+    (scope,) = search_scopes.list_scopes(principal, photo_filter.folder_id, with_shares=False)
+    photos, page, last = _scan(principal, scope, photo_filter, after, MAX_PHOTOS_PER_CALL)
     counts = Counter(totals.day_to_month(photo.day) for photo in photos)
-    return sorted(counts.items(), reverse=True), status, last
+    return sorted(counts.items(), reverse=True), page, last
 
 
-def _needs_index(wanted: PhotoFilter) -> bool:
-    return wanted.search.in_contents and bool(key_parts(wanted.search.words)) and index_rows.is_enabled()
+def _needs_index(photo_filter: PhotoFilter) -> bool:
+    return (
+        photo_filter.search.in_contents and bool(build_key_parts(photo_filter.search.words)) and index_rows.is_enabled()
+    )
 
 
 def _scan(
-    person: Principal, scope: Scope, wanted: PhotoFilter, after: Cursor | None, limit: int
+    principal: Principal, scope: Scope, photo_filter: PhotoFilter, after: Cursor | None, limit: int
 ) -> tuple[list[_Photo], SearchPage, Cursor | None]:
     owner_id = scope.top.owner_id
-    words = SearchWords(wanted.search.words, "words")
+    words = SearchWords(photo_filter.search.words, "words")
     matcher = ContentMatcher(ContentWords(words.terms))
-    caption_parts = {bit: parts for bit, term in words.terms.items() if (parts := key_parts(term.text))}
-    photos = _list_photos(person, scope, wanted, after)
+    caption_parts = {bit: parts for bit, term in words.terms.items() if (parts := build_key_parts(term.text))}
+    photos = _list_photos(principal, scope, photo_filter, after)
     folders = search_scopes.read_folders([scope], words, with_locked=False)
     files = [
-        (one.entry_id, one.parent_id, one.version_id) for one in photos if one.is_eligible and one.parent_id in folders
+        (photo.entry_id, photo.parent_id, photo.version_id)
+        for photo in photos
+        if photo.is_eligible and photo.parent_id in folders
     ]
-    allowed_ids = content_access.list_downloadable(person, owner_id, folders, files)
+    allowed_ids = content_access.list_downloadable(principal, owner_id, folders, files)
 
     def is_match(photo: _Photo) -> bool:
         missing = sum(caption_parts)
@@ -110,7 +114,7 @@ def _scan(
             last = photos[number - 1][:2]
             break
         if number % BATCH_SIZE == 0:
-            version_ids = [one.version_id for one in photos[number : number + BATCH_SIZE]]
+            version_ids = [photo.version_id for photo in photos[number : number + BATCH_SIZE]]
             matcher.load(version_ids, photo_ids=version_ids)
         if is_match(photo):
             matches.append(photo)
@@ -118,12 +122,12 @@ def _scan(
     return matches, SearchPage([], len(unread_ids), is_waiting_for_admin=sweep.is_any_waiting(unread_ids)), last
 
 
-def _list_photos(person: Principal, scope: Scope, wanted: PhotoFilter, after: Cursor | None) -> list[_Photo]:
+def _list_photos(principal: Principal, scope: Scope, photo_filter: PhotoFilter, after: Cursor | None) -> list[_Photo]:
     """Return the next photos that match everything but the words, with one too many if more follow."""
-    without_words = replace(wanted, search=replace(wanted.search, words=""))
+    without_words = replace(photo_filter, search=replace(photo_filter.search, words=""))
     prefer_indexes(for_order=without_words.uses_date_index)
     caption_key = StoredCaption.select(StoredCaption.search_key).where(StoredCaption.entry == Entry.entry_id)
-    query = timeline.select_page_rows(person.account_id, scope.top, without_words)
+    query = timeline.select_page_rows(principal.account_id, scope.top, without_words)
     query = query.select_extend(Entry.version_id, totals.DAY, eligibility.is_eligible(scope.top.owner_id), caption_key)
     # Skip peewee's row conversion, which would take longer than the query.
     found = DATABASE.execute(file_search.paginate_by_time(query, after, MAX_PHOTOS_PER_CALL + 1)).fetchall()

@@ -20,7 +20,7 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.models import first_rows
+from cloudgrpc.meta.models import limit_condition
 from cloudgrpc.meta.search import index_rows, index_state, sweep
 from cloudgrpc.meta.search.indexing_jobs import ClaimedIndexingJob
 from cloudgrpc.meta.search.models import SearchIndex
@@ -103,7 +103,7 @@ def _postpone_due_jobs(owner_id: str, wait_us: int) -> None:
     age_us = moment - Job.created_at
     delay_us = Case(None, [(age_us < wait_us, wait_us), (age_us < MAX_DELAY_US, age_us)], MAX_DELAY_US)
     is_due = (Job.kind == OCR.name) & (Job.account_id == owner_id) & (Job.due_at <= moment)
-    Job.update(due_at=delay_us + moment, lease_id=None).where(first_rows(Job, is_due)).execute()
+    Job.update(due_at=delay_us + moment, lease_id=None).where(limit_condition(Job, is_due)).execute()
 
 
 @prepared.rows(str)

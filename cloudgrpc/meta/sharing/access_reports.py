@@ -76,101 +76,101 @@ class _Subject:
     path_ids: tuple[str, ...]
 
 
-def report(person: Principal, entry_ids: Sequence[str]) -> AccessReport:
+def report(principal: Principal, entry_ids: Sequence[str]) -> AccessReport:
     """Return who can read any of these entries, and what is shared inside them. Raises: Missing."""
     grants: list[Grant] = []
     inside: list[Grant] = []
     has_file_request = False
-    for entries in _resolve_by_drive(person, entry_ids):
-        found = _find_with_inside(entries)
-        grants += [_owner_grant(entries[0]), *found.grants]
-        inside += found.inside
-        has_file_request |= entries[0].is_own and found.has_file_request
-    return AccessReport(_describe(person, grants, MAX_LISTED), _describe(person, inside), has_file_request)
+    for entries in _resolve_by_drive(principal, entry_ids):
+        entry_readers = _find_with_inside(entries)
+        grants += [_build_owner_grant(entries[0]), *entry_readers.grants]
+        inside += entry_readers.inside
+        has_file_request |= entries[0].is_own and entry_readers.has_file_request
+    return AccessReport(_describe(principal, grants, MAX_LISTED), _describe(principal, inside), has_file_request)
 
 
-def report_album(person: Principal, album_id: str) -> AccessReport:
+def report_album(principal: Principal, album_id: str) -> AccessReport:
     """Return the links to one of the user's albums, and how else its contents are shared. Raises: AlbumUnknown."""
-    album_id = albums.get_owned(person, album_id).album_id
-    paths = [path for path in _load_paths(_album_members(album_id)) if path[0] == person.root_id]
-    found = readers.find(person.account_id, paths, with_inside=True)
-    links = readers.list_album_grants(person.account_id, album_id)
-    inside = subtract([*found.grants, *found.inside], links)
-    has_file_request = found.has_file_request or readers.has_album_request(album_id)
-    return AccessReport(_describe(person, links, MAX_LISTED), _describe(person, inside), has_file_request)
+    album_id = albums.get_owned(principal, album_id).album_id
+    paths = [path for path in _load_paths(_list_album_members(album_id)) if path[0] == principal.root_id]
+    entry_readers = readers.find(principal.account_id, paths, with_inside=True)
+    links = readers.list_album_grants(principal.account_id, album_id)
+    inside = subtract([*entry_readers.grants, *entry_readers.inside], links)
+    has_file_request = entry_readers.has_file_request or readers.has_album_request(album_id)
+    return AccessReport(_describe(principal, links, MAX_LISTED), _describe(principal, inside), has_file_request)
 
 
-def report_links(person: Principal, paths: Sequence[Sequence[str]], *, with_inside: bool) -> Audience:
+def report_links(principal: Principal, paths: Sequence[Sequence[str]], *, with_inside: bool) -> Audience:
     """Count the links that reach some of the user's own entries, and list the invitation links among them."""
-    found = readers.find(person.account_id, paths, with_inside=with_inside)
-    links = [grant for grant in [*found.grants, *found.inside] if grant.kind not in PEOPLE]
+    entry_readers = readers.find(principal.account_id, paths, with_inside=with_inside)
+    links = [grant for grant in [*entry_readers.grants, *entry_readers.inside] if grant.kind not in PEOPLE]
     invitations = [grant for grant in links if grant.kind is GrantKind.INVITATION_LINK]
-    return Audience(count_readers(links), _describe(person, invitations, MAX_LISTED).listed)
+    return Audience(count_readers(links), _describe(principal, invitations, MAX_LISTED).listed)
 
 
-def count_others(person: Principal, entry: AccessibleEntry) -> ReaderCounts:
+def count_others(principal: Principal, entry: AccessibleEntry) -> ReaderCounts:
     """Count the readers of an entry, other than the user."""
-    return count_readers(_without_user(person, [_owner_grant(entry), *readers.list_grants(entry)]))
+    return count_readers(_without_user(principal, [_build_owner_grant(entry), *readers.list_grants(entry)]))
 
 
-def preview_placing(person: Principal, entry_ids: Sequence[str], folder_id: str, *, is_move: bool) -> AccessChange:
+def preview_placing(principal: Principal, entry_ids: Sequence[str], folder_id: str, *, is_move: bool) -> AccessChange:
     """Return who would gain and lose access if the entries were moved or copied into a folder. Raises: Missing."""
-    folder = tree.resolve_folder(person, folder_id)
-    arriving = [_owner_grant(folder), *readers.list_grants(folder)]
+    folder = tree.resolve_folder(principal, folder_id)
+    arriving = [_build_owner_grant(folder), *readers.list_grants(folder)]
     gained: list[Grant] = []
     lost: list[Grant] = []
     has_file_request = changes_owner = leaves_albums = False
-    for entries in _resolve_by_drive(person, entry_ids):
-        found = _find_with_inside(entries)
+    for entries in _resolve_by_drive(principal, entry_ids):
+        entry_readers = _find_with_inside(entries)
         is_leaving_drive = is_move and entries[0].owner_id != folder.owner_id
-        for inherited, direct in _list_combinations(entries, found.grants):
-            before = [_owner_grant(entries[0]), *inherited, *direct]
+        for inherited, direct in _list_combinations(entries, entry_readers.grants):
+            before = [_build_owner_grant(entries[0]), *inherited, *direct]
             gained += subtract(arriving, before)
             if is_move:
                 lost += before if is_leaving_drive else subtract(before, [*arriving, *direct])
         if is_leaving_drive:
-            lost += found.inside
+            lost += entry_readers.inside
         changes_owner |= is_leaving_drive
         if entries[0].is_own:
-            has_file_request |= found.has_file_request
-            leaves_albums |= is_leaving_drive and readers.is_in_album(person.account_id, _get_paths(entries))
+            has_file_request |= entry_readers.has_file_request
+            leaves_albums |= is_leaving_drive and readers.is_in_album(principal.account_id, _get_paths(entries))
     # The new owner keeps access. Only their own drive's shares are visible to the user, so this reveals nothing.
-    lost = [grant for grant in lost if (grant.owner_id, grant.reader) != (person.account_id, folder.owner_email)]
+    lost = [grant for grant in lost if (grant.owner_id, grant.reader) != (principal.account_id, folder.owner_email)]
     return AccessChange(
-        _describe(person, gained), _describe(person, lost), has_file_request, changes_owner, leaves_albums
+        _describe(principal, gained), _describe(principal, lost), has_file_request, changes_owner, leaves_albums
     )
 
 
-def preview_restore(person: Principal, entry_ids: Sequence[str]) -> AccessChange:
+def preview_restore(principal: Principal, entry_ids: Sequence[str]) -> AccessChange:
     """Return who would get access again if the user restored these entries, or with none, their whole trash.
 
     Entries in someone else's trash are ignored, because the Trash page says whose folder they return to.
     """
-    trash.check_unconfined(person)
+    trash.check_unconfined(principal)
     if entry_ids:
-        trashed = _trashed_among([tree.replace_nul(entry_id) for entry_id in entry_ids], person.account_id)
+        trashed = _list_trashed_among([tree.replace_nul(entry_id) for entry_id in entry_ids], principal.account_id)
     else:
-        trashed = _all_trashed(person.account_id)
-    found = readers.find(person.account_id, [(entry_id,) for entry_id, _, _ in trashed], with_inside=True)
+        trashed = _list_all_trashed(principal.account_id)
+    entry_readers = readers.find(principal.account_id, [(entry_id,) for entry_id, _, _ in trashed], with_inside=True)
     # The latest deletion from a folder is the likeliest to be allowed back into it.
     deleted_at = {folder_id: at for _, folder_id, at in sorted(trashed, key=lambda row: row[2]) if folder_id}
-    paths = [path for path in _load_paths(_filter_existing(sorted(deleted_at))) if path[0] == person.root_id]
-    shared_ids = {grant.entry_id for grant in readers.find(person.account_id, paths).grants}
+    paths = [path for path in _load_paths(_filter_existing(sorted(deleted_at))) if path[0] == principal.root_id]
+    shared_ids = {grant.entry_id for grant in readers.find(principal.account_id, paths).grants}
     shared_paths = [path for path in paths if not shared_ids.isdisjoint(path)]
-    returning = [path for path in shared_paths if trash.can_return(person, path[-1], deleted_at[path[-1]])]
-    gained = [*readers.find(person.account_id, returning).grants, *found.grants, *found.inside]
-    return AccessChange(_describe(person, gained), _describe(person, []))
+    returning = [path for path in shared_paths if trash.can_return(principal, path[-1], deleted_at[path[-1]])]
+    gained = [*readers.find(principal.account_id, returning).grants, *entry_readers.grants, *entry_readers.inside]
+    return AccessChange(_describe(principal, gained), _describe(principal, []))
 
 
-def _resolve_by_drive(person: Principal, entry_ids: Sequence[str]) -> list[list[_Subject]]:
+def _resolve_by_drive(principal: Principal, entry_ids: Sequence[str]) -> list[list[_Subject]]:
     """Check that the user can read the entries, and group them by owner. Raises: Missing."""
-    places = {row[0]: row for row in _entry_places(sorted(map(tree.replace_nul, entry_ids)))}
+    places = {row[0]: row for row in _list_entry_parents(sorted(map(tree.replace_nul, entry_ids)))}
     # An entry that the user can read through its folder proves access to its siblings, which saves a query for each.
     siblings: dict[str | None, AccessibleEntry] = {}
     by_owner = defaultdict(list)
     for entry_id in dict.fromkeys(entry_ids):
         _, parent_id, kind = places.get(entry_id, (entry_id, None, ""))
-        resolved = siblings.get(parent_id) or tree.resolve_entry(person, entry_id)
+        resolved = siblings.get(parent_id) or tree.resolve_entry(principal, entry_id)
         if not resolved.is_top:
             siblings[resolved.parent_id] = resolved
         path_ids = (*resolved.path_ids[:-1], entry_id)
@@ -191,7 +191,7 @@ def _get_paths(entries: list[_Subject]) -> list[tuple[str, ...]]:
 def _load_paths(entry_ids: Sequence[str]) -> list[list[str]]:
     ancestry = Ancestry()
     ancestry.load(entry_ids)
-    return [ancestry.ids_to_root(entry_id)[::-1] for entry_id in entry_ids]
+    return [ancestry.list_ids_to_root(entry_id)[::-1] for entry_id in entry_ids]
 
 
 def _list_combinations(entries: list[_Subject], grants: list[Grant]) -> list[tuple[list[Grant], list[Grant]]]:
@@ -210,21 +210,21 @@ def _list_combinations(entries: list[_Subject], grants: list[Grant]) -> list[tup
     return [(collect(above_ids), collect(own_ids)) for above_ids, own_ids in combinations]
 
 
-def _owner_grant(entry: AccessibleEntry | _Subject) -> Grant:
+def _build_owner_grant(entry: AccessibleEntry | _Subject) -> Grant:
     return Grant(GrantKind.OWNER, entry.owner_id, "", entry.owner_email, can_write=True)
 
 
-def _without_user(person: Principal, grants: Iterable[Grant]) -> list[Grant]:
-    return [grant for grant in dict.fromkeys(grants) if grant.reader != person.email]
+def _without_user(principal: Principal, grants: Iterable[Grant]) -> list[Grant]:
+    return [grant for grant in dict.fromkeys(grants) if grant.reader != principal.email]
 
 
-def _describe(person: Principal, grants: Iterable[Grant], limit: int = MAX_EXAMPLES) -> Audience:
-    others = _without_user(person, grants)
-    visible = [grant for grant in others if grant.owner_id == person.account_id or grant.kind is GrantKind.OWNER]
+def _describe(principal: Principal, grants: Iterable[Grant], limit: int = MAX_EXAMPLES) -> Audience:
+    others = _without_user(principal, grants)
+    visible = [grant for grant in others if grant.owner_id == principal.account_id or grant.kind is GrantKind.OWNER]
     listed = sorted(visible, key=lambda grant: (list(GrantKind).index(grant.kind), grant.reader, grant.entry_id))[
         :limit
     ]
-    entry_names = dict(_entry_names(sorted({grant.entry_id for grant in listed})))
+    entry_names = dict(_list_entry_names(sorted({grant.entry_id for grant in listed})))
     full_names = authors.get_names(
         grant.reader for grant in listed if grant.kind in {GrantKind.OWNER, GrantKind.MEMBER}
     )
@@ -240,12 +240,12 @@ def _select_trashed(owner_id: str) -> Any:
 
 
 @prepared.rows(tuple[str, str, int])
-def _all_trashed(owner_id: str) -> Any:
+def _list_all_trashed(owner_id: str) -> Any:
     return _select_trashed(owner_id)
 
 
 @prepared.rows(tuple[str, str, int])
-def _trashed_among(ids: Sequence[str], owner_id: str) -> Any:
+def _list_trashed_among(ids: Sequence[str], owner_id: str) -> Any:
     return _select_trashed(owner_id).where(Entry.entry_id.in_(ids))
 
 
@@ -255,15 +255,15 @@ def _filter_existing(ids: Sequence[str]) -> Any:
 
 
 @prepared.rows(tuple[str, str | None, str])
-def _entry_places(ids: Sequence[str]) -> Any:
+def _list_entry_parents(ids: Sequence[str]) -> Any:
     return Entry.select(Entry.entry_id, Entry.parent, Entry.kind).where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(tuple[str, str])
-def _entry_names(ids: Sequence[str]) -> Any:
+def _list_entry_names(ids: Sequence[str]) -> Any:
     return Entry.select(Entry.entry_id, Entry.name).where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(str)
-def _album_members(album_id: str) -> Any:
+def _list_album_members(album_id: str) -> Any:
     return AlbumMember.select(AlbumMember.entry).where(AlbumMember.album == album_id)

@@ -54,7 +54,7 @@ def list_for(owner_id: str) -> DependentFolderList:
     members = defaultdict[str, set[str]](set)
     editors = defaultdict[str, set[str]](set)
     for entry_id, kind, size_bytes, email, permission in shares:
-        ancestor_ids = ancestry.ids_to_root(entry_id)
+        ancestor_ids = ancestry.list_ids_to_root(entry_id)
         if ancestor_ids[-1] != root_id:
             continue
         if kind == "folder":
@@ -66,10 +66,10 @@ def list_for(owner_id: str) -> DependentFolderList:
 
     candidates = []
     for folder_id in sizes:
-        shared_above = [above_id for above_id in ancestry.ids_to_root(folder_id)[1:] if above_id in sizes]
+        shared_above = [above_id for above_id in ancestry.list_ids_to_root(folder_id)[1:] if above_id in sizes]
         inherited = {email for above_id in shared_above for email in editors[above_id]}
         if not shared_above or editors[folder_id] - inherited:
-            path = "/" + "/".join(ancestry.relative_names(folder_id, root_id) or ())
+            path = "/" + "/".join(ancestry.get_relative_names(folder_id, root_id) or ())
             candidates.append((folder_id, path, sorted(editors[folder_id] | inherited)[:MAX_EDITORS]))
     candidates.sort(key=lambda candidate: (-len(members[candidate[0]]), candidate[1]))
     folders = [

@@ -98,10 +98,10 @@ def create(proposal: ProposedTransfer, *, operator: str = "") -> ProposedTransfe
     )
     event = kinds.FolderOffered(path=folder.owner_path, entry_id=folder.entry_id, email=proposal.recipient.email)
     events.record(event, account_id=owner.account_id, operator=operator)
-    notice = FolderOfferReceived(
+    notification = FolderOfferReceived(
         owner=owner.email, name=folder.name, bytes=proposal.size_bytes, until_at=offer.until_at
     )
-    notifications.add(proposal.recipient.email, notice)
+    notifications.add(proposal.recipient.email, notification)
     return ProposedTransfer(folder, proposal.size_bytes, owner, proposal.recipient, offer)
 
 
@@ -110,9 +110,9 @@ def find_for_folder(folder_id: str) -> ProposedTransfer | None:
     return _resolve(FolderOffer.get_or_none(FolderOffer.entry == tree.replace_nul(folder_id)))
 
 
-def lock_received(person: Principal, offer_id: str) -> FolderOffer:
+def lock_received(principal: Principal, offer_id: str) -> FolderOffer:
     """Lock both drives of an offer to the person, and return its row. Raises: FolderOfferUnknown."""
-    return _lock(offer_id, FolderOffer.recipient == person.account_id)
+    return _lock(offer_id, FolderOffer.recipient == principal.account_id)
 
 
 def check_pending(offer: FolderOffer) -> ProposedTransfer:
@@ -123,20 +123,20 @@ def check_pending(offer: FolderOffer) -> ProposedTransfer:
     return proposal
 
 
-def list_pending(person: Principal) -> list[ProposedTransfer]:
+def list_pending(principal: Principal) -> list[ProposedTransfer]:
     """Return the offers that the person has made or received, newest first."""
-    is_involved = (FolderOffer.account == person.account_id) | (FolderOffer.recipient == person.account_id)
+    is_involved = (FolderOffer.account == principal.account_id) | (FolderOffer.recipient == principal.account_id)
     query = FolderOffer.select().where(is_involved, _IS_PENDING).order_by(FolderOffer.created_at.desc())
     return [proposal for offer in list(query.limit(MAX_LISTED)) if (proposal := _resolve(offer))]
 
 
-def decline(person: Principal, offer_id: str) -> None:
+def decline(principal: Principal, offer_id: str) -> None:
     """Decline an offer, and notify the owner. Raises: FolderOfferUnknown."""
-    offer = lock_received(person, offer_id)
+    offer = lock_received(principal, offer_id)
     proposal = check_pending(offer)
-    _end(offer, kinds.FolderOfferDeclinedEvent, by=person.email)
+    _end(offer, kinds.FolderOfferDeclinedEvent, by=principal.email)
     if not offer.is_by_operator:
-        notifications.add(proposal.owner.email, FolderOfferDeclined(email=person.email, name=proposal.folder.name))
+        notifications.add(proposal.owner.email, FolderOfferDeclined(email=principal.email, name=proposal.folder.name))
 
 
 def withdraw(owner_id: str, offer_id: str, *, operator: str = "") -> None:

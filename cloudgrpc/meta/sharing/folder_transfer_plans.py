@@ -137,7 +137,9 @@ class _FolderContents:
         """Return the paths of those entries that are the folder or inside it."""
         candidates = set(entry_ids)
         self._ancestry.load(candidates)
-        names = {entry_id: self._ancestry.relative_names(entry_id, self._folder.entry_id) for entry_id in candidates}
+        names = {
+            entry_id: self._ancestry.get_relative_names(entry_id, self._folder.entry_id) for entry_id in candidates
+        }
         return {
             entry_id: "/".join([self._folder.name, *below]) for entry_id, below in names.items() if below is not None
         }
@@ -152,9 +154,11 @@ def _find_left_grants(proposal: ProposedTransfer, shares: list[Share]) -> list[G
     def is_replaced(grant: Grant) -> bool:
         return grant.kind in PEOPLE and grant.reader in can_write and can_write[grant.reader] >= grant.can_write
 
-    found = readers.find(folder.owner_id, [folder.path_ids], with_inside=True)
-    above = [grant for grant in found.grants if grant.entry_id != folder.entry_id and not is_replaced(grant)]
-    album_links = [grant for grant in [*found.grants, *found.inside] if grant.kind is GrantKind.ALBUM_LINK]
+    entry_readers = readers.find(folder.owner_id, [folder.path_ids], with_inside=True)
+    above = [grant for grant in entry_readers.grants if grant.entry_id != folder.entry_id and not is_replaced(grant)]
+    album_links = [
+        grant for grant in [*entry_readers.grants, *entry_readers.inside] if grant.kind is GrantKind.ALBUM_LINK
+    ]
     # A link to an album can show several entries, but is listed once.
     by_link = {grant.reader: grant for grant in album_links}
     return [*(grant for grant in above if grant.kind is not GrantKind.ALBUM_LINK), *by_link.values()]

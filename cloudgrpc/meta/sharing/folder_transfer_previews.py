@@ -62,16 +62,16 @@ class FolderTransferPreview:
     destination: FolderDestination | None
 
 
-def preview(person: Principal, folder_id: str, recipient_email: str) -> FolderTransferPreview:
+def preview(principal: Principal, folder_id: str, recipient_email: str) -> FolderTransferPreview:
     """Describe a transfer of one of the person's folders, or of a folder that has been offered to them.
 
     Raises: FolderTooLargeToTransfer, TooManyGrantsToTransfer, and see `folder_offers.propose`.
     """
     received = folder_offers.find_for_folder(folder_id)
-    if received and received.recipient.account_id == person.account_id:
+    if received and received.recipient.account_id == principal.account_id:
         proposal = received
     else:
-        proposal = folder_offers.propose(person.account_id, folder_id, recipient_email)
+        proposal = folder_offers.propose(principal.account_id, folder_id, recipient_email)
     is_recipient = proposal is received
     item_count = count_items(proposal.folder)
     plan = folder_transfer_plans.make_plan(proposal)

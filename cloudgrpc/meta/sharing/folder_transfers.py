@@ -66,10 +66,10 @@ class FolderTransferRun:
     copy: FolderCopy
 
 
-def offer(person: Principal, folder_id: str, recipient_email: str, if_match: str) -> ProposedTransfer:
+def offer(principal: Principal, folder_id: str, recipient_email: str, if_match: str) -> ProposedTransfer:
     """Offer one of the person's folders. Raises: PreconditionFailed, and see `folder_offers.propose` and `create`."""
-    tree.lock([person.account_id])
-    proposal = folder_offers.propose(person.account_id, folder_id, recipient_email)
+    tree.lock([principal.account_id])
+    proposal = folder_offers.propose(principal.account_id, folder_id, recipient_email)
     _make_checked_plan(proposal, if_match)
     return folder_offers.create(proposal)
 
@@ -82,15 +82,15 @@ def offer_as_admin(owner_id: str, folder_id: str, recipient_email: str, operator
     return folder_offers.create(proposal, operator=operator)
 
 
-def begin(person: Principal, offer_id: str, if_match: str) -> FolderTransferRun | AccessibleEntry:
+def begin(principal: Principal, offer_id: str, if_match: str) -> FolderTransferRun | AccessibleEntry:
     """Accept an offer and take its lease. If the transfer has already finished, return the new folder instead.
 
     Raises: FolderOfferUnknown, FolderTransferRunning, PreconditionFailed, TooManyShares, TooManyLinks,
     TooManyGrantsToTransfer.
     """
-    accepted = folder_offers.lock_received(person, offer_id)
+    accepted = folder_offers.lock_received(principal, offer_id)
     if accepted.new_entry_id:
-        return tree.resolve_folder(person, accepted.new_entry_id)
+        return tree.resolve_folder(principal, accepted.new_entry_id)
     proposal = folder_offers.check_pending(accepted)
     folder = proposal.folder.check_not_transferring()
     _check_no_transfer_inside(folder)
@@ -98,9 +98,9 @@ def begin(person: Principal, offer_id: str, if_match: str) -> FolderTransferRun 
     run_id = new_id()
     _set_lease(offer_id, run_id)
     copy = FolderCopy(
-        person=person,
+        principal=principal,
         source=folder,
-        target=tree.resolve_folder(person, ""),
+        target=tree.resolve_folder(principal, ""),
         name=choose_name(proposal),
         is_foreign=True,
         requested_at=now(),
@@ -125,7 +125,7 @@ def finish(run: FolderTransferRun, limits: DriveLimits, draft: Draft) -> Accessi
     """Make the copy the real folder, and return it. Raises: the same errors as `begin`, and CopyInterrupted."""
     proposal = _check_running(run)
     original = proposal.folder
-    recipient = run.copy.person
+    recipient = run.copy.principal
     folder_copies.check_source_unchanged(draft)
     plan = folder_transfer_plans.make_plan(proposal)
     _check_grant_limits(plan)
@@ -159,7 +159,7 @@ def release(run: FolderTransferRun) -> None:
 def choose_name(proposal: ProposedTransfer) -> str:
     """Return the folder's name in the recipient's root folder."""
     recipient = proposal.recipient
-    shares_folder = share_names.folder_name(recipient.email)
+    shares_folder = share_names.get_folder_name(recipient.email)
 
     def is_taken(name: str) -> bool:
         return name_key(name) == shares_folder or tree.find_live_child(recipient.root_id, name) is not None
@@ -176,7 +176,7 @@ def _make_checked_plan(proposal: ProposedTransfer, if_match: str) -> FolderTrans
 
 def _check_running(run: FolderTransferRun) -> ProposedTransfer:
     """Lock both drives, and check that the offer is still pending and that its lease never ran out."""
-    accepted = folder_offers.lock_received(run.copy.person, run.offer_id)
+    accepted = folder_offers.lock_received(run.copy.principal, run.offer_id)
     proposal = folder_offers.check_pending(accepted)
     if accepted.run_id != run.run_id or not proposal.is_running:
         raise CopyInterrupted(name=proposal.folder.name)
@@ -190,7 +190,7 @@ def _set_lease(offer_id: str, run_id: str) -> None:
 
 def _check_no_transfer_inside(folder: AccessibleEntry) -> None:
     running = FolderOffer.select().where(FolderOffer.account == folder.owner_id, FolderOffer.running_until_at > now())
-    if any(tree.is_within(folder.entry_id, other.entry_id) for other in list(running)):
+    if any(tree.is_ancestor_or_self(folder.entry_id, other.entry_id) for other in list(running)):
         raise FolderTransferRunning(seconds=tree.TRANSFER_RETRY_S)
 
 
@@ -217,11 +217,11 @@ def _record(proposal: ProposedTransfer, folder: AccessibleEntry, draft: Draft) -
     original = proposal.folder
     former_email = proposal.owner.email
     new_email = proposal.recipient.email
-    given = kinds.FolderTransferred(
+    transfer_event = kinds.FolderTransferred(
         path=original.owner_path, entry_id=original.entry_id, email=new_email, bytes=draft.size_bytes
     )
     left = FolderHistoryChange("moved_out", original.path_entries)
-    events.record(given, account_id=original.owner_id, by=new_email, change=left)
+    events.record(transfer_event, account_id=original.owner_id, by=new_email, change=left)
     received = kinds.FolderReceived(
         path=folder.owner_path, entry_id=folder.entry_id, email=former_email, bytes=draft.size_bytes
     )

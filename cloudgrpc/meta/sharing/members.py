@@ -51,9 +51,9 @@ class RemovalPlan:
     purged_ids: list[str]
 
 
-def list_page(person: Principal, after: str, limit: int) -> tuple[list[Member], str]:
+def list_page(principal: Principal, after: str, limit: int) -> tuple[list[Member], str]:
     """Return a page of the people that the person shares with, by address, and the next `after` ("" at the end)."""
-    is_owned = (Share.account == person.account_id) & audiences.share_has_audience(now())
+    is_owned = (Share.account == principal.account_id) & audiences.share_has_audience(now())
     addresses = Share.select(Share.email).distinct().where(is_owned, Share.email > after).order_by(Share.email)
     emails = [email for (email,) in rows(addresses.limit(limit + 1))]
     page = emails[:limit]
@@ -69,22 +69,27 @@ def list_page(person: Principal, after: str, limit: int) -> tuple[list[Member], 
     return members, page[-1] if len(emails) > limit else ""
 
 
-def find_owned_share(person: Principal, share_id: str) -> tuple[str, str] | None:
+def find_owned_share(principal: Principal, share_id: str) -> tuple[str, str] | None:
     """Return the entry ID and the recipient's address of a share, or None unless the person owns it."""
-    query = Share.select(Share.entry, Share.email).where(Share.share_id == share_id, Share.account == person.account_id)
+    query = Share.select(Share.entry, Share.email).where(
+        Share.share_id == share_id, Share.account == principal.account_id
+    )
     return next(((entry_id, email) for entry_id, email in rows(query)), None)
 
 
-def plan_removal(person: Principal, email: str, entry_id: str, scope: RemovalScope) -> RemovalPlan:
+def plan_removal(principal: Principal, email: str, entry_id: str, scope: RemovalScope) -> RemovalPlan:
     """Return what removing someone from one of the person's entries, or with no entry from everything, would do.
 
     Raises: ShareUnknown if it wouldn't remove anything.
     """
     what = f"A share of {entry_id} with {email}" if entry_id else f"A share with {email}"
-    if entry_id and not Entry.select().where(Entry.entry_id == entry_id, Entry.account == person.account_id).exists():
+    if (
+        entry_id
+        and not Entry.select().where(Entry.entry_id == entry_id, Entry.account == principal.account_id).exists()
+    ):
         raise ShareUnknown(what=what)
     ancestry = Ancestry()
-    shares = sharing.list_shared_with(person, email, ancestry)
+    shares = sharing.list_shared_with(principal, email, ancestry)
     paths = _load_paths(ancestry, [*(share.entry_id for share in shares), *filter(None, [entry_id])])
     by_fate = defaultdict(list)
     purged_ids = []
@@ -99,7 +104,7 @@ def plan_removal(person: Principal, email: str, entry_id: str, scope: RemovalSco
         raise ShareUnknown(what=what)
     affected_ids = {*filter(None, [entry_id]), *(share.entry_id for share in removed + kept_inside)}
     has_folder = scope is RemovalScope.INSIDE or any(share.is_folder for share in removed)
-    links = access_reports.report_links(person, [paths[each] for each in affected_ids], with_inside=has_folder)
+    links = access_reports.report_links(principal, [paths[each] for each in affected_ids], with_inside=has_folder)
     return RemovalPlan(email, removed, by_fate[ShareFate.KEPT_ABOVE], kept_inside, links, purged_ids)
 
 
@@ -107,24 +112,24 @@ def _load_paths(ancestry: Ancestry, entry_ids: Sequence[str]) -> dict[str, list[
     """Return the IDs from the root down to each entry. An entry in the trash counts as being where it was deleted."""
     ancestry.load(entry_ids)
     origins: dict[str, str] = {}
-    top_ids = {ancestry.ids_to_root(entry_id)[-1] for entry_id in entry_ids}
+    top_ids = {ancestry.list_ids_to_root(entry_id)[-1] for entry_id in entry_ids}
     while top_ids:
-        found = dict(_trash_origins(sorted(top_ids)))
+        found = dict(_list_trash_origins(sorted(top_ids)))
         origins |= found
         ancestry.load(found.values())
-        top_ids = {ancestry.ids_to_root(folder_id)[-1] for folder_id in found.values()} - origins.keys()
+        top_ids = {ancestry.list_ids_to_root(folder_id)[-1] for folder_id in found.values()} - origins.keys()
 
     def trace(entry_id: str) -> list[str]:
-        ids = ancestry.ids_to_root(entry_id)
+        ids = ancestry.list_ids_to_root(entry_id)
         while (folder_id := origins.get(ids[-1])) and folder_id not in ids:
-            ids += ancestry.ids_to_root(folder_id)
+            ids += ancestry.list_ids_to_root(folder_id)
         return ids[::-1]
 
     return {entry_id: trace(entry_id) for entry_id in entry_ids}
 
 
 @prepared.rows(tuple[str, str])
-def _trash_origins(ids: Sequence[str]) -> Any:
+def _list_trash_origins(ids: Sequence[str]) -> Any:
     """Select the trashed entries among `ids`, each with the folder that it was deleted from, if that still exists."""
     folder = Entry.alias()
     query = Entry.select(Entry.entry_id, folder.entry_id).join(folder, on=(folder.entry_id == Entry.trashed_from_id))

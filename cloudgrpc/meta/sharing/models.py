@@ -88,7 +88,7 @@ class ShareName(Table):
     entry_id = TextField()
     name = TextField()
 
-    # The name normalised by `core.files.paths.loose_key`, because clients can also look up a name in that form.
+    # The name normalised by `core.files.paths.make_loose_key`, because clients can also look up a name in that form.
     loose_key = TextField()
 
     # When maintenance will next check whether a share still uses this name.

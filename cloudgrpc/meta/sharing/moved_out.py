@@ -15,15 +15,15 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 
-def notify_owner(person: Principal, source: AccessibleEntry, target_id: str) -> None:
+def notify_owner(principal: Principal, source: AccessibleEntry, target_id: str) -> None:
     """Notify the owner if a member's move took an entry from anyone. Call this in the move's transaction.
 
     `source` is the entry before the move. `target_id` is the entry afterwards, or the folder that it went to.
     """
     if source.is_own or is_temporary(source.name):
         return
-    target = tree.resolve_entry(person, target_id)
+    target = tree.resolve_entry(principal, target_id)
     if target.owner_id == source.owner_id and not subtract(readers.list_grants(source), readers.list_grants(target)):
         return
     # Not sent by email: after a rollback, 0.7.0 would stop at a queued email of an unknown kind. Its list skips them.
-    notification_lists.add(source.owner_email, MovedOutOfShare(member=person.email, path=source.owner_path))
+    notification_lists.add(source.owner_email, MovedOutOfShare(member=principal.email, path=source.owner_path))

@@ -84,9 +84,9 @@ def find(owner_id: str, paths: Sequence[Sequence[str]], *, with_inside: bool = F
     path_ids = sorted({entry_id for path in paths for entry_id in path})
     top_ids = {path[-1] for path in paths if path}
     rows: list[_ShareRow | _LinkRow] = [
-        *_shares_on(path_ids, moment),
-        *_links_on(path_ids, moment),
-        *_album_links_on(path_ids, moment),
+        *_list_shares_on(path_ids, moment),
+        *_list_links_on(path_ids, moment),
+        *_list_album_links_on(path_ids, moment),
     ]
     grants = [_to_grant(row, owner_id, moment) for row in rows]
     inside = (
@@ -108,7 +108,7 @@ def list_grants(entry: AccessibleEntry) -> list[Grant]:
 def list_album_grants(owner_id: str, album_id: str) -> list[Grant]:
     """Return the links that show whatever is added to an album."""
     moment = now()
-    return [_to_grant(row, owner_id, moment) for row in _links_to_album(album_id, moment)]
+    return [_to_grant(row, owner_id, moment) for row in _list_links_to_album(album_id, moment)]
 
 
 @prepared.exists
@@ -119,16 +119,16 @@ def has_album_request(album_id: str) -> Any:
 
 def is_in_album(owner_id: str, paths: Sequence[Sequence[str]]) -> bool:
     """Return whether any album shows these entries or something inside them, even an album without a link."""
-    if _album_members_among(sorted({entry_id for path in paths for entry_id in path})):
+    if _list_album_members_among(sorted({entry_id for path in paths for entry_id in path})):
         return True
-    return bool(_filter_within(_album_member_folders(owner_id), {path[-1] for path in paths if path}))
+    return bool(_filter_within(_list_album_member_folders(owner_id), {path[-1] for path in paths if path}))
 
 
 def _find_inside(owner_id: str, top_ids: set[str], moment: int) -> list[_ShareRow | _LinkRow]:
     rows: list[_ShareRow | _LinkRow] = [
-        *_shares_in_drive(owner_id, moment),
-        *_links_in_drive(owner_id, moment),
-        *_album_links_in_drive(owner_id, moment),
+        *_list_shares_in_drive(owner_id, moment),
+        *_list_links_in_drive(owner_id, moment),
+        *_list_album_links_in_drive(owner_id, moment),
     ]
     folder_ids = _filter_within({row.parent_id for row in rows if row.parent_id}, top_ids)
     return [row for row in rows if row.parent_id in folder_ids]
@@ -139,7 +139,7 @@ def _filter_within(folder_ids: Iterable[str], top_ids: set[str]) -> set[str]:
     candidates = set(folder_ids)
     ancestry = Ancestry()
     ancestry.load(candidates)
-    return {folder_id for folder_id in candidates if not top_ids.isdisjoint(ancestry.ids_to_root(folder_id))}
+    return {folder_id for folder_id in candidates if not top_ids.isdisjoint(ancestry.list_ids_to_root(folder_id))}
 
 
 def _without_requests(grants: list[Grant]) -> list[Grant]:
@@ -201,47 +201,47 @@ def _select_album_links(entry_id: Any, condition: Any, moment: int) -> Any:
 
 
 @prepared.rows(_ShareRow)
-def _shares_on(ids: Sequence[str], moment: int) -> Any:
+def _list_shares_on(ids: Sequence[str], moment: int) -> Any:
     return _select_shares(Share.entry.in_(ids), moment)
 
 
 @prepared.rows(_ShareRow)
-def _shares_in_drive(owner_id: str, moment: int) -> Any:
+def _list_shares_in_drive(owner_id: str, moment: int) -> Any:
     return _select_shares(Share.account == owner_id, moment)
 
 
 @prepared.rows(_LinkRow)
-def _links_on(ids: Sequence[str], moment: int) -> Any:
+def _list_links_on(ids: Sequence[str], moment: int) -> Any:
     return _select_entry_links(Link.entry.in_(ids), moment)
 
 
 @prepared.rows(_LinkRow)
-def _links_in_drive(owner_id: str, moment: int) -> Any:
+def _list_links_in_drive(owner_id: str, moment: int) -> Any:
     return _select_entry_links(Link.account == owner_id, moment)
 
 
 @prepared.rows(_LinkRow)
-def _album_links_on(ids: Sequence[str], moment: int) -> Any:
+def _list_album_links_on(ids: Sequence[str], moment: int) -> Any:
     return _select_album_links(AlbumMember.entry, AlbumMember.entry.in_(ids), moment)
 
 
 @prepared.rows(_LinkRow)
-def _album_links_in_drive(owner_id: str, moment: int) -> Any:
+def _list_album_links_in_drive(owner_id: str, moment: int) -> Any:
     is_in_folder = (Link.account == owner_id) & Entry.parent.is_null(False)
     return _select_album_links(Entry.parent, is_in_folder, moment).distinct()
 
 
 @prepared.rows(_LinkRow)
-def _links_to_album(album_id: str, moment: int) -> Any:
+def _list_links_to_album(album_id: str, moment: int) -> Any:
     return _select_links(Link.entry, Link.entry).where(Link.album == album_id, audiences.link_has_audience(moment))
 
 
 @prepared.rows(str)
-def _album_members_among(ids: Sequence[str]) -> Any:
+def _list_album_members_among(ids: Sequence[str]) -> Any:
     return AlbumMember.select(AlbumMember.entry).join(Album).where(AlbumMember.entry.in_(ids), ~Album.is_selection)
 
 
 @prepared.rows(str)
-def _album_member_folders(owner_id: str) -> Any:
+def _list_album_member_folders(owner_id: str) -> Any:
     query = Album.select(Entry.parent).join(AlbumMember).join(Entry).distinct()
     return query.where(Album.account == owner_id, ~Album.is_selection, Entry.parent.is_null(False))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.files.paths import find_free_name, loose_key, name_key, replace_control_chars
+from cloudgrpc.core.files.paths import find_free_name, make_loose_key, name_key, replace_control_chars
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
@@ -29,7 +29,7 @@ DEFAULT_FOLDER_NAME = "shared"
 RESERVED_US = 180 * DAY_US
 
 
-def owner_folder(owner_email: str) -> str:
+def owner_folder_name(owner_email: str) -> str:
     """Return the name of the folder that contains one owner's shares."""
     return name_key(owner_email).replace("/", "_")
 
@@ -43,29 +43,29 @@ def reserve(email: str, owner_email: str, entry_id: str, wanted: str) -> str:
     which reserves the name of the folder containing all their shares.
     """
     if not _renew(email, "", ""):
-        _insert(email, "", "", _free_folder_name(email, avoids_trash=True))
-    owner = owner_folder(owner_email)
+        _insert(email, "", "", _find_free_folder_name(email, avoids_trash=True))
+    owner = owner_folder_name(owner_email)
     if previous_name := _renew(email, owner, entry_id):
         return previous_name
-    name = _make_unique(name_key(wanted), lambda name: _is_taken(email, owner, key=loose_key(name)))
+    name = _make_unique(name_key(wanted), lambda name: _is_taken(email, owner, key=make_loose_key(name)))
     _insert(email, owner, entry_id, name)
     return name
 
 
 def count(owner_email: str) -> int:
     """Return how many names are reserved for an owner's shares, including shares that have ended."""
-    return int(ShareName.select().where(ShareName.owner == owner_folder(owner_email)).count())
+    return int(ShareName.select().where(ShareName.owner == owner_folder_name(owner_email)).count())
 
 
-def folder_name(email: str) -> str:
+def get_folder_name(email: str) -> str:
     """Return the name of a recipient's shares folder, or "" if nothing was shared with them recently."""
-    row = _name(email, owner="", entry_id="")
+    row = _get_name(email, owner="", entry_id="")
     return row[0] if row else ""
 
 
 def release_folder_name(email: str) -> None:
     """Rename a recipient's shares folder, because they want to use its current name for something else."""
-    ShareName.update(name=_free_folder_name(email, avoids_trash=True, also=folder_name(email))).where(
+    ShareName.update(name=_find_free_folder_name(email, avoids_trash=True, also=get_folder_name(email))).where(
         _matches(email, "", "")
     ).execute()
 
@@ -93,7 +93,7 @@ def expire(limit: int) -> int:
     A name is released if it has no share at two consecutive checks, which are `RESERVED_US` apart. A row with no
     `entry_id` is the recipient's shares folder, which is in use as long as they have any shares.
     """
-    due = _due_names(confirmed_now(), limit)
+    due = _list_due_names(confirmed_now(), limit)
     for email, owner, entry_id in due:
         is_due = _matches(email, owner, entry_id) & (ShareName.check_at <= confirmed_now())
         shares = Share.select().where(Share.email == email)
@@ -114,7 +114,7 @@ def replace_controls() -> None:
     """Replace control characters in share names, as `invalid_names` does for entries."""
     for share_id, email, owner_email, entry_id, old_name in rows(_with_owners(Share.name)):
         if replace_control_chars(old_name) != old_name:
-            ShareName.delete().where(_matches(email, owner_folder(owner_email), entry_id)).execute()
+            ShareName.delete().where(_matches(email, owner_folder_name(owner_email), entry_id)).execute()
             name = reserve(email, owner_email, entry_id, replace_control_chars(old_name))
             Share.update(name=name).where(Share.share_id == share_id).execute()
 
@@ -133,13 +133,15 @@ def name_legacy_shares() -> None:
 
     def is_hidden(row: tuple[Any, ...]) -> bool:
         *_, entry_id, _, until_at, root_id = row
-        return (until_at is not None and until_at <= current_time) or ancestry.relative_names(entry_id, root_id) is None
+        return (until_at is not None and until_at <= current_time) or ancestry.get_relative_names(
+            entry_id, root_id
+        ) is None
 
     for email in {row[1] for row in unnamed}:
-        _insert(email, "", "", _free_folder_name(email, avoids_trash=False))
+        _insert(email, "", "", _find_free_folder_name(email, avoids_trash=False))
     assigned: set[tuple[str, str, str]] = set()
     for share_id, email, owner_email, entry_id, preferred_name, *_ in sorted(unnamed, key=is_hidden):
-        name = _reserve_exact(email, owner_folder(owner_email), entry_id, name_key(preferred_name), assigned)
+        name = _reserve_exact(email, owner_folder_name(owner_email), entry_id, name_key(preferred_name), assigned)
         Share.update(name=name).where(Share.share_id == share_id).execute()
 
 
@@ -151,7 +153,7 @@ def _reserve_exact(email: str, owner: str, entry_id: str, wanted: str, assigned:
     return name
 
 
-def _free_folder_name(email: str, *, avoids_trash: bool, also: str = "") -> str:
+def _find_free_folder_name(email: str, *, avoids_trash: bool, also: str = "") -> str:
     """Return a name for a recipient's shares folder that isn't used in their root folder and isn't `also`.
 
     With `avoids_trash`, the names of deleted entries are avoided too, because an app may still be syncing to one of
@@ -172,7 +174,7 @@ def _make_unique(name: str, is_taken: Callable[[str], bool]) -> str:
 
 def _renew(email: str, owner: str, entry_id: str) -> str:
     """Return the reserved name, or "" if there is none. Mark it as in use so that `expire` keeps it."""
-    row = _name(email, owner, entry_id)
+    row = _get_name(email, owner, entry_id)
     if row is None:
         return ""
     name, is_unused = row
@@ -184,7 +186,7 @@ def _renew(email: str, owner: str, entry_id: str) -> str:
 
 
 def _insert(email: str, owner: str, entry_id: str, name: str) -> None:
-    _insert_row(email, owner, entry_id, name, loose_key(name), check_at=now() + RESERVED_US)
+    _insert_row(email, owner, entry_id, name, make_loose_key(name), check_at=now() + RESERVED_US)
 
 
 @prepared.change
@@ -203,7 +205,7 @@ def _with_owners(*columns: Any) -> Any:
 
 
 @prepared.row(tuple[str, int])
-def _name(email: str, owner: str, entry_id: str) -> Any:
+def _get_name(email: str, owner: str, entry_id: str) -> Any:
     return ShareName.select(ShareName.name, ShareName.is_unused).where(_matches(email, owner, entry_id))
 
 
@@ -214,6 +216,6 @@ def _is_taken(email: str, owner: str, key: str) -> Any:
 
 
 @prepared.rows(tuple[str, str, str])
-def _due_names(moment: int, limit: int) -> Any:
+def _list_due_names(moment: int, limit: int) -> Any:
     query = ShareName.select(ShareName.email, ShareName.owner, ShareName.entry_id)
     return query.where(ShareName.check_at <= moment).order_by(ShareName.check_at).limit(limit)

@@ -33,7 +33,7 @@ from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import change_tokens, tree
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.sharing.models import Share, ShareName
-from cloudgrpc.meta.sharing.share_names import owner_folder
+from cloudgrpc.meta.sharing.share_names import owner_folder_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -65,14 +65,14 @@ class ShareTombstone:
         return (self.ended_at or now()) + RETENTION_US
 
 
-def list_for(person: Principal, live: Iterable[ReceivedShareState]) -> list[ShareTombstone]:
+def list_for(principal: Principal, live: Iterable[ReceivedShareState]) -> list[ShareTombstone]:
     """Return the person's ended shares that are still listed. `live` is the result of
     `change_tokens.list_received_shares`.
     """
-    if tree.is_confined(person):
+    if tree.is_confined(principal):
         return []
-    names = _with_liveness(person.email, live)
-    return [name for name, is_live in names if not is_live and name.ended_at != REMOVED]
+    names = _with_liveness(principal.email, live)
+    return [tombstone for tombstone, is_live in names if not is_live and tombstone.ended_at != REMOVED]
 
 
 def watch(shares: Any, *, ended_at: int | None = None) -> None:
@@ -92,7 +92,7 @@ def watch(shares: Any, *, ended_at: int | None = None) -> None:
     for email, owner_email, entry_id, entry_number, kind, owner_number in rows(query):
         _watch_name(
             email,
-            owner_folder(owner_email),
+            owner_folder_name(owner_email),
             entry_id,
             ended_at=ended_at,
             entry_number=entry_number,
@@ -114,12 +114,12 @@ def watch_legacy() -> None:
 
 def start_silently(email: str, owner_email: str, entry_id: str) -> None:
     """Start the countdown for a share that is about to leave its path, without notifying the recipient."""
-    _end_live_name(email, owner_folder(owner_email), entry_id, now())
+    _end_live_name(email, owner_folder_name(owner_email), entry_id, now())
 
 
 def remove(email: str, owner_email: str, name: str = "") -> None:
     """Stop listing the ended share called `name`, or all of this owner's ended shares if `name` is ""."""
-    condition = _matches_owner(email, owner_folder(owner_email))
+    condition = _matches_owner(email, owner_folder_name(owner_email))
     if name:
         condition &= ShareName.name == name
     ShareName.update(ended_at=REMOVED).where(condition).execute()
@@ -134,7 +134,7 @@ def change_email(account_id: str, old_email: str, new_email: str) -> None:
     matching_share = Share.select(Share.share_id).where(
         Share.account == account_id, Share.email == ShareName.email, Share.entry == ShareName.entry_id
     )
-    has_moved = (ShareName.owner == owner_folder(old_email)) & fn.EXISTS(matching_share)
+    has_moved = (ShareName.owner == owner_folder_name(old_email)) & fn.EXISTS(matching_share)
     ShareName.update(ended_at=REMOVED).where(has_moved).execute()
 
     is_sent_or_received = (Share.account == account_id) | (Share.email == new_email)
@@ -146,8 +146,8 @@ def find_outdated(after: str, limit: int) -> tuple[list[str], str]:
 
     Return the addresses that need an `update`, and the `after` value for the next page ("" after the last page).
     """
-    emails = _recipients(after, limit)
-    stale_emails = [email for email in emails if any(_pending_changes(email))]
+    emails = _list_recipients(after, limit)
+    stale_emails = [email for email in emails if any(_iter_pending_changes(email))]
     next_after = emails[-1] if len(emails) == limit else ""
     return stale_emails, next_after
 
@@ -159,7 +159,7 @@ def update(email: str) -> None:
     lose.
     """
     has_access_key = AccessKey.select().join(Account).where(Account.email == email).exists()
-    for share, ended_at in list(_pending_changes(email)):
+    for share, ended_at in list(_iter_pending_changes(email)):
         name_matches = _matches_owner(email, share.owner) & (ShareName.entry_id == share.entry_id)
         ShareName.update(ended_at=ended_at).where(name_matches).execute()
         if ended_at is not None and ended_at != REMOVED and has_access_key:
@@ -168,7 +168,7 @@ def update(email: str) -> None:
             )
 
 
-def _pending_changes(email: str) -> Iterator[tuple[ShareTombstone, int | None]]:
+def _iter_pending_changes(email: str) -> Iterator[tuple[ShareTombstone, int | None]]:
     """Yield each of a recipient's watched names whose `ended_at` is out of date, with the correct value."""
     for share, is_live in _with_liveness(email, change_tokens.list_accepted_shares(email, now())):
         was_live = share.ended_at is None
@@ -184,7 +184,7 @@ def _pending_changes(email: str) -> Iterator[tuple[ShareTombstone, int | None]]:
 def _with_liveness(email: str, live: Iterable[ReceivedShareState]) -> list[tuple[ShareTombstone, bool]]:
     """Return each of a recipient's watched names, paired with whether its share is in `live`."""
     live_keys = {(share.owner, share.entry_id) for share in live}
-    return [(name, (name.owner, name.entry_id) in live_keys) for name in _watched_names(email)]
+    return [(tombstone, (tombstone.owner, tombstone.entry_id) in live_keys) for tombstone in _list_watched_names(email)]
 
 
 def _matches_owner(email: str, owner: str) -> Any:
@@ -217,12 +217,12 @@ def _end_live_name(email: str, owner: str, entry_id: str, moment: int) -> Any:
 
 
 @prepared.rows(ShareTombstone)
-def _watched_names(email: str) -> Any:
+def _list_watched_names(email: str) -> Any:
     columns = [getattr(ShareName, field.name) for field in fields(ShareTombstone)]
     return ShareName.select(*columns).where(ShareName.email == email, _IS_WATCHED).order_by(ShareName.entry_number)
 
 
 @prepared.rows(str)
-def _recipients(after: str, limit: int) -> Any:
+def _list_recipients(after: str, limit: int) -> Any:
     query = ShareName.select(ShareName.email).distinct().where(ShareName.email > after, _IS_WATCHED)
     return query.order_by(ShareName.email).limit(limit)

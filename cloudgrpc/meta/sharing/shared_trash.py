@@ -28,17 +28,17 @@ class TrashOrigin:
         return "/".join([self.nearest.seen_path, *self.names])
 
 
-def deleted_by(person: Principal) -> Any:
+def deleted_by(principal: Principal) -> Any:
     """Return the SQL condition for entries that the person moved to other people's trash."""
     # The last two conditions must be written exactly as in the partial index.
-    return (Entry.deleted_by == person.account_id) & SQL("deleted_by <> ''") & Entry.trashed_at.is_null(False)
+    return (Entry.deleted_by == principal.account_id) & SQL("deleted_by <> ''") & Entry.trashed_at.is_null(False)
 
 
-def owner_ids(person: Principal) -> list[str]:
-    return [owner_id for (owner_id,) in rows(Entry.select(Entry.account).distinct().where(deleted_by(person)))]
+def list_owner_ids(principal: Principal) -> list[str]:
+    return [owner_id for (owner_id,) in rows(Entry.select(Entry.account).distinct().where(deleted_by(principal)))]
 
 
-def find_origin(person: Principal, folder_id: str) -> TrashOrigin | None:
+def find_origin(principal: Principal, folder_id: str) -> TrashOrigin | None:
     """Return the folder that the person deleted an item from, or None if they can no longer edit it.
 
     The folder still counts if they later deleted it too. In that case, the search moves on to the folder it was deleted
@@ -47,10 +47,10 @@ def find_origin(person: Principal, folder_id: str) -> TrashOrigin | None:
     names: tuple[str, ...] = ()
     for _ in range(tree.MAX_RECURSION_DEPTH):
         try:
-            folder = tree.resolve_folder(person, folder_id)
+            folder = tree.resolve_folder(principal, folder_id)
         except Missing:
             path = tree.get_path_entries(folder_id)
-            top = Entry.get_or_none(Entry.entry_id == path[0][0], deleted_by(person)) if path else None
+            top = Entry.get_or_none(Entry.entry_id == path[0][0], deleted_by(principal)) if path else None
             if top is None:
                 break
             folder_id = top.trashed_from_id or ""

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import Case
 
-from cloudgrpc.core.files.retention import first_current_since
+from cloudgrpc.core.files.retention import find_first_current_since
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 
-def first_visible_number(person: Principal, file: AccessibleEntry) -> int:
+def get_first_visible_number(principal: Principal, file: AccessibleEntry) -> int:
     """Return the lowest version number that the person can see, or 0 for the owner, who can see them all."""
     if file.is_own:
         return 0
@@ -37,21 +37,21 @@ def first_visible_number(person: Principal, file: AccessibleEntry) -> int:
 
     # The person may have several shares along this path. Use the one that has included the file the longest.
     shared_since = []
-    for shared_id, shared_at in _share_start_times(person.email, current_time, path_ids):
+    for shared_id, shared_at in _list_share_start_times(principal.email, current_time, path_ids):
         ids_below_share = path_ids[path_ids.index(shared_id) + 1 :]
         moves_into_share = [entered_at.get(entry_id, 0) for entry_id in ids_below_share]
         shared_since.append(max([shared_at, *moves_into_share]))
-    return first_current_since(_versions(file.entry_id), min(shared_since, default=current_time))
+    return find_first_current_since(_list_versions(file.entry_id), min(shared_since, default=current_time))
 
 
-def record_move(entry_id: str, from_id: str | None, to: AccessibleEntry) -> None:
-    """Update `Entry.entered_at` when an entry moves from folder `from_id` into `to`, if `to` is in a share.
+def record_move(entry_id: str, from_id: str | None, destination: AccessibleEntry) -> None:
+    """Update `Entry.entered_at` when an entry moves from folder `from_id` into a `destination` within a share.
 
     Members of the enclosing shares can't see versions that were replaced before that time.
     """
-    if from_id == to.entry_id:
+    if from_id == destination.entry_id:
         return
-    shared_above_target = _shared_ids(to.path_ids)
+    shared_above_target = _list_shared_ids(destination.path_ids)
     if not shared_above_target:
         return
     old_path_ids = [folder_id for folder_id, _ in tree.get_path_entries(from_id or "")]
@@ -76,7 +76,7 @@ def hide_previous(file_id: str) -> None:
     prepared.update_row(Entry.entry_id, file_id, entered_at=current_time)
 
     # `entered_at` only affects shares of the file's ancestor folders, not shares of the file itself.
-    if _shared_ids([file_id]):
+    if _list_shared_ids([file_id]):
         Share.update(versions_since_at=current_time).where(Share.entry == file_id).execute()
 
 
@@ -86,7 +86,7 @@ def _select_entry_times(ids: Sequence[str]) -> Any:
 
 
 @prepared.rows(tuple[str, int])
-def _share_start_times(email: str, moment: int, ids: Sequence[str]) -> Any:
+def _list_share_start_times(email: str, moment: int, ids: Sequence[str]) -> Any:
     """Select the entries in `ids` that are shared with `email`, each with the time its share counts from."""
     is_active = ~Share.is_suspended & is_unexpired(Share.until_at, moment)
     since_at = Case(None, [(Share.versions_since_at > Share.created_at, Share.versions_since_at)], Share.created_at)
@@ -94,11 +94,11 @@ def _share_start_times(email: str, moment: int, ids: Sequence[str]) -> Any:
 
 
 @prepared.rows(str)
-def _shared_ids(ids: Sequence[str]) -> Any:
+def _list_shared_ids(ids: Sequence[str]) -> Any:
     """Select the entries in `ids` that are shared with anyone."""
     return Share.select(Share.entry).where(Share.entry.in_(ids)).distinct()
 
 
 @prepared.rows(tuple[int, int])
-def _versions(file_id: str) -> Any:
+def _list_versions(file_id: str) -> Any:
     return Version.select(Version.number, Version.created_at).where(Version.entry == file_id)

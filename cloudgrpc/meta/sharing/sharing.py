@@ -16,7 +16,7 @@ from cloudgrpc.core.accounts.rate_limit import per_day
 from cloudgrpc.core.backups.revocations import RevocationKind, earlier_expiry, stricter_permission
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED, WAITING
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import InvalidField, ShareUnknown, TooManyShares
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import email_budget, notifications, quota, rate_limits
@@ -30,7 +30,7 @@ from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.changes import lock_entry, record
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.prepared import records
+from cloudgrpc.meta.prepared import fetch_records
 from cloudgrpc.meta.sharing import contacts, folder_offers, share_names, share_tombstones
 from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
@@ -110,33 +110,35 @@ class _ShareRow:
     root_id: str
 
 
-def share(person: Principal, entry_id: str, email: str, terms: Terms, *, notify: bool = False) -> str:
+def share(principal: Principal, entry_id: str, email: str, terms: Terms, *, notify: bool = False) -> str:
     """Share an entry and everything in it, or update and resume an existing share. Return the share ID.
 
     With `notify`, email the recipient if the share is new.
 
     Raises: Missing, OwnerOnly, InvalidField (for the root folder, or an expiry time in the past), TooManyShares.
     """
-    entry = _get_shareable_entry(person, entry_id, terms)
-    share_id, is_new = create_or_update(person, entry, email, terms)
+    entry = _get_shareable_entry(principal, entry_id, terms)
+    share_id, is_new = create_or_update(principal, entry, email, terms)
     if notify and is_new:
-        _notify(person, entry, email)
+        _notify(principal, entry, email)
     return share_id
 
 
-def share_with_all(person: Principal, entry_id: str, emails: Sequence[str], terms: Terms, *, notify: bool) -> list[str]:
+def share_with_all(
+    principal: Principal, entry_id: str, emails: Sequence[str], terms: Terms, *, notify: bool
+) -> list[str]:
     """Share an entry with every address, or with none of them if any fails.
 
     With `notify`, email each new recipient. Return the recipients who weren't emailed because the sender reached their
     daily limit.
     """
-    entry = _get_shareable_entry(person, entry_id, terms)
-    new_emails = [email for email in emails if create_or_update(person, entry, email, terms)[1]]
-    return [email for email in new_emails if notify and not _notify(person, entry, email)]
+    entry = _get_shareable_entry(principal, entry_id, terms)
+    new_emails = [email for email in emails if create_or_update(principal, entry, email, terms)[1]]
+    return [email for email in new_emails if notify and not _notify(principal, entry, email)]
 
 
 def create_or_update(
-    person: Principal, entry: AccessibleEntry, email: str, terms: Terms, *, link_id: str = ""
+    principal: Principal, entry: AccessibleEntry, email: str, terms: Terms, *, link_id: str = ""
 ) -> tuple[str, bool]:
     """Create or update a share, and return its ID and whether it's new. The owner's drive must be locked.
 
@@ -146,7 +148,7 @@ def create_or_update(
     """
     folder_offers.end_lapsed_for(entry.owner_id, email)
     condition = (Share.entry == entry.entry_id) & (Share.email == email)
-    for expired in records(_ShareRow, _select_shares().where(condition & (Share.until_at <= now()))):
+    for expired in fetch_records(_ShareRow, _select_shares().where(condition & (Share.until_at <= now()))):
         _expire(expired)
     existing = Share.get_or_none(condition)
     if existing is None or not _only_restricts(existing, terms):
@@ -187,14 +189,14 @@ def create_or_update(
         entry_id=entry.entry_id,
         email=email,
         permission=terms.permission,
-        until=rfc3339(terms.until_at),
+        until=format_rfc3339(terms.until_at),
         link_id=link_id,
     )
-    record(event, person, entry.owner_id, by=email if link_id else None)
+    record(event, principal, entry.owner_id, by=email if link_id else None)
     return share_id, existing is None
 
 
-def unshare(person: Principal, share_id: str) -> str:
+def unshare(principal: Principal, share_id: str) -> str:
     """Remove a share that the person created or received, and return its owner's ID. Raises: ShareUnknown.
 
     A recipient who leaves a share doesn't get a tombstone for it, so their sync apps delete their copies.
@@ -203,34 +205,34 @@ def unshare(person: Principal, share_id: str) -> str:
     if row is not None:
         # Without this lock, an upload could check the share just before it's removed and still commit afterwards.
         tree.lock([row.account_id])
-        if row.account_id != person.account_id:
-            received = find_received(person, share_id)
-            share_tombstones.remove(person.email, received.owner_email, received.share_name)
-    if row is None or not _delete_shares(person, Share.share_id == share_id):
+        if row.account_id != principal.account_id:
+            received = find_received(principal, share_id)
+            share_tombstones.remove(principal.email, received.owner_email, received.share_name)
+    if row is None or not _delete_shares(principal, Share.share_id == share_id):
         raise ShareUnknown(what=f"Share {share_id}")
     return str(row.account_id)
 
 
-def unshare_with(person: Principal, entry_id: str, email: str) -> None:
+def unshare_with(principal: Principal, entry_id: str, email: str) -> None:
     """Stop sharing one of the person's own entries with `email`. Raises: ShareUnknown."""
-    tree.lock([person.account_id])
-    condition = (Share.entry == entry_id) & (Share.email == email) & (Share.account == person.account_id)
-    if not _delete_shares(person, condition):
+    tree.lock([principal.account_id])
+    condition = (Share.entry == entry_id) & (Share.email == email) & (Share.account == principal.account_id)
+    if not _delete_shares(principal, condition):
         raise ShareUnknown(what=f"A share of {entry_id} with {email}")
 
 
-def unshare_many(person: Principal, share_ids: Sequence[str]) -> None:
+def unshare_many(principal: Principal, share_ids: Sequence[str]) -> None:
     """Remove those of the person's shares that still exist.
 
     Raises: ShareUnknown if one has just been transferred to a new owner, so that it isn't reported as removed.
     """
-    tree.lock([person.account_id])
-    if transferred := Share.get_or_none(Share.share_id.in_(share_ids), Share.account != person.account_id):
+    tree.lock([principal.account_id])
+    if transferred := Share.get_or_none(Share.share_id.in_(share_ids), Share.account != principal.account_id):
         raise ShareUnknown(what=f"Share {transferred.share_id}")
-    _delete_shares(person, Share.share_id.in_(share_ids) & (Share.account == person.account_id))
+    _delete_shares(principal, Share.share_id.in_(share_ids) & (Share.account == principal.account_id))
 
 
-def respond(person: Principal, owner_email: str, verb: str) -> str | None:
+def respond(principal: Principal, owner_email: str, verb: str) -> str | None:
     """Accept, decline, block or unblock an owner's shares. Raises: ShareUnknown, InvalidField.
 
     Declining removes the pending shares, and blocking removes all of them. The owner isn't told that they've been
@@ -238,14 +240,14 @@ def respond(person: Principal, owner_email: str, verb: str) -> str | None:
     """
     owner_id: str | None = Account.select(Account.account_id).where(Account.email == owner_email).scalar()
     tree.lock([owner_id] if owner_id else [])
-    from_owner = contacts.shares_from(person.email, owner_email)
-    old_consent = contacts.get_consent(person.email, owner_email)
+    from_owner = contacts.shares_from(principal.email, owner_email)
+    old_consent = contacts.get_consent(principal.email, owner_email)
     waiting = from_owner & (Share.consent == WAITING)
     # Accepting is idempotent, because the client may not have received the first response.
     is_retry = (verb, old_consent) == ("accept", ACCEPTED)
     if verb in {"accept", "decline"} and not is_retry and not Share.select().where(waiting).exists():
         raise ShareUnknown(what=f"A pending share from {owner_email}")
-    if verb == "block" and len(contacts.list_blocked(person.email)) >= MAX_BLOCKED:
+    if verb == "block" and len(contacts.list_blocked(principal.email)) >= MAX_BLOCKED:
         raise InvalidField(
             field="owner_email",
             reason=f"can't be blocked because you've reached the limit of {MAX_BLOCKED} blocked people",
@@ -253,64 +255,64 @@ def respond(person: Principal, owner_email: str, verb: str) -> str | None:
     has_removed_shares = False
     if verb in {"decline", "block"}:
         has_removed_shares = _delete_shares(
-            person, waiting if verb == "decline" else from_owner & (Share.consent != BLOCKED)
+            principal, waiting if verb == "decline" else from_owner & (Share.consent != BLOCKED)
         )
     if verb == "block":
-        share_tombstones.remove(person.email, owner_email)
-        contacts.set_consent(person.email, owner_email, BLOCKED)
+        share_tombstones.remove(principal.email, owner_email)
+        contacts.set_consent(principal.email, owner_email, BLOCKED)
     elif verb == "accept" or (verb, old_consent) == ("unblock", BLOCKED):
-        contacts.set_consent(person.email, owner_email, ACCEPTED if verb == "accept" else WAITING)
+        contacts.set_consent(principal.email, owner_email, ACCEPTED if verb == "accept" else WAITING)
     # Record a revocation so that restoring a backup doesn't undo a block or an unblock.
-    if (contacts.get_consent(person.email, owner_email) == BLOCKED) != (old_consent == BLOCKED):
-        revocations.record(RevocationKind.BLOCK_LIST, person.account_id)
+    if (contacts.get_consent(principal.email, owner_email) == BLOCKED) != (old_consent == BLOCKED):
+        revocations.record(RevocationKind.BLOCK_LIST, principal.account_id)
     return owner_id if has_removed_shares else None
 
 
-def list_ended(person: Principal) -> list[ShareTombstone]:
-    return share_tombstones.list_for(person, change_tokens.list_received_shares(person))
+def list_ended(principal: Principal) -> list[ShareTombstone]:
+    return share_tombstones.list_for(principal, change_tokens.list_received_shares(principal))
 
 
-def remove_ended(person: Principal, owner_email: str, name: str) -> None:
+def remove_ended(principal: Principal, owner_email: str, name: str) -> None:
     """Remove an ended share's tombstone, if there is one, so the person's devices delete their copies."""
-    if (share_names.owner_folder(owner_email), name) in {
-        (tombstone.owner, tombstone.name) for tombstone in list_ended(person)
+    if (share_names.owner_folder_name(owner_email), name) in {
+        (tombstone.owner, tombstone.name) for tombstone in list_ended(principal)
     }:
-        share_tombstones.remove(person.email, owner_email, name)
+        share_tombstones.remove(principal.email, owner_email, name)
 
 
 def list_received(
-    person: Principal, after: Cursor | None, limit: int, consent: str = ""
+    principal: Principal, after: Cursor | None, limit: int, consent: str = ""
 ) -> tuple[list[IncomingShare], Cursor | None]:
     """Return a page of the shares the person has received, newest first, and the next page's cursor.
 
     The cursor is None on the last page. A page may be short, because it omits entries in the trash and shares from
     closed or disabled accounts. `consent` selects accepted or pending shares; pass "" for both.
     """
-    if tree.is_confined(person):
+    if tree.is_confined(principal):
         return [], None
-    share_rows = records(_ShareRow, _paginate(_select_received(person, consent), after, limit))
+    share_rows = fetch_records(_ShareRow, _paginate(_select_received(principal, consent), after, limit))
     ancestry = Ancestry()
     ancestry.load(row.entry_id for row in share_rows)
     live = [
         _to_received_share(row)
         for row in share_rows[:limit]
-        if ancestry.relative_names(row.entry_id, row.root_id) is not None
+        if ancestry.get_relative_names(row.entry_id, row.root_id) is not None
     ]
     return live, _next_cursor(share_rows, limit, limit)
 
 
-def find_received(person: Principal, share_id: str) -> IncomingShare:
+def find_received(principal: Principal, share_id: str) -> IncomingShare:
     """Return a share that the person received. Raises: ShareUnknown."""
-    row = next(iter(records(_ShareRow, _select_received(person).where(Share.share_id == share_id))), None)
+    row = next(iter(fetch_records(_ShareRow, _select_received(principal).where(Share.share_id == share_id))), None)
     ancestry = Ancestry()
     ancestry.load([row.entry_id] if row else [])
-    if row is None or tree.is_confined(person) or ancestry.relative_names(row.entry_id, row.root_id) is None:
+    if row is None or tree.is_confined(principal) or ancestry.get_relative_names(row.entry_id, row.root_id) is None:
         raise ShareUnknown(what=f"Share {share_id}")
     return _to_received_share(row)
 
 
 def list_owned(
-    person: Principal, entry_id: str, after: Cursor | None, limit: int, email: str = ""
+    principal: Principal, entry_id: str, after: Cursor | None, limit: int, email: str = ""
 ) -> tuple[list[OutgoingShare], Cursor | None]:
     """Return a page of the shares the person owns, newest first, and the next page's cursor.
 
@@ -319,38 +321,38 @@ def list_owned(
 
     Raises: Missing or OwnerOnly if the entry doesn't belong to the person.
     """
-    condition = (Share.account == person.account_id) & _is_active()
+    condition = (Share.account == principal.account_id) & _is_active()
     if entry_id:
-        if tree.find_trashed_root(person, entry_id) is None:
-            tree.resolve_entry(person, entry_id).check_own()
+        if tree.find_trashed_root(principal, entry_id) is None:
+            tree.resolve_entry(principal, entry_id).check_own()
         condition &= Share.entry == entry_id
     if email:
         condition &= Share.email == email
-    share_rows = records(_ShareRow, _paginate(_select_shares().where(condition), after, limit))
+    share_rows = fetch_records(_ShareRow, _paginate(_select_shares().where(condition), after, limit))
     ancestry = Ancestry()
     ancestry.load(row.entry_id for row in share_rows)
-    views = [_to_outgoing_share(row, ancestry) for row in share_rows[:limit]]
-    count = count_fitting(len(view.path.encode()) for view in views)
-    return [view for view in views[:count] if not ancestry.is_purged(view.entry_id)], _next_cursor(
-        share_rows, limit, count
-    )
+    shares = [_to_outgoing_share(row, ancestry) for row in share_rows[:limit]]
+    count = count_fitting(len(outgoing_share.path.encode()) for outgoing_share in shares)
+    return [
+        outgoing_share for outgoing_share in shares[:count] if not ancestry.is_purged(outgoing_share.entry_id)
+    ], _next_cursor(share_rows, limit, count)
 
 
-def list_shared_with(person: Principal, email: str, ancestry: Ancestry) -> list[OutgoingShare]:
+def list_shared_with(principal: Principal, email: str, ancestry: Ancestry) -> list[OutgoingShare]:
     """Return all of the person's shares with one recipient, even of purged entries, and load them into `ancestry`."""
-    query = _select_shares().where(Share.email == email, Share.account == person.account_id, _is_active())
-    share_rows = records(_ShareRow, query)
+    query = _select_shares().where(Share.email == email, Share.account == principal.account_id, _is_active())
+    share_rows = fetch_records(_ShareRow, query)
     ancestry.load(row.entry_id for row in share_rows)
     return [_to_outgoing_share(row, ancestry) for row in share_rows]
 
 
 def delete_expired(limit: int) -> int:
     """Delete up to `limit` expired shares, and return how many were deleted."""
-    return sum(_expire(row) for row in _expired_shares(confirmed_now(), limit))
+    return sum(_expire(row) for row in _list_expired_shares(confirmed_now(), limit))
 
 
-def _get_shareable_entry(person: Principal, entry_id: str, terms: Terms) -> AccessibleEntry:
-    entry = lock_entry(person, entry_id).check_own()
+def _get_shareable_entry(principal: Principal, entry_id: str, terms: Terms) -> AccessibleEntry:
+    entry = lock_entry(principal, entry_id).check_own()
     if entry.is_top:
         raise InvalidField(field="file_id", reason="is the root folder; share files or folders inside it instead")
     if terms.until_at is not None and terms.until_at <= now():
@@ -365,23 +367,23 @@ def _only_restricts(share: Share, terms: Terms) -> bool:
     return stricter == terms and not share.is_suspended
 
 
-def _notify(person: Principal, entry: AccessibleEntry, email: str) -> bool:
+def _notify(principal: Principal, entry: AccessibleEntry, email: str) -> bool:
     """Queue an email about a new share. Return False if the sender has reached their daily limit.
 
     The limit depends on the sender's seniority: whether the account has storage, how old it is and whether it has paid.
     A recipient who has blocked the sender isn't emailed, and the return value doesn't reveal this.
     """
-    seniority = email_budget.get_seniority(person.email) or WITHOUT_STORAGE
+    seniority = email_budget.get_seniority(principal.email) or WITHOUT_STORAGE
     if not seniority.share_mails or rate_limits.take(
-        [per_day(f"share mails of {person.account_id}", seniority.share_mails)]
+        [per_day(f"share mails of {principal.account_id}", seniority.share_mails)]
     ):
         return False
-    if (consent := contacts.get_consent(email, person.email)) != BLOCKED:
+    if (consent := contacts.get_consent(email, principal.email)) != BLOCKED:
         # Omit the entry's name for unknown senders, who could use it to send a message of their own.
         name = entry.name if seniority.is_established or consent == ACCEPTED else ""
         notifications.add(
             email,
-            ShareReceived(owner=person.email, name=name),
+            ShareReceived(owner=principal.email, name=name),
             None if seniority.is_established else EmailPriority.STRANGER,
         )
     return True
@@ -418,11 +420,11 @@ def _select_shares() -> Any:
     )
 
 
-def _select_received(person: Principal, consent: str = "") -> Any:
+def _select_received(principal: Principal, consent: str = "") -> Any:
     """Return a query for the active shares that the person received from open, enabled accounts."""
     is_open = Account.closes_at.is_null() & Account.disabled_at.is_null()
     is_wanted = Share.consent == consent if consent else Share.consent != BLOCKED
-    return _select_shares().where(Share.email == person.email, is_wanted, _is_active(), ~Share.is_suspended, is_open)
+    return _select_shares().where(Share.email == principal.email, is_wanted, _is_active(), ~Share.is_suspended, is_open)
 
 
 def _paginate(query: Any, after: Cursor | None, limit: int) -> Any:
@@ -443,7 +445,7 @@ def _next_cursor(share_rows: list[_ShareRow], limit: int, count: int) -> Cursor 
 
 
 def _to_outgoing_share(row: _ShareRow, ancestry: Ancestry) -> OutgoingShare:
-    names = ancestry.relative_names(row.entry_id, row.root_id)
+    names = ancestry.get_relative_names(row.entry_id, row.root_id)
     return OutgoingShare(
         share_id=row.share_id,
         entry_id=row.entry_id,
@@ -471,18 +473,18 @@ def _to_received_share(row: _ShareRow) -> IncomingShare:
     )
 
 
-def _delete_shares(person: Principal, which: Any) -> bool:
+def _delete_shares(principal: Principal, which: Any) -> bool:
     """Delete the unexpired shares that match `which`, and return whether there were any.
 
-    `person` is the owner or the recipient. Each deletion is recorded as a revocation, so that restoring a backup
+    `principal` is the owner or the recipient. Each deletion is recorded as a revocation, so that restoring a backup
     doesn't bring the share back.
     """
-    share_rows = records(_ShareRow, _select_shares().where(which & _is_active()))
+    share_rows = fetch_records(_ShareRow, _select_shares().where(which & _is_active()))
     deleted = [row for row in share_rows if Share.delete().where(Share.share_id == row.share_id).execute()]
     for row in deleted:
         revocations.record(RevocationKind.SHARE, row.share_id)
         event = kinds.SharingStopped(path=tree.get_owner_path(row.entry_id), entry_id=row.entry_id, email=row.email)
-        record(event, person, row.account_id, f"shared:{row.owner_email}/{row.share_name}")
+        record(event, principal, row.account_id, f"shared:{row.owner_email}/{row.share_name}")
     return bool(deleted)
 
 
@@ -507,5 +509,5 @@ def _expire(row: _ShareRow) -> bool:
 
 
 @prepared.rows(_ShareRow)
-def _expired_shares(moment: int, limit: int) -> Any:
+def _list_expired_shares(moment: int, limit: int) -> Any:
     return _select_shares().where(Share.until_at <= moment).order_by(Share.until_at).limit(limit)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.accounts.notifications import FolderLeftShare, SharedFolderTransferred
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.sharing.audience import GrantKind
-from cloudgrpc.core.sharing.consent import ACCEPTED, consent_after_transfer
+from cloudgrpc.core.sharing.consent import ACCEPTED, decide_consent_after_transfer
 from cloudgrpc.errors import CopyInterrupted
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import access_keys, notifications
@@ -82,7 +82,7 @@ def retire_shares(plan: FolderTransferPlan, folder: AccessibleEntry) -> None:
     query = Revocation.select(Revocation.subject).where(Revocation.kind == RevocationKind.SHARE.value, is_retired)
     for (subject,) in rows(query):
         _, received_id, share_id = subject.split(" ")
-        if received_id in original.path_ids or tree.is_within(original.entry_id, received_id):
+        if received_id in original.path_ids or tree.is_ancestor_or_self(original.entry_id, received_id):
             revocations.record(RevocationKind.SHARE, share_id)
     for share in plan.recipient_shares:
         revocations.record(RevocationKind.SHARE, f"{folder.owner_id} {folder.entry_id} {share.share_id}")
@@ -108,7 +108,7 @@ def _end_access(plan: FolderTransferPlan) -> None:
 
 
 def _move_share(share: Share, folder: AccessibleEntry, entry_id: str) -> None:
-    consent = consent_after_transfer(share.consent, contacts.get_consent(share.email, folder.owner_email))
+    consent = decide_consent_after_transfer(share.consent, contacts.get_consent(share.email, folder.owner_email))
     name = share_names.reserve(share.email, folder.owner_email, entry_id, share.entry.name)
     prepared.update_row(
         Share.share_id, share.share_id, account=folder.owner_id, entry=entry_id, name=name, consent=consent
@@ -128,7 +128,7 @@ def _add_former_owner(email: str, folder: AccessibleEntry) -> str:
         email=email,
         permission="write",
         created_at=now(),
-        consent=consent_after_transfer(ACCEPTED, contacts.get_consent(email, folder.owner_email)),
+        consent=decide_consent_after_transfer(ACCEPTED, contacts.get_consent(email, folder.owner_email)),
         name=share_names.reserve(email, folder.owner_email, folder.entry_id, folder.name),
     )
     return share_id

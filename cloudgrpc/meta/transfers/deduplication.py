@@ -41,15 +41,15 @@ class RequestedContent:
     digest: str = ""
 
 
-def find(person: Principal, wanted: Sequence[RequestedContent]) -> list[str]:
+def find(principal: Principal, wanted: Sequence[RequestedContent]) -> list[str]:
     """For each item, return the ID of a version that the person can copy the content from, or ""."""
-    holders = VersionFinder(person)
+    finder = VersionFinder(principal)
     return [
         next(
             (
                 candidate.version_id
-                for candidate in _find_candidates(holders, item)
-                if _is_usable_source(holders, candidate, item.digest)
+                for candidate in _find_candidates(finder, item)
+                if _is_usable_source(finder, candidate, item.digest)
             ),
             "",
         )
@@ -64,14 +64,14 @@ def commit(
 
     Raises: the same errors as `upload_start.begin_all` and `upload_commit.commit_all`.
     """
-    person = request.person
-    if request.link_id or not tree.resolve_entry(person, request.parent_id, "Folder").is_own:
+    principal = request.principal
+    if request.link_id or not tree.resolve_entry(principal, request.parent_id, "Folder").is_own:
         return None
     # The lock stops the source from being deleted in the meantime.
-    tree.lock([person.account_id])
-    holders = VersionFinder(person)
-    source = holders.find_by_id([version_id]).get(version_id)
-    if source is None or not _is_usable_source(holders, source, digest):
+    tree.lock([principal.account_id])
+    finder = VersionFinder(principal)
+    source = finder.find_by_id([version_id]).get(version_id)
+    if source is None or not _is_usable_source(finder, source, digest):
         return None
     upload_id = new_id()
     result = upload_start.begin(upload_id, request, [], lease_us, limits)
@@ -81,40 +81,40 @@ def commit(
     update_row(Upload.upload_id, upload_id, wrapped_key=source.wrapped_key)
     # No chunks were sent, so no acknowledgements are needed. If the source's digest was only reported by a client, the
     # copy's is marked that way too.
-    sent = upload_commit.StoredUpload(
+    stored_upload = upload_commit.StoredUpload(
         upload_id,
         stored=[],
         digest=digest,
         quorum=0,
-        checksums=sealing.decrypt_digest_or_empty(holders.owners_key, source.wrapped_key, source.checksums),
+        checksums=sealing.decrypt_digest_or_empty(finder.owners_key, source.wrapped_key, source.checksums),
         claimed_by=source.claimed_by,
         shared=_load_chunks(version_id),
     )
-    return unwrap_single(upload_commit.commit_all([sent], limits.keep_versions))
+    return unwrap_single(upload_commit.commit_all([stored_upload], limits.keep_versions))
 
 
-def _find_candidates(holders: VersionFinder, wanted: RequestedContent) -> Iterator[CandidateVersion]:
-    if wanted.modified_ns is not None:
-        yield from holders.find_by_size(wanted.size_bytes, MAX_COMPARED, wanted.modified_ns)
-    yield from holders.find_by_size(wanted.size_bytes, MAX_COMPARED)
+def _find_candidates(finder: VersionFinder, requested: RequestedContent) -> Iterator[CandidateVersion]:
+    if requested.modified_ns is not None:
+        yield from finder.find_by_size(requested.size_bytes, MAX_COMPARED, requested.modified_ns)
+    yield from finder.find_by_size(requested.size_bytes, MAX_COMPARED)
 
 
-def _is_usable_source(holders: VersionFinder, holder: CandidateVersion, digest: str) -> bool:
+def _is_usable_source(finder: VersionFinder, candidate: CandidateVersion, digest: str) -> bool:
     """Return whether copying this version is as good as uploading the file.
 
     Unreadable versions don't qualify, because people upload a file again to replace one that can't be read.
     """
-    if holder.is_unreachable or (sealing.is_encryption_enabled() and not holder.wrapped_key):
+    if candidate.is_unreachable or (sealing.is_encryption_enabled() and not candidate.wrapped_key):
         return False
-    known_digest = holders.get_digest(holder)
+    known_digest = finder.get_digest(candidate)
     return known_digest != "" and digest in {"", known_digest}
 
 
 def _load_chunks(version_id: str) -> list[StoredChunk]:
-    return [StoredChunk(chunk_id, length, "", ()) for chunk_id, length in _extents(version_id)]
+    return [StoredChunk(chunk_id, length, "", ()) for chunk_id, length in _list_extents(version_id)]
 
 
 @prepared.rows(tuple[str, int])
-def _extents(version_id: str) -> Any:
+def _list_extents(version_id: str) -> Any:
     query = Extent.select(Extent.chunk, Extent.length)
     return query.where(Extent.version == version_id, IS_CONTENT).order_by(Extent.position)

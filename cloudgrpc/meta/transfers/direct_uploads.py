@@ -23,7 +23,7 @@ def find_unrecorded(upload_id: str, chunk_ids: Sequence[str]) -> dict[str, int]:
     """
     positions = {}
     for chunk_id in chunk_ids:
-        chunk_upload_id, position, length = _chunk(chunk_id) or ("", 0, None)
+        chunk_upload_id, position, length = _get_chunk(chunk_id) or ("", 0, None)
         if chunk_upload_id != upload_id:
             raise UploadEnded
         if length is None:
@@ -42,6 +42,6 @@ def record_acknowledgements(upload_id: str, stored: Sequence[StoredChunk], lease
 
 
 @prepared.row(tuple[str, int, int | None])
-def _chunk(chunk_id: str) -> Any:
+def _get_chunk(chunk_id: str) -> Any:
     query = UploadChunk.select(UploadChunk.upload, UploadChunk.position, UploadChunk.length)
     return query.where(UploadChunk.chunk_id == chunk_id)

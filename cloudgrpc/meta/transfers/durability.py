@@ -40,7 +40,7 @@ class DurabilityRequirement:
 
 def find_durable(version_ids: Sequence[str], required: DurabilityRequirement) -> set[str]:
     """Return the given versions that are fully replicated and could be recovered from the nodes."""
-    backed_up_before = _backed_up_at(required.remote_node_ids) - COMMIT_MARGIN_US
+    backed_up_before = _get_backed_up_at(required.remote_node_ids) - COMMIT_MARGIN_US
     query = (
         Version.select(Version.version_id)
         .join(Entry)
@@ -48,13 +48,13 @@ def find_durable(version_ids: Sequence[str], required: DurabilityRequirement) ->
             Version.version_id.in_(version_ids),
             Version.created_at < backed_up_before,
             Entry.created_at < backed_up_before,
-            ~fn.EXISTS(_at_risk_extents(required, backed_up_before)),
+            ~fn.EXISTS(_select_at_risk_extents(required, backed_up_before)),
         )
     )
     return set(query.scalars())
 
 
-def _at_risk_extents(required: DurabilityRequirement, backed_up_before: int) -> Any:
+def _select_at_risk_extents(required: DurabilityRequirement, backed_up_before: int) -> Any:
     """Return a subquery for the outer version's extents that might not survive losing the server."""
     good_copies = (
         Copy.select(fn.COUNT(Copy.node))
@@ -74,7 +74,7 @@ def _at_risk_extents(required: DurabilityRequirement, backed_up_before: int) -> 
     return extents.where(Extent.version == Version.version_id, IS_CONTENT, is_at_risk)
 
 
-def _backed_up_at(remote_node_ids: Sequence[str]) -> int:
+def _get_backed_up_at(remote_node_ids: Sequence[str]) -> int:
     """Return the time up to which the nodes have every change, or 0 if a restore would need this machine."""
     series = node_backups.get_series()
     if not series.base or series.base.failure or not series.is_elsewhere:

@@ -19,7 +19,7 @@ from peewee import JOIN, SQL, fn
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.transfers import multipart as rules
 from cloudgrpc.core.transfers.chunking import DIRECT_THRESHOLD_BYTES
-from cloudgrpc.core.transfers.content import ids_digest
+from cloudgrpc.core.transfers.content import hash_chunk_ids
 from cloudgrpc.core.transfers.multipart import PartAttempt
 from cloudgrpc.errors import CloudError, TooManyParts, UploadBusy, UploadEnded, UploadUnknown
 from cloudgrpc.meta import prepared
@@ -35,7 +35,7 @@ from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
 from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk, UploadPart
 from cloudgrpc.meta.transfers.reservations import IS_BY_OWNER
 from cloudgrpc.meta.transfers.upload_targets import find_target
-from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadRow, result_or_error, unwrap_single
+from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadRow, capture_result, unwrap_single
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -88,13 +88,13 @@ def begin(name: str, request: UploadRequest, lease_us: int, limits: DriveLimits)
     Raises: the same errors as `upload_start.begin`.
     """
     request = replace(request, request_id=_request_id(name))
-    lookup_key = _lookup_key(request.person, name)
+    lookup_key = _build_lookup_key(request.principal, name)
     earlier = _find_by_name(*lookup_key)
     tree.lock(
-        [tree.resolve_entry(request.person, request.parent_id).owner_id, *([earlier.account_id] if earlier else [])]
+        [tree.resolve_entry(request.principal, request.parent_id).owner_id, *([earlier.account_id] if earlier else [])]
     )
     if earlier := _find_by_name(*lookup_key):
-        if earlier.state == "open" and earlier.lease_until_at > now() and _has_target(request.person, earlier):
+        if earlier.state == "open" and earlier.lease_until_at > now() and _has_target(request.principal, earlier):
             return
         uploads.abort(earlier.upload_id)
         prepared.update_row(Upload.upload_id, earlier.upload_id, request_id=None)
@@ -105,20 +105,20 @@ def begin(name: str, request: UploadRequest, lease_us: int, limits: DriveLimits)
     prepared.update_row(Upload.upload_id, upload_id, next_slot=0, announced_bytes=request.size_bytes)
 
 
-def find(person: Principal, name: str) -> MultipartUpload:
+def find(principal: Principal, name: str) -> MultipartUpload:
     """Return one of the person's uploads, finished or not. Raises: UploadUnknown, MasterKeyMissing, KeyDamaged."""
-    row = _find_by_name(*_lookup_key(person, name))
+    row = _find_by_name(*_build_lookup_key(principal, name))
     if row is None or (row.state == "open" and row.lease_until_at <= now()):
         raise UploadUnknown(upload_id=name)
-    complete_parts = [part for part in _parts(row.upload_id) if part.is_whole]
-    seal = sealing.get_seal(row.owners_key, row.wrapped_key)
+    complete_parts = [part for part in _list_parts(row.upload_id) if part.is_whole]
+    cipher = sealing.get_seal(row.owners_key, row.wrapped_key)
     return MultipartUpload(
-        row.upload_id, row.parent_id, row.name, row.announced_bytes, complete_parts, row.answer(), seal
+        row.upload_id, row.parent_id, row.name, row.announced_bytes, complete_parts, row.answer(), cipher
     )
 
 
 def begin_part(
-    person: Principal, upload: MultipartUpload, number: int, name: str, size_bytes: int, *, keep: int
+    principal: Principal, upload: MultipartUpload, number: int, name: str, size_bytes: int, *, keep: int
 ) -> tuple[PartAttempt, VersionChunk | None]:
     """Reserve quota and slots for a part, and return the part and its lead.
 
@@ -133,7 +133,7 @@ def begin_part(
     Raises: UploadEnded, Missing (the folder), ReadOnlyShare, QuotaExceeded, TooManyParts.
     """
     row = _lock(upload.upload_id)
-    parts = _parts(row.upload_id)
+    parts = _list_parts(row.upload_id)
     # The client hasn't noticed that `reset_over_quota` dropped its earlier parts.
     if row.refused_bytes and number > 1 and not parts:
         raise UploadEnded
@@ -141,16 +141,18 @@ def begin_part(
     _drop_parts(row.upload_id, running)
     others = [part for part in parts if part not in running]
     # Other people's parts must not use up the owner's limit.
-    count_parts = _parts_of_owner if row.actor_id == row.account_id else _count_drive_parts
+    count_parts = _count_owner_parts if row.actor_id == row.account_id else _count_drive_parts
     if count_parts(row.account_id) >= (limit := quota.get_item_limit(row.account_id, item_limits.PARTS)):
         raise TooManyParts(most=limit, owner=quota.get_owner_for_error(row.account_id, row.actor_id))
     start_bytes = rules.guess_start(number, size_bytes, others)
-    slot = rules.lead_slot(start_bytes, size_bytes, others)
-    lead = None if slot is None else _load_pieces(upload, range(slot, slot + 1)).get(slot)
-    part = PartAttempt(number, name, size_bytes, start_bytes, lead.chunk_id if lead else "", row.next_slot or 0)
-    _reserve(person, row, [*others, part], keep)
+    slot = rules.find_lead_slot(start_bytes, size_bytes, others)
+    leading_chunk = None if slot is None else _load_pieces(upload, range(slot, slot + 1)).get(slot)
+    part = PartAttempt(
+        number, name, size_bytes, start_bytes, leading_chunk.chunk_id if leading_chunk else "", row.next_slot or 0
+    )
+    _reserve(principal, row, [*others, part], keep)
     _add_part(row.upload_id, part)
-    return part, lead and replace(lead, position=part.positions.start)
+    return part, leading_chunk and replace(leading_chunk, position=part.positions.start)
 
 
 def reset_over_quota(upload_id: str, refused_part_bytes: int, lease_us: int) -> None:
@@ -162,8 +164,8 @@ def reset_over_quota(upload_id: str, refused_part_bytes: int, lease_us: int) -> 
     Raises: UploadEnded.
     """
     row = _lock(upload_id)
-    parts = _all_parts(upload_id)
-    refused_bytes = max(row.refused_bytes, rules.required_bytes(_parts(upload_id)) + refused_part_bytes)
+    parts = _list_all_parts(upload_id)
+    refused_bytes = max(row.refused_bytes, rules.compute_required_bytes(_list_parts(upload_id)) + refused_part_bytes)
     _drop_parts(upload_id, parts)
     quota.unreserve(row.account_id, row.size_bytes)
     prepared.update_row(
@@ -182,7 +184,7 @@ def check_part(upload_id: str, part: PartAttempt) -> None:
         raise UploadEnded
 
 
-def finish_part(person: Principal, upload_id: str, part: PartAttempt, *, is_whole: bool, keep: int) -> None:
+def finish_part(principal: Principal, upload_id: str, part: PartAttempt, *, is_whole: bool, keep: int) -> None:
     """Finish an attempt to upload a part.
 
     A fully received part replaces any earlier part with the same number. An incomplete part is dropped.
@@ -190,7 +192,7 @@ def finish_part(person: Principal, upload_id: str, part: PartAttempt, *, is_whol
     Raises: UploadEnded, including when a newer attempt has dropped this one.
     """
     row = _lock(upload_id)
-    parts = _parts(upload_id)
+    parts = _list_parts(upload_id)
     if part not in parts:
         raise UploadEnded
     if is_whole:
@@ -201,7 +203,7 @@ def finish_part(person: Principal, upload_id: str, part: PartAttempt, *, is_whol
     # If the part has just been dropped, this updates no rows.
     UploadPart.update(is_whole=True).where(_is_part(upload_id, part)).execute()
     remaining = [other for other in parts if other not in dropped]
-    _reserve(person, row, remaining, keep)
+    _reserve(principal, row, remaining, keep)
 
 
 def plan_layout(upload: MultipartUpload, parts: Sequence[PartAttempt], quorum: int) -> MultipartLayout:
@@ -214,7 +216,7 @@ def plan_layout(upload: MultipartUpload, parts: Sequence[PartAttempt], quorum: i
     Raises: UploadEnded, UploadBusy if a part has been replaced.
     """
     row = _lock(upload.upload_id)
-    existing_parts = _all_parts(row.upload_id)
+    existing_parts = _list_all_parts(row.upload_id)
     stored = _load_pieces(upload, range(unused_chunks.LAST_POSITION))
     if not set(parts) <= set(existing_parts):
         raise UploadBusy
@@ -222,33 +224,33 @@ def plan_layout(upload: MultipartUpload, parts: Sequence[PartAttempt], quorum: i
     # Keyed by slot, like all the dictionaries below.
     pieces: dict[int, VersionChunk] = {}
     for part in parts:
-        pieces |= _pieces_for_part(part, stored)
+        pieces |= _get_part_chunks(part, stored)
 
     # Name the assembled part after its source chunks, so that a retry only finds it if they haven't changed.
-    name = ids_digest(piece.chunk_id for piece in pieces.values()).hex()
+    name = hash_chunk_ids(chunk.chunk_id for chunk in pieces.values()).hex()
     joined = next((part for part in existing_parts if part.number == ASSEMBLED_PART and part.name == name), None)
     if joined is None:
         _drop_parts(row.upload_id, [part for part in existing_parts if part.number == ASSEMBLED_PART])
         size_bytes = sum(part.size_bytes for part in parts)
         joined = PartAttempt(ASSEMBLED_PART, name, size_bytes, start_bytes=0, lead_id="", first_slot=row.next_slot or 0)
         _add_part(row.upload_id, joined)
-    pieces |= _pieces_for_part(joined, stored)
+    pieces |= _get_part_chunks(joined, stored)
 
-    usable = {slot: piece for slot, piece in pieces.items() if len(piece.holders) >= quorum}
+    usable = {slot: chunk for slot, chunk in pieces.items() if len(chunk.holders) >= quorum}
     # Clients can download a file this large directly from the nodes, which requires uncompressed chunks, so don't reuse
     # compressed ones. There can only be any if the client declared a smaller size.
     if joined.size_bytes > DIRECT_THRESHOLD_BYTES:
-        for slot in _compressed_slots(row.upload_id):
+        for slot in _list_compressed_slots(row.upload_id):
             usable.pop(slot, None)
 
     # A chunk is ready if it was already assembled in an earlier attempt, or if a part has a chunk with exactly its
     # bytes.
-    arranged = rules.arrange_chunks(parts, {slot: piece.chunk_id for slot, piece in pieces.items()})
+    assemblies = rules.arrange_chunks(parts, {slot: chunk.chunk_id for slot, chunk in pieces.items()})
     ready = []
-    for slot, chunk in zip(joined.slots, arranged, strict=True):
+    for slot, chunk in zip(joined.slots, assemblies, strict=True):
         in_part = None if chunk.ready_slot is None else usable.get(chunk.ready_slot)
         ready.append(usable.get(slot) or in_part)
-    return MultipartLayout(joined, ready, [chunk.cuts for chunk in arranged], pieces)
+    return MultipartLayout(joined, ready, [chunk.cuts for chunk in assemblies], pieces)
 
 
 def finish(
@@ -266,12 +268,12 @@ def finish(
     Raises: the same errors as `plan_layout`, `upload_start.begin` and `upload_commit.commit`. UploadBusy if `content`
     covers different chunks.
     """
-    owner_id = tree.resolve_entry(request.person, request.parent_id).owner_id
+    owner_id = tree.resolve_entry(request.principal, request.parent_id).owner_id
     tree.lock([owner_id, unused_chunks.get_upload_owner(upload.upload_id).account_id])
     row = _lock(upload.upload_id)
     layout = plan_layout(upload, parts, quorum)
-    chunks = [piece for piece in layout.ready if piece]
-    if len(chunks) < len(layout.ready) or not content.covers_chunks(piece.chunk_id for piece in chunks):
+    chunks = [chunk for chunk in layout.ready if chunk]
+    if len(chunks) < len(layout.ready) or not content.covers_chunks(chunk.chunk_id for chunk in chunks):
         raise UploadBusy
     # A regular upload to the final target takes over the quota, chunks, data key and request ID. The request ID lets a
     # client that retries get the original response.
@@ -286,24 +288,24 @@ def finish(
     prepared.update_row(
         Upload.upload_id, final_id, wrapped_key=wrapped_key, request_id=row.request_id, next_slot=0, is_resumable=True
     )
-    for piece in chunks:
-        prepared.update_row(UploadChunk.chunk_id, piece.chunk_id, upload=final_id, position=piece.position)
+    for chunk in chunks:
+        prepared.update_row(UploadChunk.chunk_id, chunk.chunk_id, upload=final_id, position=chunk.position)
     unused_chunks.discard(row.upload_id)
     Upload.delete().where(Upload.upload_id == row.upload_id).execute()
     return upload_commit.commit(final_id, [], content.digest, quorum, limits.keep_versions, checksums=content.checksums)
 
 
-def _has_target(person: Principal, row: UploadRow) -> bool:
-    return not isinstance(result_or_error(find_target, person, row.parent_id, row.name), CloudError)
+def _has_target(principal: Principal, row: UploadRow) -> bool:
+    return not isinstance(capture_result(find_target, principal, row.parent_id, row.name), CloudError)
 
 
 def _request_id(name: str) -> str:
     return f"\N{SECTION SIGN}parts {name}"
 
 
-def _lookup_key(person: Principal, name: str) -> tuple[str, str]:
-    request_id = UploadRequest(person, "", "", 0, "", _request_id(name)).stored_request_id
-    return person.account_id, request_id
+def _build_lookup_key(principal: Principal, name: str) -> tuple[str, str]:
+    request_id = UploadRequest(principal, "", "", 0, "", _request_id(name)).stored_request_id
+    return principal.account_id, request_id
 
 
 def _lock(upload_id: str) -> UploadRow:
@@ -314,7 +316,7 @@ def _lock(upload_id: str) -> UploadRow:
     return row
 
 
-def _reserve(person: Principal, row: UploadRow, parts: Sequence[PartAttempt], keep: int) -> None:
+def _reserve(principal: Principal, row: UploadRow, parts: Sequence[PartAttempt], keep: int) -> None:
     """Resize the upload's quota reservation to fit these parts.
 
     The reservation is the largest of the declared size, the size at which the upload was previously rejected, and the
@@ -323,7 +325,7 @@ def _reserve(person: Principal, row: UploadRow, parts: Sequence[PartAttempt], ke
 
     Raises: QuotaExceeded, and the same errors as `find_target`.
     """
-    size_bytes = max(row.announced_bytes, row.refused_bytes, rules.required_bytes(parts))
+    size_bytes = max(row.announced_bytes, row.refused_bytes, rules.compute_required_bytes(parts))
     if size_bytes < row.size_bytes:
         quota.unreserve(row.account_id, row.size_bytes - size_bytes)
         prepared.update_row(
@@ -332,12 +334,12 @@ def _reserve(person: Principal, row: UploadRow, parts: Sequence[PartAttempt], ke
     elif size_bytes > row.size_bytes:
         quota.unreserve(row.account_id, row.size_bytes)
         prepared.update_row(Upload.upload_id, row.upload_id, credit_bytes=0, entry_id=None)
-        target = find_target(person, row.parent_id, row.name)
+        target = find_target(principal, row.parent_id, row.name)
         if target.owner_id != row.account_id:
             raise UploadEnded
-        request = UploadRequest(person, row.parent_id, row.name, size_bytes, "", "")
-        claim = unwrap_single(quota.reserve([upload_start.claim_for(request, target, keep)]))
-        credited_id = upload_start.credited_id(target, claim)
+        request = UploadRequest(principal, row.parent_id, row.name, size_bytes, "", "")
+        claim = unwrap_single(quota.reserve([upload_start.build_quota_claim(request, target, keep)]))
+        credited_id = upload_start.get_credited_file_id(target, claim)
         prepared.update_row(
             Upload.upload_id,
             row.upload_id,
@@ -347,8 +349,8 @@ def _reserve(person: Principal, row: UploadRow, parts: Sequence[PartAttempt], ke
         )
 
 
-def _parts(upload_id: str) -> list[PartAttempt]:
-    return [part for part in _all_parts(upload_id) if part.number != ASSEMBLED_PART]
+def _list_parts(upload_id: str) -> list[PartAttempt]:
+    return [part for part in _list_all_parts(upload_id) if part.number != ASSEMBLED_PART]
 
 
 def _add_part(upload_id: str, part: PartAttempt) -> None:
@@ -372,16 +374,16 @@ def _is_part(upload_id: str, part: PartAttempt) -> Any:
 def _load_pieces(upload: MultipartUpload, slots: range) -> dict[int, VersionChunk]:
     """Return the stored chunks by slot, with each chunk's position set to its slot."""
     pieces: dict[int, VersionChunk] = {}
-    for slot, chunk_id, length, checksum, node_id in _stored_chunks(
+    for slot, chunk_id, length, checksum, node_id in _list_stored_chunks(
         upload.upload_id, first=slots.start, stop=slots.stop
     ):
-        holders = pieces[slot].holders if slot in pieces else ()
-        holders += (ChunkReplica(node_id, is_good=True),) if node_id else ()
-        pieces[slot] = VersionChunk(slot, chunk_id, length, checksum, holders, upload.seal)
+        replicas = pieces[slot].holders if slot in pieces else ()
+        replicas += (ChunkReplica(node_id, is_good=True),) if node_id else ()
+        pieces[slot] = VersionChunk(slot, chunk_id, length, checksum, replicas, upload.seal)
     return pieces
 
 
-def _pieces_for_part(part: PartAttempt, stored: dict[int, VersionChunk]) -> dict[int, VersionChunk]:
+def _get_part_chunks(part: PartAttempt, stored: dict[int, VersionChunk]) -> dict[int, VersionChunk]:
     slot_positions = zip(part.slots, part.positions, strict=True)
     return {slot: replace(stored[slot], position=position) for slot, position in slot_positions if slot in stored}
 
@@ -401,7 +403,7 @@ def _lock_open_upload(upload_id: str, moment: int) -> Any:
 
 
 @prepared.rows(PartAttempt)
-def _all_parts(upload_id: str) -> Any:
+def _list_all_parts(upload_id: str) -> Any:
     query = UploadPart.select(*(getattr(UploadPart, part_field.name) for part_field in fields(PartAttempt)))
     return query.where(UploadPart.upload == upload_id).order_by(UploadPart.number)
 
@@ -412,7 +414,7 @@ def _count_drive_parts(owner_id: str) -> Any:
 
 
 @prepared.number
-def _parts_of_owner(owner_id: str) -> Any:
+def _count_owner_parts(owner_id: str) -> Any:
     return _count_parts(owner_id).where(IS_BY_OWNER)
 
 
@@ -421,7 +423,7 @@ def _count_parts(owner_id: str) -> Any:
 
 
 @prepared.rows(tuple[int, str, int, str, str | None])
-def _stored_chunks(upload_id: str, first: int, stop: int) -> Any:
+def _list_stored_chunks(upload_id: str, first: int, stop: int) -> Any:
     return (
         UploadChunk.select(
             UploadChunk.position, UploadChunk.chunk_id, UploadChunk.length, UploadChunk.checksum, Node.node_id
@@ -438,5 +440,5 @@ def _stored_chunks(upload_id: str, first: int, stop: int) -> Any:
 
 
 @prepared.rows(int)
-def _compressed_slots(upload_id: str) -> Any:
+def _list_compressed_slots(upload_id: str) -> Any:
     return UploadChunk.select(UploadChunk.position).where(UploadChunk.upload == upload_id, UploadChunk.saved_bytes > 0)

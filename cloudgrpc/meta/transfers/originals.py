@@ -91,25 +91,25 @@ class _KeyedHasher:
     def __init__(self, owners_key: str) -> None:
         self._key = sealing.keyring().account_key(owners_key) if owners_key else None
 
-    def hashes(self, text: str) -> list[str]:
+    def compute_hashes(self, text: str) -> list[str]:
         """Return the hash to store, followed by the hash that was used before the account had a key."""
         plain = hashlib.sha256(text.encode()).hexdigest()[:32]
-        return [self._key.keyed_digest(text), plain] if self._key else [plain]
+        return [self._key.compute_digest(text), plain] if self._key else [plain]
 
 
 class _DeviceFileLookup:
     """Looks up the backup state of the files in one request."""
 
-    def __init__(self, person: Principal, files: Sequence[DeviceFile]) -> None:
+    def __init__(self, principal: Principal, files: Sequence[DeviceFile]) -> None:
         self.learned: list[OriginalRow] = []
-        self._account_id = person.account_id
-        self._holders = VersionFinder(person)
-        self._keying = _KeyedHasher(self._holders.owners_key)
-        marks = [form for file in files for form in self._keying.hashes(file.mark)]
+        self._account_id = principal.account_id
+        self._finder = VersionFinder(principal)
+        self._hasher = _KeyedHasher(self._finder.owners_key)
+        marks = [form for file in files for form in self._hasher.compute_hashes(file.mark)]
         self._by_mark = {known.mark: known for known in _find_by_marks(marks, self._account_id)}
-        self._marked = self._holders.find_by_id([known.version_id for known in self._by_mark.values()])
+        self._marked = self._finder.find_by_id([known.version_id for known in self._by_mark.values()])
         # Maps version IDs to file IDs, for every version that `get_state` has returned.
-        self.file_ids = {version_id: holder.file_id for version_id, holder in self._marked.items()}
+        self.file_ids = {version_id: candidate.file_id for version_id, candidate in self._marked.items()}
         self._by_size: dict[int, dict[str, list[CandidateVersion]]] = {}
 
     def get_state(self, file: DeviceFile) -> tuple[FileBackupState, str]:
@@ -119,14 +119,14 @@ class _DeviceFileLookup:
         digest. With neither a known mark nor a digest, the state is UNSURE if any stored content has the same size, and
         the device must compute the digest. New matches are added to `learned`, so that the mark is enough next time.
         """
-        marks = self._keying.hashes(file.mark)
+        marks = self._hasher.compute_hashes(file.mark)
         known = next((self._by_mark[mark] for mark in marks if mark in self._by_mark), None)
-        digests = self._keying.hashes(file.digest) if file.digest else []
+        digests = self._hasher.compute_hashes(file.digest) if file.digest else []
         if known and known.size_bytes == file.size_bytes and not digests:
             digests = [known.digest]
             if (
                 known.version_id in self._marked
-                and _backup_state(self._marked[known.version_id], file) is FileBackupState.SAFE
+                and _get_backup_state(self._marked[known.version_id], file) is FileBackupState.SAFE
             ):
                 # The common case, which needs no further queries.
                 return FileBackupState.SAFE, known.version_id
@@ -136,9 +136,9 @@ class _DeviceFileLookup:
         if not any(digest in by_digest for digest in digests):
             return FileBackupState.ABSENT, ""
         candidates = [
-            (_backup_state(holder, file), holder.version_id)
+            (_get_backup_state(candidate, file), candidate.version_id)
             for digest in digests
-            for holder in by_digest.get(digest, [])
+            for candidate in by_digest.get(digest, [])
         ]
         state, version_id = max(candidates, default=(FileBackupState.DELETED, ""))
         if known is None or version_id not in {"", known.version_id}:
@@ -150,27 +150,29 @@ class _DeviceFileLookup:
         if size_bytes not in self._by_size:
             by_digest = defaultdict[str, list["CandidateVersion"]](list)
             originals = _find_by_size_bytes(self._account_id, size_bytes)
-            by_version = self._holders.find_by_id([known.version_id for known in originals])
+            by_version = self._finder.find_by_id([known.version_id for known in originals])
             for known in originals:
                 by_digest[known.digest] += [by_version[known.version_id]] if known.version_id in by_version else []
-            for holder in self._holders.find_by_size(size_bytes):
-                if digest := self._holders.get_digest(holder):
-                    for form in self._keying.hashes(digest):
-                        by_digest[form].append(holder)
+            for candidate in self._finder.find_by_size(size_bytes):
+                if digest := self._finder.get_digest(candidate):
+                    for form in self._hasher.compute_hashes(digest):
+                        by_digest[form].append(candidate)
             self._by_size[size_bytes] = by_digest
-            self.file_ids |= {holder.version_id: holder.file_id for holders in by_digest.values() for holder in holders}
+            self.file_ids |= {
+                candidate.version_id: candidate.file_id for candidates in by_digest.values() for candidate in candidates
+            }
         return self._by_size[size_bytes]
 
 
 def check(
-    person: Principal, files: Sequence[DeviceFile], required: durability.DurabilityRequirement | None
+    principal: Principal, files: Sequence[DeviceFile], required: durability.DurabilityRequirement | None
 ) -> tuple[list[FileBackupResult], list[OriginalRow]]:
     """Return a result for each file, and the rows to pass to `remember` so no digest is needed next time.
 
     If `required` is None, no file counts as durable.
     """
-    survey = _DeviceFileLookup(person, files)
-    states_and_versions = [survey.get_state(file) for file in files]
+    lookup = _DeviceFileLookup(principal, files)
+    states_and_versions = [lookup.get_state(file) for file in files]
 
     # A version can only be durable if it stores the file or a smaller copy. Those are the two highest states.
     holding_ids = [version_id for state, version_id in states_and_versions if state >= FileBackupState.SMALLER]
@@ -178,34 +180,38 @@ def check(
     if required and holding_ids:
         durable_ids = durability.find_durable(holding_ids, required)
 
-    file_ids = {version_id: survey.file_ids[version_id] for version_id in holding_ids}
-    findings = [
+    file_ids = {version_id: lookup.file_ids[version_id] for version_id in holding_ids}
+    results = [
         FileBackupResult(state, version_id in durable_ids, file_ids.get(version_id, ""))
         for state, version_id in states_and_versions
     ]
-    return findings, survey.learned
+    return results, lookup.learned
 
 
-def record(person: Principal, sent: Sequence[BackedUpFile]) -> None:
+def record(principal: Principal, backed_up_files: Sequence[BackedUpFile]) -> None:
     """Record uploaded files, skipping any that aren't in the user's own drive or its trash.
 
     Each file's mark and digest are stored as keyed digests, together with the version that contains the file. For a
     smaller copy, only the device knows the original's digest, so the file is skipped if the device didn't send it.
     """
-    holders = VersionFinder(person)
-    keying = _KeyedHasher(holders.owners_key)
-    rows = [_find_version_id(file_id=tree.replace_nul(upload.file_id), number=upload.version) for upload in sent]
-    by_version = holders.find_by_id([row[0] for row in rows if row])
+    finder = VersionFinder(principal)
+    hasher = _KeyedHasher(finder.owners_key)
+    rows = [
+        _find_version_id(file_id=tree.replace_nul(upload.file_id), number=upload.version) for upload in backed_up_files
+    ]
+    by_version = finder.find_by_id([row[0] for row in rows if row])
     known = []
-    for upload, row in zip(sent, rows, strict=True):
-        if holder := row and by_version.get(row[0]):
+    for upload, row in zip(backed_up_files, rows, strict=True):
+        if candidate := row and by_version.get(row[0]):
             file = upload.file
-            digest = file.digest or (holders.get_digest(holder) if holder.size_bytes == file.size_bytes else "")
+            digest = file.digest or (finder.get_digest(candidate) if candidate.size_bytes == file.size_bytes else "")
             if digest:
                 known.append(
-                    OriginalRow(keying.hashes(file.mark)[0], file.size_bytes, keying.hashes(digest)[0], row[0])
+                    OriginalRow(
+                        hasher.compute_hashes(file.mark)[0], file.size_bytes, hasher.compute_hashes(digest)[0], row[0]
+                    )
                 )
-    remember(person.account_id, known)
+    remember(principal.account_id, known)
 
 
 def remember(account_id: str, known: Sequence[OriginalRow]) -> None:
@@ -222,12 +228,12 @@ def remember(account_id: str, known: Sequence[OriginalRow]) -> None:
         Original.delete().where(Original.account == account_id, Original.mark.in_(oldest)).execute()
 
 
-def _backup_state(holder: CandidateVersion, file: DeviceFile) -> FileBackupState:
-    if not (holder.is_live and holder.is_newest):
+def _get_backup_state(candidate: CandidateVersion, file: DeviceFile) -> FileBackupState:
+    if not (candidate.is_live and candidate.is_newest):
         return FileBackupState.DELETED
-    if holder.is_unreachable:
-        return FileBackupState.ABSENT if holder.is_lost else FileBackupState.UNREACHABLE
-    return FileBackupState.SAFE if holder.size_bytes == file.size_bytes else FileBackupState.SMALLER
+    if candidate.is_unreachable:
+        return FileBackupState.ABSENT if candidate.is_lost else FileBackupState.UNREACHABLE
+    return FileBackupState.SAFE if candidate.size_bytes == file.size_bytes else FileBackupState.SMALLER
 
 
 def _select_for_account(account_id: str) -> Any:

@@ -32,10 +32,10 @@ class Reservation:
     unsent_bytes: int
 
 
-def unsent_by_others(owner_id: str) -> list[Reservation]:
+def list_reclaimable(owner_id: str) -> list[Reservation]:
     """Return the reservations that can be reclaimed for the owner, largest first."""
-    reservations = [one for one in _by_others(owner_id) if one.unsent_bytes > 0]
-    return sorted(reservations, key=lambda one: (-one.unsent_bytes, one.upload_id))
+    reservations = [reservation for reservation in _list_by_others(owner_id) if reservation.unsent_bytes > 0]
+    return sorted(reservations, key=lambda reservation: (-reservation.unsent_bytes, reservation.upload_id))
 
 
 @prepared.number
@@ -68,7 +68,7 @@ def _is_open_by_others(owner_id: str) -> Any:
 
 
 @prepared.rows(Reservation)
-def _by_others(owner_id: str) -> Any:
+def _list_by_others(owner_id: str) -> Any:
     total = fn.COALESCE(fn.SUM(UploadChunk.length), 0).cast("BIGINT")
     sent_bytes = UploadChunk.select(total).where(UploadChunk.upload == Upload.upload_id)
     unsent_bytes = Upload.size_bytes - Upload.credit_bytes - sent_bytes

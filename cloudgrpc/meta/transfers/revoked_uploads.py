@@ -53,8 +53,8 @@ def find_drives(after: str, limit: int) -> tuple[list[str], str]:
     look expired.
     """
     owner_ids = {
-        *_drives_with_uploads(after, limit),
-        *_drives_with_locks(after, limit),
+        *_list_drives_with_uploads(after, limit),
+        *_list_drives_with_locks(after, limit),
     }
     page = sorted(owner_ids)[:limit]
     if not page or now() > confirmed_now():
@@ -81,23 +81,23 @@ def clean_up(owner_id: str) -> None:
 
 def raise_if_access_lost(request: UploadRequest) -> None:
     """Raise an error saying why an upload was aborted, if its link, key or share no longer allows writing."""
-    person = request.person
-    _find_uploader(person.account_id, tree.get_key_id(person), request.link_id)
+    principal = request.principal
+    _find_uploader(principal.account_id, tree.get_key_id(principal), request.link_id)
     with suppress(Missing):
-        tree.resolve_entry(person, request.parent_id).check_write_permission()
+        tree.resolve_entry(principal, request.parent_id).check_write_permission()
 
 
 def _find_lapsed_uploads(owner_id: str) -> list[str]:
     may_write = cache(_may_write)
-    return [upload_id for upload_id, *access_ids in _guest_uploads(owner_id) if not may_write(*access_ids)]
+    return [upload_id for upload_id, *access_ids in _list_guest_uploads(owner_id) if not may_write(*access_ids)]
 
 
 def _may_write(actor_id: str, key_id: str, link_id: str, parent_id: str) -> bool:
     try:
-        person = _find_uploader(actor_id, key_id, link_id)
+        principal = _find_uploader(actor_id, key_id, link_id)
     except CloudError:
         return False
-    return person is not None and _writable_path(person, parent_id) is not None
+    return principal is not None and _find_writable_path(principal, parent_id) is not None
 
 
 def _find_uploader(actor_id: str, key_id: str, link_id: str) -> Principal | None:
@@ -117,20 +117,20 @@ def _find_lapsed_locks(owner_id: str) -> list[str]:
     """Return the tokens of other users' locks in a drive that are outside every share they can still edit."""
 
     @cache
-    def shared_paths(holder_id: str) -> tuple[str, ...]:
-        guest = _find_active_account(holder_id)
-        if guest is None:
+    def list_shared_paths(holder_id: str) -> tuple[str, ...]:
+        visitor = _find_active_account(holder_id)
+        if visitor is None:
             return ()
-        shared = _shared_entry_ids(owner_id, guest.email)
-        return tuple(path for entry_id in shared if (path := _writable_path(guest, entry_id)))
+        shared = _list_shared_entry_ids(owner_id, visitor.email)
+        return tuple(path for entry_id in shared if (path := _find_writable_path(visitor, entry_id)))
 
-    lock_rows = _guest_locks(owner_id)
-    return [token for token, holder_id, path in lock_rows if not path.startswith(shared_paths(holder_id))]
+    lock_rows = _list_guest_locks(owner_id)
+    return [token for token, holder_id, path in lock_rows if not path.startswith(list_shared_paths(holder_id))]
 
 
-def _writable_path(person: Principal, entry_id: str) -> str | None:
+def _find_writable_path(principal: Principal, entry_id: str) -> str | None:
     try:
-        return lock_path(tree.resolve_entry(person, entry_id).check_write_permission().owner_names)
+        return lock_path(tree.resolve_entry(principal, entry_id).check_write_permission().owner_names)
     except CloudError:
         return None
 
@@ -142,31 +142,31 @@ _IS_GUEST_LOCK = DavLock.holder_id != DavLock.account
 
 
 @prepared.rows(str)
-def _drives_with_uploads(after: str, limit: int) -> Any:
+def _list_drives_with_uploads(after: str, limit: int) -> Any:
     query = Upload.select(Upload.account).distinct()
     return query.where(_IS_GUEST_UPLOAD & (Upload.account > after)).order_by(Upload.account).limit(limit)
 
 
 @prepared.rows(str)
-def _drives_with_locks(after: str, limit: int) -> Any:
+def _list_drives_with_locks(after: str, limit: int) -> Any:
     query = DavLock.select(DavLock.account).distinct()
     return query.where(_IS_GUEST_LOCK & (DavLock.account > after)).order_by(DavLock.account).limit(limit)
 
 
 @prepared.rows(tuple[str, str, str, str, str])
-def _guest_uploads(owner_id: str) -> Any:
+def _list_guest_uploads(owner_id: str) -> Any:
     query = Upload.select(Upload.upload_id, Upload.actor_id, Upload.key_id, Upload.link_id, Upload.parent_id)
     return query.where(_IS_GUEST_UPLOAD & (Upload.account == owner_id))
 
 
 @prepared.rows(tuple[str, str, str])
-def _guest_locks(owner_id: str) -> Any:
+def _list_guest_locks(owner_id: str) -> Any:
     query = DavLock.select(DavLock.token, DavLock.holder_id, DavLock.path)
     return query.where(_IS_GUEST_LOCK & (DavLock.account == owner_id))
 
 
 @prepared.rows(str)
-def _shared_entry_ids(owner_id: str, email: str) -> Any:
+def _list_shared_entry_ids(owner_id: str, email: str) -> Any:
     return Share.select(Share.entry).where((Share.account == owner_id) & (Share.email == email))
 
 

@@ -24,19 +24,19 @@ def _list_versions_from(folder_id: str, key: str, limit: int) -> Any:
     return query.order_by(Entry.name_key).limit(limit)
 
 
-def find(person: Principal, file_ids: Sequence[str]) -> list[tuple[File, VersionChunk | None]]:
+def find(principal: Principal, file_ids: Sequence[str]) -> list[tuple[File, VersionChunk | None]]:
     """Return the latest version of each file, with its first chunk if any node stores that chunk.
 
     Raises: Missing, MasterKeyMissing, KeyDamaged.
     """
-    reached = files.find_in_accessible_folders(person, file_ids)
+    reached = files.find_in_accessible_folders(principal, file_ids)
     # A file can be shared without its folder. The full lookup handles that case, or raises the right error.
-    versions = [reached.get(file_id) or files.find_file(person, file_id) for file_id in file_ids]
+    versions = [reached.get(file_id) or files.find_file(principal, file_id) for file_id in file_ids]
     pieces = _load_first_chunks({file.version_id: file.seal for file in versions})
     return [(file, pieces.get(file.version_id)) for file in versions]
 
 
-def first_chunks_from(file: File, count: int) -> list[VersionChunk]:
+def find_first_chunks_from(file: File, count: int) -> list[VersionChunk]:
     """Return the first chunk of this file and of the next files in its folder, without decryption keys."""
     versions = _list_versions_from(folder_id=file.parent_id, key=name_key(file.name), limit=count)
     return list(_load_first_chunks(dict.fromkeys(versions)).values())
@@ -48,4 +48,4 @@ def _load_first_chunks(seals: Mapping[str, ContentCipher | None]) -> dict[str, V
     Both `seals` and the result are keyed by version ID.
     """
     pieces = chunk_lists.get_chunks_at(0, seals)
-    return {version_id: piece for version_id, piece in pieces.items() if piece.holders}
+    return {version_id: chunk for version_id, chunk in pieces.items() if chunk.holders}

@@ -1,7 +1,7 @@
 """Commit uploads for all protocols. A single file is handled as a batch of one.
 
 Each upload in a batch succeeds or fails independently. `_validate` applies the rules that can reject an upload, without
-writing anything. `_add_version` writes the rows for the accepted uploads in bulk, and `_after_commit` does the
+writing anything. `_add_version` writes the rows for the accepted uploads in bulk, and `_run_post_commit` does the
 follow-up work for each new version.
 """
 
@@ -43,7 +43,7 @@ from cloudgrpc.meta.transfers import upload_queries as queries
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk
 from cloudgrpc.meta.transfers.upload_targets import split_into_groups
-from cloudgrpc.meta.transfers.uploads import StoredChunk, UploadResult, result_or_error, unwrap_single
+from cloudgrpc.meta.transfers.uploads import StoredChunk, UploadResult, capture_result, unwrap_single
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -115,7 +115,7 @@ class OpenUpload:
     stored_request_id: str = ""
 
     @property
-    def person(self) -> Principal:
+    def principal(self) -> Principal:
         """The uploader. This row has their account's fields, so it can be used directly in access checks."""
         return self
 
@@ -183,7 +183,7 @@ def commit_all(stored_uploads: Sequence[StoredUpload], keep: int) -> list[Upload
     outcomes: dict[str, UploadResult | CloudError] = {}
     authorised = []
     for upload_id in stored_by_id:
-        outcome = result_or_error(_authorise_uploader, open_by_id.get(upload_id), find_key_holder)
+        outcome = capture_result(_authorise_uploader, open_by_id.get(upload_id), find_key_holder)
         if isinstance(outcome, CloudError):
             outcomes[upload_id] = outcome
         else:
@@ -193,7 +193,7 @@ def commit_all(stored_uploads: Sequence[StoredUpload], keep: int) -> list[Upload
     for group_slice, targets in split_into_groups(authorised):
         checked = []
         for upload in authorised[group_slice]:
-            result = result_or_error(
+            result = capture_result(
                 _validate, upload, stored_by_id[upload.upload_id], chunks_by_upload[upload.upload_id], targets, keep
             )
             if isinstance(result, CloudError):
@@ -397,7 +397,7 @@ def _apply_item_limits(checked: Sequence[_CheckedUpload]) -> dict[str, CloudErro
         else:
             added_by_owner[addition.owner_id] += addition.items
     for owner_id, items in added_by_owner.items():
-        quota.count(owner_id, items)
+        quota.adjust_item_counts(owner_id, items)
     return rejected
 
 
@@ -426,7 +426,7 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
             item.upload, item.upload.parent_id, item.target.owner_path, is_by_owner=item.upload.is_by_owner
         )
     for owner_id, size_bytes in bytes_by_owner.items():
-        quota.settle(owner_id, size_bytes)
+        quota.commit_reservation(owner_id, size_bytes)
     devices.record_stored([_describe_stored_file(item.upload) for item in checked], committed_at)
     earliest_started_at = min((item.upload.created_at for item in checked), default=committed_at)
     has_freed_name = cache(lambda key_id: freed_names.has_any(key_id, earliest_started_at))
@@ -438,7 +438,7 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
         for item in checked:
             _mark_committed(item, responses[item.upload.upload_id])
     for item in checked:
-        _after_commit(item, responses[item.upload.upload_id], keep)
+        _run_post_commit(item, responses[item.upload.upload_id], keep)
     _repay_overdrafts(checked, responses)
     return responses
 
@@ -528,7 +528,7 @@ def _merge_with_save(
 def _mark_committed(checked: _CheckedUpload, result: UploadResult) -> None:
     """Mark the upload as committed, save its response for retries, and record its event.
 
-    For an upload through a link, `_after_commit` records the event instead.
+    For an upload through a link, `_run_post_commit` records the event instead.
     """
     upload = checked.upload
     target = checked.target
@@ -540,7 +540,7 @@ def _mark_committed(checked: _CheckedUpload, result: UploadResult) -> None:
         record(uploaded, upload, target.owner_id, target.seen_path, change=target.change(entry_id, number))
 
 
-def _after_commit(checked: _CheckedUpload, result: UploadResult, keep: int) -> None:
+def _run_post_commit(checked: _CheckedUpload, result: UploadResult, keep: int) -> None:
     """Count an upload through a link and notify the owner. For other uploads, prune versions to `keep`.
 
     An upload through a link always creates a new file, so there's nothing to prune.
@@ -552,7 +552,7 @@ def _after_commit(checked: _CheckedUpload, result: UploadResult, keep: int) -> N
         visitor_uploads.record(upload.link_id, result.file_id, path, upload.size_bytes, change)
     else:
         saves.prune(
-            upload, upload.owner_id, result.file_id, path, number=result.version, keep=keep, how=checked.version_write
+            upload, upload.owner_id, result.file_id, path, number=result.version, keep=keep, write=checked.version_write
         )
 
 
@@ -573,7 +573,7 @@ def _set_newest_version(
 ) -> tuple[str, int]:
     """Point the file at its new version, creating the file if needed. Return its ID and the version number."""
     if target.existing_id is not None:
-        number = queries.next_version_number(target.existing_id)
+        number = queries.get_next_version_number(target.existing_id)
         update = SetVersion(upload, upload.owner_id, target.existing_id, version_id, VersionCause.UPLOAD)
         entry_updates.apply([update], committed_at)
         return target.existing_id, number

@@ -90,7 +90,7 @@ def insert_file(
 
 
 @prepared.number
-def next_version_number(entry_id: str) -> Any:
+def get_next_version_number(entry_id: str) -> Any:
     return Version.select(fn.COALESCE(fn.MAX(Version.number), 0) + 1).where(Version.entry == entry_id)
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, fn
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
-from cloudgrpc.core.transfers.chunking import chunk_count
+from cloudgrpc.core.transfers.chunking import count_chunks
 from cloudgrpc.core.transfers.content import ReportedContent
 from cloudgrpc.errors import RequestIdReused, UploadBusy, UploadDiffers, UploadEnded, UploadUnfinished, UploadUnknown
 from cloudgrpc.meta import prepared
@@ -83,7 +83,7 @@ class Session:
 
     @property
     def chunk_count(self) -> int:
-        return chunk_count(self.size_bytes)
+        return count_chunks(self.size_bytes)
 
     def check_complete(self) -> None:
         """Check that all chunks are stored. Raises: UploadUnfinished."""
@@ -117,62 +117,62 @@ def begin(
         if not earlier.is_resumable:
             raise RequestIdReused
         if earlier.state == "committed" or earlier.lease_until_at > now():
-            return find(request.person, earlier.upload_id, quorum)
+            return find(request.principal, earlier.upload_id, quorum)
         uploads.abort(earlier.upload_id)
     resumable_id = _find_resumable(request, fingerprint) if is_resumed and fingerprint else None
     if resumable_id:
         _set_attributes(resumable_id, request.attributes)
-        return find(request.person, resumable_id, quorum)
+        return find(request.principal, resumable_id, quorum)
     planned = upload_start.PlannedUpload(upload_id, request, is_resumable=True, fingerprint=fingerprint)
     unwrap_single(upload_start.begin_all([planned], lease_us, limits))
-    return find(request.person, upload_id, quorum)
+    return find(request.principal, upload_id, quorum)
 
 
-def find(person: Principal, upload_id: str, quorum: int) -> Session:
+def find(principal: Principal, upload_id: str, quorum: int) -> Session:
     """Return one of the user's own uploads, whether or not it has finished.
 
     A chunk counts as stored once it has `quorum` acknowledgements.
 
     Raises: UploadUnknown, UploadEnded, MasterKeyMissing, KeyDamaged.
     """
-    session = _load(_find, person, upload_id, quorum)
+    session = _load(_find, principal, upload_id, quorum)
     return session if session.answer else replace(session, seal=sealing.get_seal(*session.keys))
 
 
-def find_writable(person: Principal, upload_id: str) -> tuple[int, ContentCipher | None]:
+def find_writable(principal: Principal, upload_id: str) -> tuple[int, ContentCipher | None]:
     """Return the size and `ContentCipher` of an open upload, if the user can still write to its folder.
 
     This doesn't read any chunks.
 
     Raises: the same errors as `find`, and Missing (the folder), ReadOnlyShare, NameTaken (by a folder).
     """
-    row = _find(upload_id, actor_id=person.account_id, key_id=get_key_id(person))
+    row = _find(upload_id, actor_id=principal.account_id, key_id=get_key_id(principal))
     if row is None:
         raise UploadUnknown(upload_id=upload_id)
-    find_target(person, row.parent_id, row.name)
+    find_target(principal, row.parent_id, row.name)
     if row.state != "open" or row.lease_until_at <= now():
         raise UploadEnded
     return row.size_bytes, sealing.get_seal(row.owners_key, row.wrapped_key)
 
 
 def list_unfinished(
-    person: Principal, after: str, limit: int, quorum: int, *, whole_drive: bool = False
+    principal: Principal, after: str, limit: int, quorum: int, *, whole_drive: bool = False
 ) -> list[Session]:
     """Return up to `limit` of the user's unfinished uploads, ordered by ID and starting after `after`.
 
     With `whole_drive`, include all other uploads that reserve the user's quota, unless the request uses an access key.
     """
     rows = _list_for_sender(
-        actor_id=person.account_id, key_id=get_key_id(person), after=after, moment=now(), limit=limit
+        actor_id=principal.account_id, key_id=get_key_id(principal), after=after, moment=now(), limit=limit
     )
-    if not whole_drive or person.key:
+    if not whole_drive or principal.key:
         return [_to_session(row, quorum) for row in rows]
-    rows += _list_for_drive(owner_id=person.account_id, after=after, limit=limit)
+    rows += _list_for_drive(owner_id=principal.account_id, after=after, limit=limit)
     by_id = {row.upload_id: row for row in rows}
-    return [_to_listed_session(person, by_id[upload_id], quorum) for upload_id in sorted(by_id)[:limit]]
+    return [_to_listed_session(principal, by_id[upload_id], quorum) for upload_id in sorted(by_id)[:limit]]
 
 
-def check_finishable(person: Principal, upload_id: str, quorum: int, expected_version: int | None = None) -> Session:
+def check_finishable(principal: Principal, upload_id: str, quorum: int, expected_version: int | None = None) -> Session:
     """Run every check that doesn't need to read the content, and return the upload.
 
     Unless it's None, `expected_version` overrides the value given when the upload started.
@@ -180,25 +180,25 @@ def check_finishable(person: Principal, upload_id: str, quorum: int, expected_ve
     Raises: the same errors as `find`, and UploadUnfinished, Missing (the folder), ReadOnlyShare, NameTaken (by a
     folder), VersionMoved.
     """
-    session = find(person, upload_id, quorum)
+    session = find(principal, upload_id, quorum)
     if session.answer is None:
         session.check_complete()
-        _check_target(person, session, expected_version)
+        _check_target(principal, session, expected_version)
     return session
 
 
-def list_chunks(upload_id: str, after: int, limit: int, seal: ContentCipher | None = None) -> list[VersionChunk]:
+def list_chunks(upload_id: str, after: int, limit: int, cipher: ContentCipher | None = None) -> list[VersionChunk]:
     """Return up to `limit` stored chunks in order, starting after position `after` (-1 for the beginning).
 
-    `seal` is the upload's `Session.seal`.
+    `cipher` is the upload's `Session.seal`.
 
     Raises: UploadEnded, or UploadBusy if one of the chunks is being resent.
     """
     by_position: dict[int, VersionChunk] = {}
     for position, chunk_id, length, checksum, node_id in _list_chunk_rows(upload_id, after, last=after + limit):
         known = by_position[position].holders if position in by_position else ()
-        holders = (*known, ChunkReplica(node_id, is_good=True))
-        by_position[position] = VersionChunk(position, chunk_id, length, checksum, holders, seal)
+        replicas = (*known, ChunkReplica(node_id, is_good=True))
+        by_position[position] = VersionChunk(position, chunk_id, length, checksum, replicas, cipher)
     if not by_position:
         raise UploadEnded
     if list(by_position) != list(range(after + 1, after + 1 + len(by_position))):
@@ -216,7 +216,7 @@ def discard_lost_chunk(upload_id: str, position: int, lease_us: int) -> None:
 
 
 def finish(
-    person: Principal,
+    principal: Principal,
     upload_id: str,
     content: ContentDigest | ReportedContent,
     checksum: str,
@@ -236,10 +236,10 @@ def finish(
     UploadDiffers if `checksum` is wrong, UploadEnded.
     """
     uploads.lock_drive(upload_id)
-    session = _load(_find_locked, person, upload_id, quorum)
+    session = _load(_find_locked, principal, upload_id, quorum)
     if session.answer is None:
         session.check_complete()
-        _check_target(person, session, expected_version)
+        _check_target(principal, session, expected_version)
         if not content.covers_chunks(_list_chunk_ids(upload_id)):
             raise UploadBusy
         _set_attributes(upload_id, attributes)
@@ -249,41 +249,41 @@ def finish(
         raise UploadDiffers(name=session.name)
     # The gateway hasn't seen the bytes of a direct upload, so the digest is stored as the sender's claim until the
     # gateway has verified it.
-    claimed_by = uploader_id(person) if isinstance(content, ReportedContent) else ""
+    claimed_by = uploader_id(principal) if isinstance(content, ReportedContent) else ""
     return session.answer or upload_commit.commit(
         upload_id, [], digest, quorum, keep, expected_version=expected_version, claimed_by=claimed_by
     )
 
 
-def cancel(person: Principal, upload_id: str) -> None:
+def cancel(principal: Principal, upload_id: str) -> None:
     """Abort an unfinished upload that belongs to the user or reserves their quota.
 
     Raises: UploadUnknown, or UploadEnded if the upload has already ended.
     """
     uploads.lock_drive(upload_id)
     is_owner = (
-        person.key is None
-        and not isinstance(person, VisitorPrincipal)
-        and _is_open_in_drive(upload_id, owner_id=person.account_id)
+        principal.key is None
+        and not isinstance(principal, VisitorPrincipal)
+        and _is_open_in_drive(upload_id, owner_id=principal.account_id)
     )
     if not is_owner:
-        _load(_find_locked, person, upload_id, 1)
+        _load(_find_locked, principal, upload_id, 1)
     if not uploads.abort(upload_id):
         raise UploadEnded
 
 
-def _to_listed_session(person: Principal, row: UploadRow, quorum: int) -> Session:
+def _to_listed_session(principal: Principal, row: UploadRow, quorum: int) -> Session:
     """Describe an upload, including its origin, for the owner's list of uploads that reserve their quota.
 
     Multipart uploads have `next_slot` set. Their chunks don't have final positions yet, so only the number of bytes is
     reported.
     """
-    is_own = row.actor_id == person.account_id
+    is_own = row.actor_id == principal.account_id
     origin = UploadOrigin(
         sender_email="" if is_own else "".join(_get_email(row.actor_id)),
         is_through_link=bool(row.link_id),
         is_single_stream=not row.is_resumable or row.next_slot is not None or bool(row.link_id),
-        is_in_other_drive=row.account_id != person.account_id,
+        is_in_other_drive=row.account_id != principal.account_id,
     )
     # A fingerprint describes a file on the sender's device.
     session = replace(_to_session(row, quorum), origin=origin, fingerprint=row.fingerprint if is_own else "")
@@ -301,32 +301,32 @@ def _set_attributes(upload_id: str, attributes: FileAttributes) -> None:
 def _find_resumable(request: UploadRequest, fingerprint: str) -> str | None:
     """Return the ID of the most recent unfinished upload that `begin` can resume, or None."""
     return _find_by_fingerprint(
-        actor_id=request.person.account_id,
-        key_id=get_key_id(request.person),
+        actor_id=request.principal.account_id,
+        key_id=get_key_id(request.principal),
         moment=now(),
         fingerprint=fingerprint,
         name=request.name,
         size_bytes=request.size_bytes,
-        parent_id=request.parent_id or request.person.root_id,
+        parent_id=request.parent_id or request.principal.root_id,
     )
 
 
-def _check_target(person: Principal, session: Session, expected_version: int | None) -> None:
+def _check_target(principal: Principal, session: Session, expected_version: int | None) -> None:
     # A visitor's upload never replaces a file. The commit picks an unused name for it.
-    if isinstance(person, VisitorPrincipal):
+    if isinstance(principal, VisitorPrincipal):
         return
-    target = find_target(person, session.parent_id, session.name)
+    target = find_target(principal, session.parent_id, session.name)
     target.check_version(session.expected_version if expected_version is None else expected_version)
 
 
 def _load(
-    query: Callable[[str, str, str], UploadRow | None], person: Principal, upload_id: str, quorum: int
+    query: Callable[[str, str, str], UploadRow | None], principal: Principal, upload_id: str, quorum: int
 ) -> Session:
-    row = query(upload_id, person.account_id, get_key_id(person))
+    row = query(upload_id, principal.account_id, get_key_id(principal))
     if row is None:
         raise UploadUnknown(upload_id=upload_id)
     # A visitor uses the owner's account, but must only have access to uploads made through the same link.
-    if isinstance(person, VisitorPrincipal) and row.link_id != person.link_id:
+    if isinstance(principal, VisitorPrincipal) and row.link_id != principal.link_id:
         raise UploadUnknown(upload_id=upload_id)
     session = _to_session(row, quorum)
     if session.answer is None and (row.state != "open" or session.ends_at <= now()):
@@ -339,10 +339,10 @@ def _to_session(row: UploadRow, quorum: int) -> Session:
 
     A finished upload no longer has chunk rows, and counts as fully stored.
     """
-    answer = row.answer()
-    count = chunk_count(row.size_bytes)
+    result = row.answer()
+    count = count_chunks(row.size_bytes)
     full_range = [(0, count, row.size_bytes)] if count else []
-    spans = full_range if answer else _stored_ranges(row.upload_id, quorum)
+    spans = full_range if result else _list_stored_ranges(row.upload_id, quorum)
     return Session(
         upload_id=row.upload_id,
         parent_id=row.parent_id,
@@ -354,7 +354,7 @@ def _to_session(row: UploadRow, quorum: int) -> Session:
         expected_version=row.expected_version,
         stored=tuple(ChunkSpan(first, count) for first, count, _ in spans),
         stored_bytes=sum(int(length) for _, _, length in spans),
-        answer=answer,
+        answer=result,
         keys=(row.owners_key, row.wrapped_key),
     )
 
@@ -381,7 +381,7 @@ def _is_unfinished(key_id: str, actor_id: str, moment: int) -> Any:
 
 
 @prepared.rows(tuple[int, int, int])
-def _stored_ranges(upload_id: str, quorum: int) -> Any:
+def _list_stored_ranges(upload_id: str, quorum: int) -> Any:
     """Return the ranges of consecutive stored chunks.
 
     Within a range, the position minus the row number is constant, so grouping by that difference gives the ranges.

@@ -23,7 +23,7 @@ from cloudgrpc.meta.transfers import upload_queries as queries
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.meta.transfers.upload_targets import UploadTargetResolver, split_into_groups
-from cloudgrpc.meta.transfers.uploads import UploadRow, result_or_error
+from cloudgrpc.meta.transfers.uploads import UploadRow, capture_result
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -100,7 +100,7 @@ def lock_drives(requests: Sequence[UploadRequest]) -> list[CloudError | None]:
     drive isn't locked.
     """
     targets = UploadTargetResolver()
-    folders = [result_or_error(targets.resolve_parent, request.person, request.parent_id) for request in requests]
+    folders = [capture_result(targets.resolve_parent, request.principal, request.parent_id) for request in requests]
     # Lock all the drives in one call, because two batches that locked them one at a time could deadlock.
     tree.lock(folder.owner_id for folder in folders if not isinstance(folder, CloudError))
     return [folder if isinstance(folder, CloudError) else None for folder in folders]
@@ -113,15 +113,15 @@ def load_earlier_uploads(requests: Sequence[UploadRequest]) -> Callable[[UploadR
     """
     rows_by_request = {
         (actor_id, row.request_id): row
-        for actor_id in {request.person.account_id for request in requests}
+        for actor_id in {request.principal.account_id for request in requests}
         for row in _lock_earlier_uploads(
             [pending.stored_request_id for pending in requests if pending.request_id], actor_id
         )
     }
 
     def find_earlier(request: UploadRequest) -> UploadRow | None:
-        row = rows_by_request.get((request.person.account_id, request.stored_request_id))
-        requested_file = request.parent_id or request.person.root_id, request.name, request.size_bytes
+        row = rows_by_request.get((request.principal.account_id, request.stored_request_id))
+        requested_file = request.parent_id or request.principal.root_id, request.name, request.size_bytes
         if row is not None and (row.parent_id, row.name, row.size_bytes) != requested_file:
             raise RequestIdReused
         return row
@@ -129,16 +129,16 @@ def load_earlier_uploads(requests: Sequence[UploadRequest]) -> Callable[[UploadR
     return find_earlier
 
 
-def claim_for(request: UploadRequest, target: UploadTarget, keep: int) -> quota.QuotaClaim:
+def build_quota_claim(request: UploadRequest, target: UploadTarget, keep: int) -> quota.QuotaClaim:
     """Return the quota claim for an upload, given that a file can have `keep` versions.
 
     The claim's credit is the size of the previous versions that the commit will prune. It reduces the free space needed
     now.
     """
-    freed_bytes = target.freed_bytes(request.person, keep)
+    freed_bytes = target.freed_bytes(request.principal, keep)
     credit_bytes = quota.calculate_credit(target.owner_id, target.existing_id or "", request.size_bytes, freed_bytes)
     # A link visitor uploads under the owner's account ID.
-    is_by_owner = request.person.account_id == target.owner_id and not request.link_id
+    is_by_owner = request.principal.account_id == target.owner_id and not request.link_id
     return quota.QuotaClaim(
         target.owner_id,
         request.name,
@@ -150,7 +150,7 @@ def claim_for(request: UploadRequest, target: UploadTarget, keep: int) -> quota.
     )
 
 
-def credited_id(target: UploadTarget, granted: quota.QuotaClaim) -> str | None:
+def get_credited_file_id(target: UploadTarget, granted: quota.QuotaClaim) -> str | None:
     """Return the ID of the file whose previous versions the reservation counts on pruning, if any."""
     return target.existing_id if granted.credit_bytes and not granted.has_credit_ended else None
 
@@ -168,7 +168,7 @@ def _begin_group(
     outcomes: dict[str, UploadResult | StartedUpload | CloudError] = {}
     validated = []
     for item in planned_uploads:
-        outcome = result_or_error(_validate, item, targets, limits, find_earlier, get_wrapped_key)
+        outcome = capture_result(_validate, item, targets, limits, find_earlier, get_wrapped_key)
         if isinstance(outcome, _ValidatedUpload):
             validated.append(outcome)
         else:
@@ -192,7 +192,7 @@ def _find_item_limit_errors(validated: Sequence[_ValidatedUpload]) -> dict[str, 
             item.claim.owner_id,
             item.target.items + NEW_UPLOAD,
             replaces_version=item.claim.credit_bytes > 0,
-            actor_id=item.upload.request.person.account_id,
+            actor_id=item.upload.request.principal.account_id,
             is_by_owner=item.claim.is_by_owner,
         )
         for item in validated
@@ -218,21 +218,21 @@ def _validate(
     earlier = find_earlier(request)
     name = request.name
     if earlier is not None:
-        if response := earlier.answer():
-            return response
+        if result := earlier.answer():
+            return result
         if earlier.is_resumable:
             raise RequestIdReused
     if request.link_id:
         # The attempt being replaced mustn't count against the link's limits.
         replaced_id = earlier.upload_id if earlier else ""
         name = visitor_uploads.check_upload(request.link_id, replaced_id, request.parent_id, name, request.size_bytes)
-    target = targets.find(request.person, request.parent_id, name)
+    target = targets.find(request.principal, request.parent_id, name)
     target.check_path_limits(limits)
     target.check_version(request.expected_version)
     wrapped_key, cipher = sealing.new_data_key(target.owner_id, get_wrapped_key(target.owner_id))
     if earlier is not None:
         uploads.abort(earlier.upload_id)
-    claim = claim_for(request, target, limits.keep_versions)
+    claim = build_quota_claim(request, target, limits.keep_versions)
     return _ValidatedUpload(upload, target, claim, wrapped_key, cipher)
 
 
@@ -249,8 +249,8 @@ def _insert_upload(
     queries.insert_upload(
         upload_id=upload.upload_id,
         account=claim.owner_id,
-        actor_id=request.person.account_id,
-        parent_id=request.parent_id or request.person.root_id,
+        actor_id=request.principal.account_id,
+        parent_id=request.parent_id or request.principal.root_id,
         name=request.name,
         mime_type=request.mime_type,
         size_bytes=request.size_bytes,
@@ -261,10 +261,10 @@ def _insert_upload(
         is_resumable=upload.is_resumable,
         fingerprint=upload.fingerprint,
         credit_bytes=claim.credit_bytes,
-        entry_id=credited_id(validated.target, claim),
+        entry_id=get_credited_file_id(validated.target, claim),
         link_id=request.link_id,
-        key_id=tree.get_key_id(request.person),
-        shell_id=tree.get_shell_id(request.person),
+        key_id=tree.get_key_id(request.principal),
+        shell_id=tree.get_shell_id(request.principal),
         modified_ns=request.attributes.modified_ns,
         creation_s=request.attributes.creation_s,
         mode=request.attributes.mode,

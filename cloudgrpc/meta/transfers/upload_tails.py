@@ -46,14 +46,14 @@ def set_metadata(upload_id: str, metadata: str) -> None:
     Upload.update(metadata=metadata).where(Upload.upload_id == upload_id).execute()
 
 
-def get_progress(person: Principal, upload_id: str, quorum: int) -> OrderedUploadProgress:
+def get_progress(principal: Principal, upload_id: str, quorum: int) -> OrderedUploadProgress:
     """Return an upload and the offset that its client must resume from.
 
     The offset covers the stored chunks from the start of the file to the first gap, plus the tail that follows them.
 
     Raises: the same errors as `upload_sessions.find`.
     """
-    session = upload_sessions.find(person, upload_id, quorum)
+    session = upload_sessions.find(principal, upload_id, quorum)
     metadata = Upload.select(Upload.metadata).where(Upload.upload_id == upload_id).scalar()
     if session.answer:
         return OrderedUploadProgress(session, session.size_bytes, metadata)
@@ -65,7 +65,7 @@ def get_progress(person: Principal, upload_id: str, quorum: int) -> OrderedUploa
     return OrderedUploadProgress(session, start + int(length.scalar() or 0), metadata)
 
 
-def append(person: Principal, upload_id: str, offset: int, data: bytes, *, quorum: int, lease_us: int) -> None:
+def append(principal: Principal, upload_id: str, offset: int, data: bytes, *, quorum: int, lease_us: int) -> None:
     """Append bytes that don't complete a chunk. `offset` must be the upload's current offset.
 
     The bytes are stored in the database, in pages of PAGE_BYTES. The last, incomplete page is rewritten with the new
@@ -75,19 +75,19 @@ def append(person: Principal, upload_id: str, offset: int, data: bytes, *, quoru
     """
     uploads.lock_drive(upload_id)
     uploads.record_progress(upload_id, [], [], lease_us)
-    before = get_progress(person, upload_id, quorum)
+    before = get_progress(principal, upload_id, quorum)
     if before.offset != offset:
         raise UploadMoved(offset=before.offset, sent=offset)
     if _count_other_tails(upload_id) >= MAX_TAILS:
         raise TooManySlow
-    seal = before.session.seal
+    cipher = before.session.seal
     start = offset - offset % PAGE_BYTES
     data = read(before.session, start, offset) + data
     is_kept = _is_between(upload_id, offset - offset % CHUNK_BYTES, start)
     UploadTail.delete().where(UploadTail.upload == upload_id, ~is_kept).execute()
     for page_offset in range(0, len(data), PAGE_BYTES):
         page = data[page_offset : page_offset + PAGE_BYTES]
-        content = seal.encrypt_tail(start + page_offset, page) if seal else base64.b64encode(page).decode()
+        content = cipher.encrypt_tail(start + page_offset, page) if cipher else base64.b64encode(page).decode()
         UploadTail.insert(
             upload=upload_id, start_bytes=start + page_offset, length=len(page), content=content
         ).execute()
@@ -99,9 +99,10 @@ def read(session: Session, start: int, end: int) -> bytes:
     Raises: UploadMoved if the tail doesn't end at `end`, KeyDamaged.
     """
     pages = UploadTail.select().where(_is_between(session.upload_id, start, end)).order_by(UploadTail.start_bytes)
-    seal = session.seal
+    cipher = session.seal
     data = b"".join(
-        seal.decrypt_tail(page.start_bytes, page.content) if seal else base64.b64decode(page.content) for page in pages
+        cipher.decrypt_tail(page.start_bytes, page.content) if cipher else base64.b64decode(page.content)
+        for page in pages
     )
     if start + len(data) != end:
         raise UploadMoved(offset=start + len(data), sent=end)

@@ -27,7 +27,7 @@ class TargetedUpload(Protocol):
     """The fields that determine an upload's destination."""
 
     @property
-    def person(self) -> Principal: ...
+    def principal(self) -> Principal: ...
     @property
     def parent_id(self) -> str: ...
     @property
@@ -94,10 +94,12 @@ class UploadTarget:
         if self.folder is not None and self.existing_id is None:
             tree.check_path_limits(self.folder, self.name, limits)
 
-    def freed_bytes(self, person: Principal, keep: int) -> int:
+    def freed_bytes(self, principal: Principal, keep: int) -> int:
         """Return the number of bytes that pruning would free if this user added a new version."""
         return (
-            versions.get_bytes_freed_by_next(self.owner_id, self.existing_id, person, keep) if self.existing_id else 0
+            versions.get_bytes_freed_by_next(self.owner_id, self.existing_id, principal, keep)
+            if self.existing_id
+            else 0
         )
 
 
@@ -109,42 +111,46 @@ class UploadTargetResolver:
         # Keyed by (folder ID, name key).
         self._children: dict[tuple[str, str], _Child | None] = {}
 
-    def resolve_parent(self, person: Principal, parent_id: str) -> AccessibleEntry:
+    def resolve_parent(self, principal: Principal, parent_id: str) -> AccessibleEntry:
         """Return the folder to upload into, or the file to replace. Raises: Missing."""
-        key = person.account_id, person.root_id, tree.get_key_id(person), parent_id
+        key = principal.account_id, principal.root_id, tree.get_key_id(principal), parent_id
         if key not in self._reached:
-            self._reached[key] = tree.resolve_entry(person, parent_id, "Folder")
+            self._reached[key] = tree.resolve_entry(principal, parent_id, "Folder")
         return self._reached[key]
 
-    def find(self, person: Principal, parent_id: str, name: str) -> UploadTarget:
+    def find(self, principal: Principal, parent_id: str, name: str) -> UploadTarget:
         """Find the file that an upload creates or replaces. Raises: Missing, ReadOnlyShare, NameTaken (by a folder).
 
         If `parent_id` is a file, that file gets the new version, and `name` is ignored.
         """
-        reached = self.resolve_parent(person, parent_id).check_writable()
-        if not reached.is_folder:
-            owner_path = reached.owner_path
-            seen_path = reached.seen_path
-            above = reached.path_entries[:-1]
-            return UploadTarget(None, reached.entry_id, reached.name, reached.owner_id, owner_path, seen_path, above)
-        destination = reached.entry_id, name_key(name)
+        accessible = self.resolve_parent(principal, parent_id).check_writable()
+        if not accessible.is_folder:
+            owner_path = accessible.owner_path
+            seen_path = accessible.seen_path
+            above = accessible.path_entries[:-1]
+            return UploadTarget(
+                None, accessible.entry_id, accessible.name, accessible.owner_id, owner_path, seen_path, above
+            )
+        destination = accessible.entry_id, name_key(name)
         if destination not in self._children:
             self.prefetch([destination])
         existing = self._children[destination]
         if existing is not None and existing.kind == "folder":
             raise NameTaken(name=name)
-        owner_path = join_path(reached.owner_path, name)
-        seen_path = join_path(reached.seen_path, name)
+        owner_path = join_path(accessible.owner_path, name)
+        seen_path = join_path(accessible.seen_path, name)
         existing_id = existing.entry_id if existing else None
-        return UploadTarget(reached, existing_id, name, reached.owner_id, owner_path, seen_path, reached.path_entries)
+        return UploadTarget(
+            accessible, existing_id, name, accessible.owner_id, owner_path, seen_path, accessible.path_entries
+        )
 
     def get_destination(self, upload: TargetedUpload) -> tuple[str, str] | None:
         """Return the folder ID and name key of an upload's file, or None if the sender can't access it."""
         with suppress(Missing):
-            reached = self.resolve_parent(upload.person, upload.parent_id)
-            if reached.is_folder:
-                return reached.entry_id, name_key(upload.name)
-            return reached.parent_id or "", name_key(reached.name)
+            accessible = self.resolve_parent(upload.principal, upload.parent_id)
+            if accessible.is_folder:
+                return accessible.entry_id, name_key(upload.name)
+            return accessible.parent_id or "", name_key(accessible.name)
         return None
 
     def prefetch(self, places: Sequence[tuple[str, str]]) -> None:
@@ -154,12 +160,12 @@ class UploadTargetResolver:
             by_folder[folder_id].append(key)
             self._children[folder_id, key] = None
         for folder_id, keys in by_folder.items():
-            for child in _children(keys, folder_id):
+            for child in _list_children(keys, folder_id):
                 self._children[folder_id, child.name_key] = child
 
 
-def find_target(person: Principal, parent_id: str, name: str) -> UploadTarget:
-    return UploadTargetResolver().find(person, parent_id, name)
+def find_target(principal: Principal, parent_id: str, name: str) -> UploadTarget:
+    return UploadTargetResolver().find(principal, parent_id, name)
 
 
 def split_into_groups(uploads: Sequence[TargetedUpload]) -> Iterator[tuple[slice, UploadTargetResolver]]:
@@ -193,6 +199,6 @@ def split_into_groups(uploads: Sequence[TargetedUpload]) -> Iterator[tuple[slice
 
 # The condition on trashed_at makes SQLite use the index of live names.
 @prepared.rows(_Child)
-def _children(ids: Sequence[str], folder_id: str) -> Any:
+def _list_children(ids: Sequence[str], folder_id: str) -> Any:
     query = Entry.select(Entry.name_key, Entry.entry_id, Entry.kind)
     return query.where(Entry.parent == folder_id, Entry.name_key.in_(ids), Entry.trashed_at.is_null())

@@ -40,7 +40,7 @@ T = TypeVar("T")
 class UploadRequest:
     """A client's request to upload a file."""
 
-    person: Principal
+    principal: Principal
     # "" means the root folder. If the parent is a file, that file gets a new version.
     parent_id: str
     name: str
@@ -63,7 +63,7 @@ class UploadRequest:
     @property
     def stored_request_id(self) -> str:
         """The `request_id`, namespaced so that requests from different access keys can't collide."""
-        key = self.person.key
+        key = self.principal.key
         return f"{key.key_id} {self.request_id}" if key and self.request_id else self.request_id
 
 
@@ -141,7 +141,7 @@ def select_rows() -> Any:
     return Upload.select(*columns, sealing.owner_key_subquery(Upload.account).alias("owners_key"))
 
 
-def result_or_error(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T | CloudError:
+def capture_result(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T | CloudError:
     """Call `work` and return its result or its error, so that one upload can fail without failing the rest."""
     try:
         return work(*args, **kwargs)

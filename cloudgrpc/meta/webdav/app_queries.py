@@ -39,19 +39,19 @@ class WrittenEntry:
     is_own: bool
 
 
-def add_extras(person: Caller, resources: Sequence[DavResource], wanted: ExtraResourceFields) -> None:
+def add_extras(caller: Caller, resources: Sequence[DavResource], extra_fields: ExtraResourceFields) -> None:
     """Populate the requested optional fields.
 
     Checksums that haven't been computed yet are left empty, so that a first sync doesn't have to wait for them.
     """
     by_id = {get_entry_id(resource): resource for resource in resources if resource.entry}
-    if wanted.checksums:
+    if extra_fields.checksums:
         files = {resource.entry.version_id: resource for resource in resources if isinstance(resource.entry, File)}
         for version_id, text in checksums.get_stored(list(files)).items():
             files[version_id].checksums = text
-    for entry_id in favourites.filter_ids(person, list(by_id)) if wanted.favourites else ():
+    for entry_id in favourites.filter_ids(caller, list(by_id)) if extra_fields.favourites else ():
         by_id[entry_id].is_favourite = True
-    for entry_id in _select_linked(person.account_id, now(), list(by_id)) if wanted.links else ():
+    for entry_id in _select_linked(caller.account_id, now(), list(by_id)) if extra_fields.links else ():
         by_id[entry_id].has_link = True
 
 
@@ -63,30 +63,30 @@ def get_entry_id(resource: DavResource) -> str:
     return entry.folder_id if entry else ""
 
 
-def describe_written(person: Caller, entry_id: str) -> WrittenEntry:
+def describe_written(caller: Caller, entry_id: str) -> WrittenEntry:
     """Describe an entry that the user has just written, even if it has since been moved."""
     number, owner_id = _select_number(entry_id) or (0, "")
-    return WrittenEntry(number, owner_id == person.account_id)
+    return WrittenEntry(number, owner_id == caller.account_id)
 
 
-def find_id_by_number(person: Caller, number: int) -> str:
+def find_id_by_number(caller: Caller, number: int) -> str:
     """Return the ID of an entry that the user can access or has in their trash. Raises: Missing."""
     # Replace the error, because its message would reveal the ID of another user's entry.
     with suppress(Missing):
         for entry_id in _select_id(number):
-            if tree.find_trashed_root(person, entry_id) or tree.resolve_entry(person, entry_id):
+            if tree.find_trashed_root(caller, entry_id) or tree.resolve_entry(caller, entry_id):
                 return entry_id
     raise Missing(what=f"File {number}")
 
 
-def find_by_ids(person: Caller, entry_ids: Sequence[str]) -> list[DavResource]:
+def find_by_ids(caller: Caller, entry_ids: Sequence[str]) -> list[DavResource]:
     """Return the entries that the user can access, in the given order."""
     resources = []
     for entry_id in entry_ids:
         with suppress(Missing):
             resources.append(
                 read_operations.get_resource(
-                    person, path_lookup.locate_entry(person, tree.resolve_entry(person, entry_id))
+                    caller, path_lookup.locate_entry(caller, tree.resolve_entry(caller, entry_id))
                 )
             )
     return resources

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.transfers.preconditions import NO_HISTORY, Validators, file_etags
+from cloudgrpc.core.transfers.preconditions import NO_HISTORY, Validators, make_file_etags
 from cloudgrpc.core.webdav.conditions import ETAG_DIGITS, NO_CONDITIONS, DavResourceState
 from cloudgrpc.core.webdav.locks import can_add_or_remove, can_write
 from cloudgrpc.errors import ConditionFailed, DavRefused, PathLocked
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 APP_TIMESTAMP_RANGE_S = range(1, (1 << 32) - 1)
 
 
-def check_conditions(request: DavRequest, place: ResolvedDavPath, *others: ResolvedDavPath) -> None:
+def check_conditions(request: DavRequest, resolved: ResolvedDavPath, *others: ResolvedDavPath) -> None:
     """Check the HTTP preconditions and If header against the current ETags, dates and lock tokens.
 
     `others` are any other paths that the request changes, such as the destination of a move.
@@ -37,30 +37,30 @@ def check_conditions(request: DavRequest, place: ResolvedDavPath, *others: Resol
         return
 
     @cache
-    def state_of(names: Names | None) -> DavResourceState:
+    def get_state(names: Names | None) -> DavResourceState:
         # Include the other paths too, because clients may send a destination's lock token without its URL.
-        if names == place.names:
-            return _get_state(request, place, *others)
-        return DavResourceState() if names is None else _get_state(request, locate(request.person, names))
+        if names == resolved.names:
+            return _get_state(request, resolved, *others)
+        return DavResourceState() if names is None else _get_state(request, locate(request.caller, names))
 
-    if not request.conditions.are_satisfied(state_of(place.names), state_of):
-        raise ConditionFailed(path=place.path)
+    if not request.conditions.are_satisfied(get_state(resolved.names), get_state):
+        raise ConditionFailed(path=resolved.path)
 
 
-def check_unlocked(request: DavRequest, place: ResolvedDavPath, *, removes: bool = False) -> None:
+def check_unlocked(request: DavRequest, resolved: ResolvedDavPath, *, removes: bool = False) -> None:
     """Check that the request has the lock tokens needed to write, create or remove an entry.
 
     Raises: PathLocked.
     """
-    nearby = locks.find_nearby(place)
-    rule = can_add_or_remove if removes or not place.exists else can_write
-    if nearby and not rule(nearby, place.lock_path, {lock.token for lock in filter_held_locks(request, nearby)}):
-        raise PathLocked(path=place.path)
+    nearby = locks.find_nearby(resolved)
+    rule = can_add_or_remove if removes or not resolved.exists else can_write
+    if nearby and not rule(nearby, resolved.lock_path, {lock.token for lock in filter_held_locks(request, nearby)}):
+        raise PathLocked(path=resolved.path)
 
 
 def check_still_unlocked(request: DavRequest) -> None:
     """Check that no one has locked the path of an upload in progress. Raises: PathLocked."""
-    check_unlocked(request, locate(request.person, request.names))
+    check_unlocked(request, locate(request.caller, request.names))
 
 
 def filter_held_locks(request: DavRequest, candidates: Iterable[PathLock]) -> list[PathLock]:
@@ -69,19 +69,19 @@ def filter_held_locks(request: DavRequest, candidates: Iterable[PathLock]) -> li
     The account is checked because lock tokens aren't secret.
     """
     tokens = request.conditions.tokens
-    return [lock for lock in candidates if lock.token in tokens and lock.holder_id == request.person.account_id]
+    return [lock for lock in candidates if lock.token in tokens and lock.holder_id == request.caller.account_id]
 
 
-def check_name_encoding(request: DavRequest, place: ResolvedDavPath) -> None:
+def check_name_encoding(request: DavRequest, resolved: ResolvedDavPath) -> None:
     """Stop a sync app from confusing two entries whose names differ only in how accents are encoded.
 
     A local disk can store both. The app would upload one over the other, and then overwrite the first on disk too.
 
     Raises: DavRefused.
     """
-    if request.is_by_app and place.entry and not place.entry.is_top and place.has_different_encoding:
+    if request.is_by_app and resolved.entry and not resolved.entry.is_top and resolved.has_different_encoding:
         raise DavRefused(
-            path=place.path,
+            path=resolved.path,
             reason="an item with this name already exists, with its accents encoded differently; rename it",
         )
 
@@ -94,7 +94,7 @@ def get_etags(file: File, request: DavRequest) -> tuple[str, ...]:
     verification.
     """
     digest = file.digest or (file.claimed_digest if request.is_by_app else "")
-    return file_etags(digest, file.version_id, ETAG_DIGITS)
+    return make_file_etags(digest, file.version_id, ETAG_DIGITS)
 
 
 def get_modified_s(entry: File | Folder, request: DavRequest) -> int:
@@ -105,16 +105,16 @@ def get_modified_s(entry: File | Folder, request: DavRequest) -> int:
     return reported_ns // 10**9
 
 
-def _get_state(request: DavRequest, place: ResolvedDavPath, *others: ResolvedDavPath) -> DavResourceState:
+def _get_state(request: DavRequest, resolved: ResolvedDavPath, *others: ResolvedDavPath) -> DavResourceState:
     """Return the state that conditions are evaluated against: a path's ETags, date and nearby lock tokens.
 
     Locks near `others` are included too. A file's earlier dates are only loaded if the request has a date condition.
     """
-    tokens = frozenset(lock.token for affected in (place, *others) for lock in locks.find_nearby(affected))
-    if place.entry is None or place.is_hidden:
-        return DavResourceState(Validators(exists=place.exists), tokens)
-    entry = files.describe(place.entry, request.person)
+    tokens = frozenset(lock.token for affected in (resolved, *others) for lock in locks.find_nearby(affected))
+    if resolved.entry is None or resolved.is_hidden:
+        return DavResourceState(Validators(exists=resolved.exists), tokens)
+    entry = files.describe(resolved.entry, request.caller)
     if not isinstance(entry, File):
         return DavResourceState(Validators(modified_s=get_modified_s(entry, request)), tokens)
-    history = dates.get_history(request.person, entry) if request.conditions.http.has_dates else NO_HISTORY
+    history = dates.get_history(request.caller, entry) if request.conditions.http.has_dates else NO_HISTORY
     return DavResourceState(Validators(get_etags(entry, request), get_modified_s(entry, request), history), tokens)

@@ -22,12 +22,12 @@ if TYPE_CHECKING:
 MAX_OVERLAPPING = 100
 
 
-def find_nearby(place: ResolvedDavPath, *, below: bool = True) -> list[PathLock]:
+def find_nearby(resolved: ResolvedDavPath, *, below: bool = True) -> list[PathLock]:
     """Return the active locks on a path and its ancestors, and on its descendants if `below` is true."""
-    if not _has_any(place.drive_id):
+    if not _has_any(resolved.drive_id):
         return []
     moment = now()
-    lock_rows = _select_nearby(account_id=place.drive_id, path=place.lock_path, moment=moment, below=below)
+    lock_rows = _select_nearby(account_id=resolved.drive_id, path=resolved.lock_path, moment=moment, below=below)
     return [
         PathLock(
             token, holder_id, path, LockOptions(bool(is_exclusive), bool(is_deep), owner, (until_at - moment) // 10**6)
@@ -36,7 +36,7 @@ def find_nearby(place: ResolvedDavPath, *, below: bool = True) -> list[PathLock]
     ]
 
 
-def add(place: ResolvedDavPath, holder_id: str, terms: LockOptions) -> PathLock:
+def add(resolved: ResolvedDavPath, holder_id: str, options: LockOptions) -> PathLock:
     """Lock a path, and delete the drive's expired locks.
 
     `holder_id` is the account taking the lock. A drive's ID is its owner's account ID, so the two are equal for the
@@ -44,31 +44,31 @@ def add(place: ResolvedDavPath, holder_id: str, terms: LockOptions) -> PathLock:
 
     Raises: PathLocked, TooManyLocks.
     """
-    lock = PathLock(f"opaquelocktoken:{uuid.uuid4()}", holder_id, place.lock_path, terms)
-    others = find_nearby(place)
+    lock = PathLock(f"opaquelocktoken:{uuid.uuid4()}", holder_id, resolved.lock_path, options)
+    others = find_nearby(resolved)
     if any(map(lock.conflicts_with, others)):
-        raise PathLocked(path=place.path)
+        raise PathLocked(path=resolved.path)
     if sum(other.covers(lock.path) for other in others) >= MAX_OVERLAPPING:
         raise TooManyLocks(most=MAX_OVERLAPPING)
-    in_drive = DavLock.account == place.drive_id
+    in_drive = DavLock.account == resolved.drive_id
     DavLock.delete().where(in_drive & (DavLock.until_at <= now())).execute()
     # Guests share one limit, separate from the owner's, so that they can't use up the owner's locks.
     in_same_group = (
-        DavLock.holder_id == holder_id if holder_id == place.drive_id else DavLock.holder_id != place.drive_id
+        DavLock.holder_id == holder_id if holder_id == resolved.drive_id else DavLock.holder_id != resolved.drive_id
     )
     if DavLock.select().where(in_drive & in_same_group).count() >= (
-        limit := quota.get_item_limit(place.drive_id, item_limits.LOCKS)
+        limit := quota.get_item_limit(resolved.drive_id, item_limits.LOCKS)
     ):
         raise TooManyLocks(most=limit)
     DavLock.create(
         token=lock.token,
-        account=place.drive_id,
+        account=resolved.drive_id,
         holder_id=holder_id,
         path=lock.path,
-        is_exclusive=terms.is_exclusive,
-        is_deep=terms.is_deep,
-        owner_xml=terms.owner_xml,
-        until_at=now() + terms.seconds * 10**6,
+        is_exclusive=options.is_exclusive,
+        is_deep=options.is_deep,
+        owner_xml=options.owner_xml,
+        until_at=now() + options.seconds * 10**6,
     )
     return lock
 
@@ -81,9 +81,9 @@ def remove(token: str) -> None:
     DavLock.delete().where(DavLock.token == token).execute()
 
 
-def remove_within(place: ResolvedDavPath) -> None:
+def remove_within(resolved: ResolvedDavPath) -> None:
     """Delete the locks on a path and its descendants."""
-    _remove(account_id=place.drive_id, path=place.lock_path)
+    _remove(account_id=resolved.drive_id, path=resolved.lock_path)
 
 
 @prepared.exists

@@ -33,7 +33,7 @@ VIRTUAL_FOLDER_REASON = "it's part of the list of items shared with you"
 class DavRequest:
     """The caller, path and conditions of a WebDAV request."""
 
-    person: Caller
+    caller: Caller
     names: Names
     conditions: DavRequestConditions = NO_CONDITIONS
     # The prefix for URLs in the response.
@@ -65,15 +65,15 @@ class VirtualFolderShares:
     def __bool__(self) -> bool:
         return bool(self.live or self.ended)
 
-    def by_owner(self) -> dict[str, VirtualFolderShares]:
+    def group_by_owner(self) -> dict[str, VirtualFolderShares]:
         grouped = {
             owner: VirtualFolderShares([], [])
             for owner in sorted({item.owner for item in self.live} | {item.owner for item in self.ended})
         }
         for share in self.live:
             grouped[share.owner].live.append(share)
-        for ended in self.ended:
-            grouped[ended.owner].ended.append(ended)
+        for tombstone in self.ended:
+            grouped[tombstone.owner].ended.append(tombstone)
         return grouped
 
 
@@ -164,7 +164,7 @@ class ResolvedDavPath:
         raise ParentMissing(path=self.path)
 
 
-def locate(person: Caller, names: Names, *, is_by_app: bool = False) -> ResolvedDavPath:
+def locate(caller: Caller, names: Names, *, is_by_app: bool = False) -> ResolvedDavPath:
     """Resolve a path.
 
     `virtual` is the name of the virtual shares folder. If the user has their own entry with that name, it's accessed
@@ -173,29 +173,29 @@ def locate(person: Caller, names: Names, *, is_by_app: bool = False) -> Resolved
 
     Raises: Missing if the user's root folder is gone, ShareEnded for a sync app.
     """
-    virtual = get_shares_folder_name(person) if names and names[0].startswith(DEFAULT_FOLDER_NAME) else None
+    virtual = get_shares_folder_name(caller) if names and names[0].startswith(DEFAULT_FOLDER_NAME) else None
     if virtual:
         if names[0] == virtual:
-            return _locate_shared_path(person, names, list_shares(person, is_by_app=is_by_app))
-        hidden = tree.find_live_child(person.root_id, virtual) if names[0] == get_own_alias(person, virtual) else None
+            return _locate_shared_path(caller, names, list_shares(caller, is_by_app=is_by_app))
+        hidden = tree.find_live_child(caller.root_id, virtual) if names[0] == get_own_alias(caller, virtual) else None
         if hidden:
-            return _walk(person, names, hidden.entry_id, names[1:])
-    return _locate_own_path(person, names)
+            return _walk(caller, names, hidden.entry_id, names[1:])
+    return _locate_own_path(caller, names)
 
 
-def locate_entry(person: Caller, entry: AccessibleEntry) -> ResolvedDavPath:
+def locate_entry(caller: Caller, entry: AccessibleEntry) -> ResolvedDavPath:
     """Return the path at which the user sees an entry."""
     names = entry.owner_names[entry.hidden :]
-    virtual = get_shares_folder_name(person)
+    virtual = get_shares_folder_name(caller)
     if not entry.is_own:
-        names = (virtual, share_names.owner_folder(entry.owner_email), entry.share_name, *names[1:])
+        names = (virtual, share_names.owner_folder_name(entry.owner_email), entry.share_name, *names[1:])
     elif names and names[0] == virtual:
-        names = (get_own_alias(person, virtual), *names[1:])
+        names = (get_own_alias(caller, virtual), *names[1:])
     return ResolvedDavPath(names, entry)
 
 
-def _locate_own_path(person: Caller, names: Names) -> ResolvedDavPath:
-    folder = _walk_from_root(person, names[:-1])
+def _locate_own_path(caller: Caller, names: Names) -> ResolvedDavPath:
+    folder = _walk_from_root(caller, names[:-1])
     if not names:
         return folder
     if folder.entry is None or not folder.entry.is_folder:
@@ -204,39 +204,39 @@ def _locate_own_path(person: Caller, names: Names) -> ResolvedDavPath:
     return ResolvedDavPath(names, entry) if entry else ResolvedDavPath(names, folder=folder.entry)
 
 
-def locate_for_update(person: Caller, *paths: Names, is_by_app: bool = False) -> list[ResolvedDavPath]:
+def locate_for_update(caller: Caller, *paths: Names, is_by_app: bool = False) -> list[ResolvedDavPath]:
     """Lock the drives that contain these paths, then resolve the paths."""
     if is_postgres():
-        resolved = [locate(person, names) for names in paths]
-        tree.lock({person.account_id if place.documents else place.drive_id for place in resolved})
-    return [locate(person, names, is_by_app=is_by_app) for names in paths]
+        resolved = [locate(caller, names) for names in paths]
+        tree.lock({caller.account_id if resolved.documents else resolved.drive_id for resolved in resolved})
+    return [locate(caller, names, is_by_app=is_by_app) for names in paths]
 
 
-def get_shares_folder_name(person: Caller) -> str:
+def get_shares_folder_name(caller: Caller) -> str:
     """Return the name of the virtual shares folder, or "" if there is none.
 
     The name stays reserved after the last share has ended.
     """
-    return "" if tree.is_confined(person) else share_names.folder_name(person.email)
+    return "" if tree.is_confined(caller) else share_names.get_folder_name(caller.email)
 
 
-def get_own_alias(person: Caller, virtual: str) -> str:
+def get_own_alias(caller: Caller, virtual: str) -> str:
     """Return the alias for the user's own entry that has the same name as the virtual shares folder."""
     alias = f"{virtual} (own)"
 
     def is_taken(name: str) -> bool:
-        return tree.find_live_child(person.root_id, name) is not None
+        return tree.find_live_child(caller.root_id, name) is not None
 
     return find_free_name(alias, is_taken) if is_taken(alias) else alias
 
 
-def list_shares(person: Caller, *, is_by_app: bool) -> VirtualFolderShares:
+def list_shares(caller: Caller, *, is_by_app: bool) -> VirtualFolderShares:
     """Return the contents of the virtual shares folder."""
-    live = change_tokens.list_received_shares(person)
-    return VirtualFolderShares(live, share_tombstones.list_for(person, live) if is_by_app else [])
+    live = change_tokens.list_received_shares(caller)
+    return VirtualFolderShares(live, share_tombstones.list_for(caller, live) if is_by_app else [])
 
 
-def _locate_shared_path(person: Caller, names: Names, all_shares: VirtualFolderShares) -> ResolvedDavPath:
+def _locate_shared_path(caller: Caller, names: Names, all_shares: VirtualFolderShares) -> ResolvedDavPath:
     """Resolve a path in the virtual shares folder: shared, shared/OWNER or shared/OWNER/NAME/...
 
     `all_shares` contains the user's shares. A NAME that isn't a share may be an editor's temporary file next to a
@@ -248,8 +248,8 @@ def _locate_shared_path(person: Caller, names: Names, all_shares: VirtualFolderS
         return ResolvedDavPath(names, members=all_shares or None, is_in_virtual=True)
     owner = name_key(names[1])
     # A pending share isn't listed anywhere above its owner's folder, but can still be opened by path.
-    owner_shares = all_shares.by_owner().get(owner) or VirtualFolderShares(
-        change_tokens.list_pending_shares(person.email, tree.replace_nul(owner), now()), []
+    owner_shares = all_shares.group_by_owner().get(owner) or VirtualFolderShares(
+        change_tokens.list_pending_shares(caller.email, tree.replace_nul(owner), now()), []
     )
     if len(names) == 2:
         return ResolvedDavPath(names, members=owner_shares or None, is_in_virtual=True)
@@ -257,21 +257,21 @@ def _locate_shared_path(person: Caller, names: Names, all_shares: VirtualFolderS
         raise ShareEnded(name=names[2])
     ids_by_name = {share.share_name: share.entry_id for share in owner_shares.live}
     if top_id := ids_by_name.get(name_key(names[2])):
-        place = _walk(person, names, top_id, names[3:])
-        return replace(place, is_hidden=place.is_single_file_share and shared_files.is_hidden(person, top_id))
-    documents = shared_files.filter_editable(person, ids_by_name.values())
+        resolved = _walk(caller, names, top_id, names[3:])
+        return replace(resolved, is_hidden=resolved.is_single_file_share and shared_files.is_hidden(caller, top_id))
+    documents = shared_files.filter_editable(caller, ids_by_name.values())
     if not documents or not shared_files.is_editor_temp_name(names[2], ids_by_name, documents):
         return ResolvedDavPath(names, is_in_virtual=True)
-    folder_id = shared_files.find_temp_folder_id(person, names[1])
-    place = _walk(person, names, folder_id, names[2:]) if folder_id else ResolvedDavPath(names, is_in_virtual=True)
-    return replace(place, documents=documents)
+    folder_id = shared_files.find_temp_folder_id(caller, names[1])
+    resolved = _walk(caller, names, folder_id, names[2:]) if folder_id else ResolvedDavPath(names, is_in_virtual=True)
+    return replace(resolved, documents=documents)
 
 
-def _walk_from_root(person: Caller, names: Names) -> ResolvedDavPath:
-    return _walk(person, names, person.root_id, names)
+def _walk_from_root(caller: Caller, names: Names) -> ResolvedDavPath:
+    return _walk(caller, names, caller.root_id, names)
 
 
-def _walk(person: Caller, names: Names, entry_id: str, steps: Names) -> ResolvedDavPath:
+def _walk(caller: Caller, names: Names, entry_id: str, steps: Names) -> ResolvedDavPath:
     """Follow the segments in `steps` down from an entry, and return a `ResolvedDavPath` with the full path `names`.
 
     If only the last segment is missing, the result includes the folder in which it could be created.
@@ -279,7 +279,7 @@ def _walk(person: Caller, names: Names, entry_id: str, steps: Names) -> Resolved
     for number, name in enumerate(steps, 1):
         child = tree.find_live_child(entry_id, name)
         if child is None:
-            parent = tree.resolve_entry(person, entry_id, "Folder")
+            parent = tree.resolve_entry(caller, entry_id, "Folder")
             return ResolvedDavPath(names, folder=parent if parent.is_folder and number == len(steps) else None)
         entry_id = child.entry_id
-    return ResolvedDavPath(names, tree.resolve_entry(person, entry_id))
+    return ResolvedDavPath(names, tree.resolve_entry(caller, entry_id))

@@ -54,7 +54,7 @@ def copy(source_id: str, copy_id: str) -> None:
     ancestry = Ancestry()
     ancestry.load(originals)
     by_copy_id = {
-        _descend(copy_id, ancestry.relative_names(entry_id, source_id) or []): content
+        _descend(copy_id, ancestry.get_relative_names(entry_id, source_id) or []): content
         for entry_id, content in originals.items()
     }
     copies = {target_id: content for target_id, content in by_copy_id.items() if target_id}

@@ -104,31 +104,31 @@ def find(request: DavRequest, *, with_usage: bool, with_checksums: bool = False)
 
     Raises: Missing, ConditionFailed.
     """
-    place = _locate_existing(request)
-    resource = get_resource(request.person, place, is_by_app=request.is_by_app)
-    if with_usage and place.entry and place.entry.is_folder and place.entry.is_own:
-        resource = replace(resource, usage=storage_use.get_summary(place.drive_id))
+    resolved = _locate_existing(request)
+    resource = get_resource(request.caller, resolved, is_by_app=request.is_by_app)
+    if with_usage and resolved.entry and resolved.entry.is_folder and resolved.entry.is_own:
+        resource = replace(resource, usage=storage_use.get_summary(resolved.drive_id))
     if with_checksums and isinstance(resource.entry, File):
         version_id = resource.entry.version_id
         resource.checksums = checksums.get_stored([version_id]).get(version_id, "")
-    return place, resource
+    return resolved, resource
 
 
 def list_members(
-    request: DavRequest, place: ResolvedDavPath, usage: StorageUsage | None, *, with_digests: bool
+    request: DavRequest, resolved: ResolvedDavPath, usage: StorageUsage | None, *, with_digests: bool
 ) -> DavListing:
     """List a folder from a single snapshot, because sync apps delete anything missing from a listing.
 
-    `place` is the folder as resolved by an earlier transaction. `usage` is the quota to report for each subfolder. All
-    pages are read up front, and all but the first are kept compressed until the client reads them.
+    `resolved` is the folder as resolved by an earlier transaction. `usage` is the quota to report for each subfolder.
+    All pages are read up front, and all but the first are kept compressed until the client reads them.
 
     Raises: Missing, including when a different folder is now at that path.
     """
-    current = locate(request.person, place.names, is_by_app=request.is_by_app)
-    if not current.exists or _entry_id(current) != _entry_id(place):
-        raise Missing(what=place.path)
+    current = locate(request.caller, resolved.names, is_by_app=request.is_by_app)
+    if not current.exists or _entry_id(current) != _entry_id(resolved):
+        raise Missing(what=resolved.path)
     if current.members:
-        return DavListing(_list_virtual_folder(request.person, current.names, current.members))
+        return DavListing(_list_virtual_folder(request.caller, current.names, current.members))
     pages = _iter_pages(request, current, current.require_existing(), usage, with_digests=with_digests)
     return DavListing(next(pages), [zlib.compress(pickle.dumps(page), 1) for page in pages])
 
@@ -138,7 +138,7 @@ def read_content(request: DavRequest) -> tuple[File, list[VersionChunk]] | None:
     entry = _locate_existing(request).entry
     if entry is None or entry.is_folder:
         return None
-    file = files.get_readable(entry, request.person)
+    file = files.get_readable(entry, request.caller)
     return file, chunk_lists.list_chunks(file.version_id, -1, 1, file.seal)
 
 
@@ -147,14 +147,16 @@ def find_upload_target(request: DavRequest) -> DavUploadTarget | None:
 
     Raises: see `check_upload_target`.
     """
-    place = locate(request.person, request.names, is_by_app=request.is_by_app)
+    resolved = locate(request.caller, request.names, is_by_app=request.is_by_app)
     needs_preparation = (
-        place.needs_temp_folder or place.is_reserved_name or (request.makes_parents and place.is_parent_missing)
+        resolved.needs_temp_folder
+        or resolved.is_reserved_name
+        or (request.makes_parents and resolved.is_parent_missing)
     )
-    return None if needs_preparation else check_upload_target(request, place)
+    return None if needs_preparation else check_upload_target(request, resolved)
 
 
-def check_upload_target(request: DavRequest, place: ResolvedDavPath) -> DavUploadTarget:
+def check_upload_target(request: DavRequest, resolved: ResolvedDavPath) -> DavUploadTarget:
     """Return the target of a PUT.
 
     If the conditions expect specific content (`pins_content`), the result includes the file's current version number,
@@ -163,20 +165,20 @@ def check_upload_target(request: DavRequest, place: ResolvedDavPath) -> DavUploa
     Raises: NameTaken if the path is a folder, ConditionFailed, PathLocked, and anything
     `ResolvedDavPath.require_writable` raises.
     """
-    parent = place.require_writable()
-    if place.entry and place.entry.is_folder:
-        raise NameTaken(name=place.path)
-    check_conditions(request, place)
+    parent = resolved.require_writable()
+    if resolved.entry and resolved.entry.is_folder:
+        raise NameTaken(name=resolved.path)
+    check_conditions(request, resolved)
     if not request.conditions.pins_content:
-        check_name_encoding(request, place)
-    check_unlocked(request, place)
+        check_name_encoding(request, resolved)
+    check_unlocked(request, resolved)
     expected = None
     if request.conditions.pins_content:
-        expected = versions.get_newest_number(place.entry.entry_id) if place.entry else 0
-    return DavUploadTarget(parent.entry_id, place.drive_id, not place.exists, expected)
+        expected = versions.get_newest_number(resolved.entry.entry_id) if resolved.entry else 0
+    return DavUploadTarget(parent.entry_id, resolved.drive_id, not resolved.exists, expected)
 
 
-def get_upload_limit(person: Caller, target: DavUploadTarget, keep: int) -> int:
+def get_upload_limit(caller: Caller, target: DavUploadTarget, keep: int) -> int:
     """Return the maximum upload size in bytes, given that each file keeps `keep` versions.
 
     Anyone can use the free quota, plus the space freed by versions that the upload displaces. The owner can also use
@@ -184,36 +186,36 @@ def get_upload_limit(person: Caller, target: DavUploadTarget, keep: int) -> int:
     versions.
     """
     usage = storage_use.get_summary(target.drive_id)
-    freed = 0 if target.is_new else versions.get_bytes_freed_by_next(target.drive_id, target.parent_id, person, keep)
+    freed = 0 if target.is_new else versions.get_bytes_freed_by_next(target.drive_id, target.parent_id, caller, keep)
     newest_bytes, all_bytes = trash_and_versions.get_replaceable_bytes(None if target.is_new else target.parent_id)
     kept_bytes = usage.kept_bytes - (newest_bytes if usage.auto_free else all_bytes)
-    by_freeing = usage.allocated_bytes - kept_bytes if person.account_id == target.drive_id else 0
+    by_freeing = usage.allocated_bytes - kept_bytes if caller.account_id == target.drive_id else 0
     return max(by_freeing, max(0, usage.allocated_bytes - usage.used_bytes) + freed)
 
 
-def to_visible_lock(lock: PathLock, place: ResolvedDavPath) -> ShownLock:
+def to_visible_lock(lock: PathLock, resolved: ResolvedDavPath) -> ShownLock:
     """Return a lock that covers the path, with the lock root as the user sees it."""
-    levels_up = place.lock_path.count("/") - lock.path.count("/")
+    levels_up = resolved.lock_path.count("/") - lock.path.count("/")
     # In another user's drive, the highest visible path is shared/OWNER/NAME, which has three segments.
-    top = 3 if place.entry and not place.entry.is_own else 0
-    return ShownLock(lock, place.names[: max(top, len(place.names) - levels_up)])
+    top = 3 if resolved.entry and not resolved.entry.is_own else 0
+    return ShownLock(lock, resolved.names[: max(top, len(resolved.names) - levels_up)])
 
 
 def _locate_existing(request: DavRequest) -> ResolvedDavPath:
-    place = locate(request.person, request.names, is_by_app=request.is_by_app)
-    if not place.exists:
-        raise Missing(what=place.path)
-    check_conditions(request, place)
-    return place
+    resolved = locate(request.caller, request.names, is_by_app=request.is_by_app)
+    if not resolved.exists:
+        raise Missing(what=resolved.path)
+    check_conditions(request, resolved)
+    return resolved
 
 
-def _entry_id(place: ResolvedDavPath) -> str:
-    return place.entry.entry_id if place.entry else ""
+def _entry_id(resolved: ResolvedDavPath) -> str:
+    return resolved.entry.entry_id if resolved.entry else ""
 
 
 def _iter_pages(
     request: DavRequest,
-    place: ResolvedDavPath,
+    resolved: ResolvedDavPath,
     folder: AccessibleEntry,
     usage: StorageUsage | None,
     *,
@@ -224,19 +226,19 @@ def _iter_pages(
     The root folder's first page also includes the virtual shares folder, and the user's own entry with that name
     appears under its alias. In a read-only share, an entry that is itself shared for editing is reported as writable.
     """
-    person = request.person
-    nearby = locks.find_nearby(place)
-    path = place.lock_path
-    inherited = [to_visible_lock(lock, place) for lock in nearby if lock.terms.is_deep and lock.covers(path)]
+    caller = request.caller
+    nearby = locks.find_nearby(resolved)
+    path = resolved.lock_path
+    inherited = [to_visible_lock(lock, resolved) for lock in nearby if lock.terms.is_deep and lock.covers(path)]
     by_path: dict[str, list[PathLock]] = {}
     for lock in nearby:
         by_path.setdefault(lock.path, []).append(lock)
-    virtual = "" if place.names else path_lookup.get_shares_folder_name(person)
-    writable = change_tokens.list_received_shares(person) if folder.permission == "read" else []
+    virtual = "" if resolved.names else path_lookup.get_shares_folder_name(caller)
+    writable = change_tokens.list_received_shares(caller) if folder.permission == "read" else []
     writable_ids = {share.entry_id for share in writable if share.permission == "write"}
 
-    def member(entry_id: str, entry: File | Folder, its_usage: StorageUsage | None) -> DavResource:
-        names = (*place.names, path_lookup.get_own_alias(person, virtual) if entry.name == virtual else entry.name)
+    def build_member(entry_id: str, entry: File | Folder, its_usage: StorageUsage | None) -> DavResource:
+        names = (*resolved.names, path_lookup.get_own_alias(caller, virtual) if entry.name == virtual else entry.name)
         own = [ShownLock(lock, names) for lock in by_path.get(f"{path}{name_key(entry.name)}/", ())] if nearby else []
         resource = DavResource(names, entry, dead.get(entry_id, {}), inherited + own, its_usage)
         return _set_sync_fields(resource, entry, "write" if entry_id in writable_ids else folder.permission)
@@ -244,15 +246,15 @@ def _iter_pages(
     after = None
     while True:
         page = folder_lists.list_page(
-            person, folder.entry_id, with_trash=False, after=after, limit=ENTRIES_PER_PAGE, with_digests=with_digests
+            caller, folder.entry_id, with_trash=False, after=after, limit=ENTRIES_PER_PAGE, with_digests=with_digests
         )
         dead = properties.load_many(
             [*(item.folder_id for item in page.folders), *(item.file_id for item in page.files)]
         )
-        resources = [member(item.folder_id, item, usage) for item in page.folders]
-        resources += [member(item.file_id, item, None) for item in page.files]
+        resources = [build_member(item.folder_id, item, usage) for item in page.folders]
+        resources += [build_member(item.file_id, item, None) for item in page.files]
         if virtual and after is None:
-            shares = path_lookup.list_shares(person, is_by_app=request.is_by_app)
+            shares = path_lookup.list_shares(caller, is_by_app=request.is_by_app)
             if shares:
                 resources.append(_make_virtual_folder((virtual,), shares, change_tokens.get_fingerprint()))
         yield resources
@@ -270,26 +272,28 @@ def _set_sync_fields(resource: DavResource, entry: File | Folder, permission: st
     return resource
 
 
-def get_resource(person: Caller, place: ResolvedDavPath, *, is_by_app: bool = False) -> DavResource:
+def get_resource(caller: Caller, resolved: ResolvedDavPath, *, is_by_app: bool = False) -> DavResource:
     """Return the resource at an existing path.
 
     The root folder's change token also covers the shares, so that sync apps notice changes in them. With `is_by_app`,
     that includes ended shares.
     """
-    if place.entry is None:
+    if resolved.entry is None:
         return _make_virtual_folder(
-            place.names, place.members or VirtualFolderShares([], []), change_tokens.get_fingerprint()
+            resolved.names, resolved.members or VirtualFolderShares([], []), change_tokens.get_fingerprint()
         )
     covering = [
-        to_visible_lock(lock, place) for lock in locks.find_nearby(place, below=False) if lock.covers(place.lock_path)
+        to_visible_lock(lock, resolved)
+        for lock in locks.find_nearby(resolved, below=False)
+        if lock.covers(resolved.lock_path)
     ]
-    entry = files.describe(place.entry, person)
-    resource = DavResource(place.names, entry, properties.load(place.entry.entry_id), covering)
-    _set_sync_fields(resource, entry, place.entry.permission)
-    if not place.names:
-        virtual = path_lookup.get_shares_folder_name(person)
+    entry = files.describe(resolved.entry, caller)
+    resource = DavResource(resolved.names, entry, properties.load(resolved.entry.entry_id), covering)
+    _set_sync_fields(resource, entry, resolved.entry.permission)
+    if not resolved.names:
+        virtual = path_lookup.get_shares_folder_name(caller)
         resource.stamp = change_tokens.hash_state(
-            resource.stamp, virtual, path_lookup.list_shares(person, is_by_app=is_by_app) if virtual else []
+            resource.stamp, virtual, path_lookup.list_shares(caller, is_by_app=is_by_app) if virtual else []
         )
         resource.fingerprint = change_tokens.get_fingerprint()
     return resource
@@ -305,45 +309,45 @@ def _make_virtual_folder(names: Names, shares: VirtualFolderShares, fingerprint:
     )
 
 
-def _make_ended_share(person: Caller, names: Names, share: ShareTombstone) -> DavResource:
+def _make_ended_share(caller: Caller, names: Names, share: ShareTombstone) -> DavResource:
     """Return the resource for an ended share.
 
     It has a new change token, so a sync app requests the share. That request is rejected, which makes the app leave its
     local copy alone.
     """
     stamp = change_tokens.hash_state("ended", share.entry_id)
-    timestamp = person.created_at
+    timestamp = caller.created_at
     # Don't report the file as empty, or a sync app could empty its local copy without making a request.
     file = File("", "", share.name, 1, UNKNOWN_TYPE, "", 1, timestamp, timestamp, False, False, stamp)
     entry = None if share.is_folder else file
     return DavResource((*names, share.name), entry, permission="write", number=share.entry_number, stamp=stamp)
 
 
-def _list_virtual_folder(person: Caller, names: Names, shares: VirtualFolderShares) -> list[DavResource]:
+def _list_virtual_folder(caller: Caller, names: Names, shares: VirtualFolderShares) -> list[DavResource]:
     """List a virtual folder: "shared" has a folder for each owner, and "shared/OWNER" has that owner's shares."""
     if len(names) == 1:
         fingerprint = change_tokens.get_fingerprint()
         return [
             _make_virtual_folder((*names, owner), owner_shares, fingerprint)
-            for owner, owner_shares in shares.by_owner().items()
+            for owner, owner_shares in shares.group_by_owner().items()
         ]
 
     shared_ids = {share.share_name: share.entry_id for share in shares.live}
     listed_ids = {
-        name: entry_id for name, entry_id in shared_ids.items() if not shared_files.is_hidden(person, entry_id)
+        name: entry_id for name, entry_id in shared_ids.items() if not shared_files.is_hidden(caller, entry_id)
     }
 
     # Editors create temporary files next to a shared document while saving, and need to see them in the listing.
-    documents = shared_files.filter_editable(person, shared_ids.values())
+    documents = shared_files.filter_editable(caller, shared_ids.values())
     if documents:
         owner = names[1]
-        for file in shared_files.list_temp_files(person, owner):
+        for file in shared_files.list_temp_files(caller, owner):
             if file.name_key not in shared_ids and shared_files.is_editor_temp_name(file.name, shared_ids, documents):
                 listed_ids[file.name] = file.entry_id
 
     members = []
     for name, entry_id in listed_ids.items():
-        place = ResolvedDavPath((*names, name), tree.resolve_entry(person, entry_id))
-        members.append(get_resource(person, place))
-    members += [_make_ended_share(person, names, share) for share in shares.ended]
+        resolved = ResolvedDavPath((*names, name), tree.resolve_entry(caller, entry_id))
+        members.append(get_resource(caller, resolved))
+    members += [_make_ended_share(caller, names, share) for share in shares.ended]
     return members

@@ -26,9 +26,9 @@ EDITING_FOLDER = ".editing"
 MAX_LISTED = 1000
 
 
-def filter_editable(person: Principal, entry_ids: Iterable[str]) -> tuple[str, ...]:
+def filter_editable(principal: Principal, entry_ids: Iterable[str]) -> tuple[str, ...]:
     """Filter shared entries down to the files that the user can edit."""
-    query = Share.select(Share.entry).join(Entry).where(Share.email == person.email, Share.permission == "write")
+    query = Share.select(Share.entry).join(Entry).where(Share.email == principal.email, Share.permission == "write")
     files = {entry_id for (entry_id,) in rows(query.where(Entry.kind == "file"))}
     return tuple(entry_id for entry_id in entry_ids if entry_id in files)
 
@@ -45,41 +45,41 @@ def is_editor_temp_name(name: str, shares: Mapping[str, str], documents: Iterabl
     )
 
 
-def find_temp_folder_id(person: Principal, owner: str) -> str | None:
+def find_temp_folder_id(principal: Principal, owner: str) -> str | None:
     """Return the ID of the folder for temporary files next to an owner's documents, if it exists."""
-    top = tree.find_live_child(person.root_id, EDITING_FOLDER)
+    top = tree.find_live_child(principal.root_id, EDITING_FOLDER)
     folder = tree.find_live_child(top.entry_id, owner) if top else None
     return folder.entry_id if folder and folder.kind == "folder" else None
 
 
-def make_temp_folder(person: Principal, owner: str, limits: DriveLimits) -> None:
+def make_temp_folder(principal: Principal, owner: str, limits: DriveLimits) -> None:
     """Create the folder for temporary files. The caller must have locked the user's drive.
 
     Raises: see `changes.make_folder`.
     """
-    parent_id = person.root_id
+    parent_id = principal.root_id
     for name in (EDITING_FOLDER, owner):
         child = tree.find_live_child(parent_id, name)
         exists = child is not None and child.kind == "folder"
         parent_id = (
-            child.entry_id if child and exists else changes.make_folder(person, parent_id, name, limits).folder_id
+            child.entry_id if child and exists else changes.make_folder(principal, parent_id, name, limits).folder_id
         )
 
 
-def list_temp_files(person: Principal, owner: str) -> list[Entry]:
-    inside = Entry.parent == (find_temp_folder_id(person, owner) or "")
+def list_temp_files(principal: Principal, owner: str) -> list[Entry]:
+    inside = Entry.parent == (find_temp_folder_id(principal, owner) or "")
     return list(Entry.select().where(inside).order_by(Entry.modified_at.desc()).limit(MAX_LISTED))
 
 
-def is_saving(person: Principal, owner: str) -> bool:
+def is_saving(principal: Principal, owner: str) -> bool:
     """Return whether an editor has just written a file that may replace one of the owner's documents."""
-    recent = (file for file in list_temp_files(person, owner) if file.modified_at > now() - MAX_SAVE_DURATION_US)
+    recent = (file for file in list_temp_files(principal, owner) if file.modified_at > now() - MAX_SAVE_DURATION_US)
     return any(not parse_lock_name(file.name, 0) for file in recent)
 
 
-def hide(person: Principal, file_id: str) -> None:
-    freed_names.add(person, file_id, file_id, "")
+def hide(principal: Principal, file_id: str) -> None:
+    freed_names.add(principal, file_id, file_id, "")
 
 
-def is_hidden(person: Principal, file_id: str) -> bool:
-    return freed_names.find(person, file_id, "", now()) is not None
+def is_hidden(principal: Principal, file_id: str) -> bool:
+    return freed_names.find(principal, file_id, "", now()) is not None

@@ -61,15 +61,15 @@ class DavDestination:
 
 def make_folder(request: DavRequest, attributes: FileAttributes, limits: DriveLimits) -> WrittenEntry:
     """Create a folder for MKCOL, and return its number and whether the user owns it, which sync apps need."""
-    (place,) = _locate_to_create(request, limits)
-    check_name_encoding(request, place)
-    if place.entry or place.exists:
-        raise NameTaken(name=place.path)
-    parent = place.require_writable()
-    check_conditions(request, place)
-    check_unlocked(request, place)
-    folder = changes.make_folder(request.person, parent.entry_id, place.name, limits, attributes)
-    return describe_written(request.person, folder.folder_id)
+    (resolved,) = _locate_to_create(request, limits)
+    check_name_encoding(request, resolved)
+    if resolved.entry or resolved.exists:
+        raise NameTaken(name=resolved.path)
+    parent = resolved.require_writable()
+    check_conditions(request, resolved)
+    check_unlocked(request, resolved)
+    folder = changes.make_folder(request.caller, parent.entry_id, resolved.name, limits, attributes)
+    return describe_written(request.caller, folder.folder_id)
 
 
 def prepare_upload_target(request: DavRequest, limits: DriveLimits) -> DavUploadTarget:
@@ -79,19 +79,19 @@ def prepare_upload_target(request: DavRequest, limits: DriveLimits) -> DavUpload
     """
     for length in range(1, len(request.names)) if request.makes_parents else ():
         parent = replace(request, names=request.names[:length], conditions=NO_CONDITIONS)
-        if not locate_for_update(parent.person, parent.names)[0].exists:
+        if not locate_for_update(parent.caller, parent.names)[0].exists:
             make_folder(parent, NO_ATTRIBUTES, limits)
     return check_upload_target(request, *_locate_to_create(request, limits))
 
 
 def reserve(request: DavRequest, mime_type: str, limits: DriveLimits) -> tuple[str, bool]:
     """Reserve a name for content that arrives later. Return the file's ETag and whether the name was free."""
-    (place,) = _locate_to_create(request, limits)
-    check_upload_target(request, place)
-    if not place.exists:
-        _create_placeholder(request, place, mime_type, limits)
-    file = files.get_readable(locate(request.person, request.names).require_existing(), request.person)
-    return get_etags(file, request)[0], not place.exists
+    (resolved,) = _locate_to_create(request, limits)
+    check_upload_target(request, resolved)
+    if not resolved.exists:
+        _create_placeholder(request, resolved, mime_type, limits)
+    file = files.get_readable(locate(request.caller, request.names).require_existing(), request.caller)
+    return get_etags(file, request)[0], not resolved.exists
 
 
 def delete(request: DavRequest, limits: DriveLimits, *, is_retry: bool = False) -> None:
@@ -100,42 +100,44 @@ def delete(request: DavRequest, limits: DriveLimits, *, is_retry: bool = False) 
     `is_retry` means that this access key's upload to the path has just failed. In that case, rclone deletes the file
     and uploads it again.
     """
-    (place,) = locate_for_update(request.person, request.names, is_by_app=request.is_by_app)
-    place.require_existing()
-    check_conditions(request, place)
+    (resolved,) = locate_for_update(request.caller, request.names, is_by_app=request.is_by_app)
+    resolved.require_existing()
+    check_conditions(request, resolved)
     # An editor may delete a file while saving it. If the file was shared without its folder, only hide it from this
     # access key, and leave it in the owner's drive.
-    if place.is_single_file_share and shared_files.is_saving(request.person, place.names[1]):
-        _hide(request, place)
+    if resolved.is_single_file_share and shared_files.is_saving(request.caller, resolved.names[1]):
+        _hide(request, resolved)
     else:
-        saves.delete(request.person, _release(request, place).entry_id, changes.NO_CONDITIONS, limits, place.documents)
+        saves.delete(
+            request.caller, _release(request, resolved).entry_id, changes.NO_CONDITIONS, limits, resolved.documents
+        )
         if is_retry:
-            freed_names.expect_retry(place.require_existing().entry_id)
-        _stop_tracking_save(request, place)
+            freed_names.expect_retry(resolved.require_existing().entry_id)
+        _stop_tracking_save(request, resolved)
 
 
-def calculate_charge(request: DavRequest, to: DavDestination) -> access_check.TrafficCharge | None:
+def calculate_charge(request: DavRequest, destination: DavDestination) -> access_check.TrafficCharge | None:
     """Return the cost of a copy or move to the owner's daily allowance, or None if it's free.
 
     This has no side effects.
     """
-    if not access_check.is_invited(request.person):
+    if not access_check.is_invited(request.caller):
         return None
-    source = locate(request.person, request.names).entry
-    if source is None or (source.is_folder and not to.is_deep):
+    source = locate(request.caller, request.names).entry
+    if source is None or (source.is_folder and not destination.is_deep):
         return None
-    return access_check.get_transfer_charge(request.person, source, locate(request.person, to.names).drive_id)
+    return access_check.get_transfer_charge(request.caller, source, locate(request.caller, destination.names).drive_id)
 
 
-def copy(request: DavRequest, to: DavDestination, limits: DriveLimits) -> bool:
+def copy(request: DavRequest, destination: DavDestination, limits: DriveLimits) -> bool:
     """Copy an entry, and return whether it replaced another."""
-    source, target = _locate_to_create(request, limits, to.names)
-    _prepare_destination(request, source, target, to)
-    _copy(request, source, target, to, limits)
+    source, target = _locate_to_create(request, limits, destination.names)
+    _prepare_destination(request, source, target, destination)
+    _copy(request, source, target, destination, limits)
     return target.exists
 
 
-def move(request: DavRequest, to: DavDestination, limits: DriveLimits) -> bool:
+def move(request: DavRequest, destination: DavDestination, limits: DriveLimits) -> bool:
     """Move an entry, and return whether it replaced another.
 
     Editors save by moving a temporary file over the document, which must keep its versions and shares, so that kind of
@@ -144,37 +146,37 @@ def move(request: DavRequest, to: DavDestination, limits: DriveLimits) -> bool:
     When a sync app moves something out of a share, it's only copied. Apps move a whole share one file at a time, which
     would empty it.
     """
-    source, target = _locate_to_create(request, limits, to.names)
+    source, target = _locate_to_create(request, limits, destination.names)
     # The Mac app asks to rename an entry to the same name with its accents encoded differently. Treat that as a plain
     # rename.
     if request.is_by_app and source.entry == target.entry and target.has_different_encoding:
         check_conditions(request, source)
-        changes.move(request.person, _release(request, source).entry_id, changes.MoveTarget(None, target.name), limits)
+        changes.move(request.caller, _release(request, source).entry_id, changes.MoveTarget(None, target.name), limits)
         return False
-    _prepare_destination(request, source, target, to)
+    _prepare_destination(request, source, target, destination)
     # An editor is renaming a file that was shared without its folder to a backup name. Make the backup a copy in the
     # user's own drive, and hide the original until it's written again.
     if source.is_single_file_share and source.require_existing().entry_id in target.documents:
         _hide(request, source)
-        _copy(request, source, target, to, limits)
+        _copy(request, source, target, destination, limits)
     elif request.is_by_app and _is_leaving_share(source, target):
-        if to.draft:
-            folder_copies.check_source_unchanged(to.draft)
-        _copy(request, source, target, to, limits, is_move=True)
+        if destination.draft:
+            folder_copies.check_source_unchanged(destination.draft)
+        _copy(request, source, target, destination, limits, is_move=True)
         # A new change token makes the app download the original again.
         change_tokens.touch(source.require_existing().entry_id)
     elif _is_file_overwrite(source, target):
-        saves.overwrite(request.person, _release(request, source), target.require_writable(), limits, is_move=True)
+        saves.overwrite(request.caller, _release(request, source), target.require_writable(), limits, is_move=True)
     elif source.drive_id != target.drive_id:
         entry = _release(request, source)
-        if to.draft:
-            folder_copies.check_source_unchanged(to.draft)
-        copy_id = _copy(request, source, target, to, limits, is_move=True)
-        saves.delete_original(request.person, entry, copy_id, limits)
+        if destination.draft:
+            folder_copies.check_source_unchanged(destination.draft)
+        copy_id = _copy(request, source, target, destination, limits, is_move=True)
+        saves.delete_original(request.caller, entry, copy_id, limits)
     else:
-        place = changes.MoveTarget(_folder_id(target), target.name)
-        saves.move(request.person, _release(request, source).entry_id, place, limits, only_if_changed=True)
-    _fill_mime_type(request, to)
+        move_target = changes.MoveTarget(_folder_id(target), target.name)
+        saves.move(request.caller, _release(request, source).entry_id, move_target, limits, only_if_changed=True)
+    _fill_mime_type(request, destination)
     _stop_tracking_save(request, source)
     return target.exists
 
@@ -190,68 +192,68 @@ def patch(
     Raises: PropertiesTooLarge.
     """
     if is_favourite is not None:
-        entry_id = locate(request.person, request.names).require_existing().entry_id
-        favourites.mark(request.person, entry_id, is_favourite=is_favourite)
+        entry_id = locate(request.caller, request.names).require_existing().entry_id
+        favourites.mark(request.caller, entry_id, is_favourite=is_favourite)
         # Changing only the favourite flag doesn't require write permission.
         if not dead and modified_ns is None:
             return
-    (place,) = locate_for_update(request.person, request.names)
-    entry = place.require_existing().check_writable()
-    check_conditions(request, place)
-    check_unlocked(request, place)
+    (resolved,) = locate_for_update(request.caller, request.names)
+    entry = resolved.require_existing().check_writable()
+    check_conditions(request, resolved)
+    check_unlocked(request, resolved)
     if dead:
         properties.change(entry.entry_id, dead)
     if modified_ns is not None:
-        set_attributes(request.person, entry.entry_id, FileAttributes(modified_ns), None)
+        set_attributes(request.caller, entry.entry_id, FileAttributes(modified_ns), None)
 
 
-def lock(request: DavRequest, terms: LockOptions, mime_type: str, limits: DriveLimits) -> tuple[ShownLock, bool]:
+def lock(request: DavRequest, options: LockOptions, mime_type: str, limits: DriveLimits) -> tuple[ShownLock, bool]:
     """Lock a path. Return the lock, and whether a placeholder was created because the path didn't exist."""
-    (place,) = _locate_to_create(request, limits)
-    place.require_writable()
-    check_conditions(request, place)
-    if not place.exists:
-        check_unlocked(request, place)
-        _create_placeholder(request, place, mime_type, limits)
-    return to_visible_lock(locks.add(place, request.person.account_id, terms), place), not place.exists
+    (resolved,) = _locate_to_create(request, limits)
+    resolved.require_writable()
+    check_conditions(request, resolved)
+    if not resolved.exists:
+        check_unlocked(request, resolved)
+        _create_placeholder(request, resolved, mime_type, limits)
+    return to_visible_lock(locks.add(resolved, request.caller.account_id, options), resolved), not resolved.exists
 
 
 def refresh(request: DavRequest, seconds: int) -> ShownLock:
     """Refresh the lock named in the request so that it expires `seconds` from now."""
-    (place,) = locate_for_update(request.person, request.names)
-    place.require_writable()
-    check_conditions(request, place)
+    (resolved,) = locate_for_update(request.caller, request.names)
+    resolved.require_writable()
+    check_conditions(request, resolved)
     held_lock = next(
         (
             candidate
-            for candidate in filter_held_locks(request, locks.find_nearby(place))
-            if candidate.covers(place.lock_path)
+            for candidate in filter_held_locks(request, locks.find_nearby(resolved))
+            if candidate.covers(resolved.lock_path)
         ),
         None,
     )
     if held_lock is None:
-        raise ConditionFailed(path=place.path)
+        raise ConditionFailed(path=resolved.path)
     locks.extend(held_lock.token, seconds)
-    return to_visible_lock(replace(held_lock, terms=replace(held_lock.terms, seconds=seconds)), place)
+    return to_visible_lock(replace(held_lock, terms=replace(held_lock.terms, seconds=seconds)), resolved)
 
 
 def unlock(request: DavRequest, token: str) -> None:
     """Release a lock. The drive's owner can also release other users' locks. Raises: LockUnknown."""
-    (place,) = locate_for_update(request.person, request.names)
+    (resolved,) = locate_for_update(request.caller, request.names)
     target_lock = next(
         (
             candidate
-            for candidate in locks.find_nearby(place)
-            if candidate.token == token and candidate.covers(place.lock_path)
+            for candidate in locks.find_nearby(resolved)
+            if candidate.token == token and candidate.covers(resolved.lock_path)
         ),
         None,
     )
     if target_lock is None:
-        raise LockUnknown(path=place.path)
+        raise LockUnknown(path=resolved.path)
     # The lock may be above the root of an access key that is restricted to a folder.
-    is_above_root = place.lock_path.count("/") - target_lock.path.count("/") > len(place.names)
-    if is_above_root or request.person.account_id not in {target_lock.holder_id, place.drive_id}:
-        raise PathLocked(path=place.path)
+    is_above_root = resolved.lock_path.count("/") - target_lock.path.count("/") > len(resolved.names)
+    if is_above_root or request.caller.account_id not in {target_lock.holder_id, resolved.drive_id}:
+        raise PathLocked(path=resolved.path)
     locks.remove(token)
 
 
@@ -261,32 +263,32 @@ def _locate_to_create(request: DavRequest, limits: DriveLimits, *destination: Na
     Two cases need preparation. An editor's temporary file next to a shared document needs a folder in the user's own
     drive. And if a user with no shares wants the name reserved for the virtual shares folder, that folder is renamed.
     """
-    person = request.person
-    resolved = locate_for_update(person, request.names, *destination, is_by_app=request.is_by_app)
+    caller = request.caller
+    resolved = locate_for_update(caller, request.names, *destination, is_by_app=request.is_by_app)
     if resolved[-1].needs_temp_folder:
-        shared_files.make_temp_folder(person, resolved[-1].names[1], limits)
-    elif resolved[-1].is_reserved_name and not list_shares(person, is_by_app=True):
-        share_names.release_folder_name(person.email)
+        shared_files.make_temp_folder(caller, resolved[-1].names[1], limits)
+    elif resolved[-1].is_reserved_name and not list_shares(caller, is_by_app=True):
+        share_names.release_folder_name(caller.email)
     else:
         return resolved
-    return locate_for_update(person, request.names, *destination)
+    return locate_for_update(caller, request.names, *destination)
 
 
-def _create_placeholder(request: DavRequest, place: ResolvedDavPath, mime_type: str, limits: DriveLimits) -> None:
+def _create_placeholder(request: DavRequest, resolved: ResolvedDavPath, mime_type: str, limits: DriveLimits) -> None:
     """Create a placeholder at an unused name.
 
     A placeholder is an empty file whose version is replaced by the first real content. A shared file that is only
     hidden during a save doesn't need a placeholder, and is unhidden instead.
     """
-    nearest = place.require_writable()
-    if place.is_hidden:
+    nearest = resolved.require_writable()
+    if resolved.is_hidden:
         freed_names.forget(nearest.entry_id)
         return
     upload_id = new_id()
-    empty = uploads.UploadRequest(request.person, nearest.entry_id, place.name, 0, mime_type, "")
+    empty = uploads.UploadRequest(request.caller, nearest.entry_id, resolved.name, 0, mime_type, "")
     upload_start.begin(upload_id, empty, [], PLACEHOLDER_LEASE_US, limits)
-    sent = upload_commit.StoredUpload(upload_id, [], ContentDigest().digest, 1, is_placeholder=True)
-    uploads.unwrap_single(upload_commit.commit_all([sent], limits.keep_versions))
+    stored_upload = upload_commit.StoredUpload(upload_id, [], ContentDigest().digest, 1, is_placeholder=True)
+    uploads.unwrap_single(upload_commit.commit_all([stored_upload], limits.keep_versions))
 
 
 def _stop_tracking_save(request: DavRequest, freed_path: ResolvedDavPath) -> None:
@@ -299,30 +301,30 @@ def _stop_tracking_save(request: DavRequest, freed_path: ResolvedDavPath) -> Non
         freed_names.forget(freed_path.require_existing().entry_id)
 
 
-def _hide(request: DavRequest, place: ResolvedDavPath) -> None:
+def _hide(request: DavRequest, resolved: ResolvedDavPath) -> None:
     """Briefly hide a file that was shared without its folder from this access key, and release its locks."""
-    entry = place.require_existing().check_writable()
-    check_unlocked(request, place)
-    locks.remove_within(place)
-    shared_files.hide(request.person, entry.entry_id)
+    entry = resolved.require_existing().check_writable()
+    check_unlocked(request, resolved)
+    locks.remove_within(resolved)
+    shared_files.hide(request.caller, entry.entry_id)
 
 
-def _release(request: DavRequest, place: ResolvedDavPath) -> AccessibleEntry:
+def _release(request: DavRequest, resolved: ResolvedDavPath) -> AccessibleEntry:
     """Check that an entry can be removed from its path, and release its locks."""
-    if not place.names:
-        raise DavRefused(path=place.path, reason="it's the root folder")
-    entry = place.require_existing().check_movable("path")
-    check_unlocked(request, place, removes=True)
-    locks.remove_within(place)
+    if not resolved.names:
+        raise DavRefused(path=resolved.path, reason="it's the root folder")
+    entry = resolved.require_existing().check_movable("path")
+    check_unlocked(request, resolved, removes=True)
+    locks.remove_within(resolved)
     return entry
 
 
-def _fill_mime_type(request: DavRequest, to: DavDestination) -> None:
+def _fill_mime_type(request: DavRequest, destination: DavDestination) -> None:
     """Set the MIME type of a file uploaded under a temporary name from its final name, as previews need it."""
-    moved = locate(request.person, to.names).entry
+    moved = locate(request.caller, destination.names).entry
     if moved and moved.version_id:
         is_unknown = (Version.version_id == moved.version_id) & (Version.mime_type == UNKNOWN_TYPE)
-        Version.update(mime_type=to.mime_type).where(is_unknown).execute()
+        Version.update(mime_type=destination.mime_type).where(is_unknown).execute()
 
 
 def _is_leaving_share(source: ResolvedDavPath, target: ResolvedDavPath) -> bool:
@@ -334,7 +336,7 @@ def _is_file_overwrite(source: ResolvedDavPath, target: ResolvedDavPath) -> bool
 
 
 def _prepare_destination(
-    request: DavRequest, source: ResolvedDavPath, target: ResolvedDavPath, to: DavDestination
+    request: DavRequest, source: ResolvedDavPath, target: ResolvedDavPath, destination: DavDestination
 ) -> None:
     """Check the destination of a copy or move, and move any entry that is in the way to the trash.
 
@@ -346,23 +348,23 @@ def _prepare_destination(
     if source.drive_id == target.drive_id and inner.startswith(outer):
         raise DavRefused(path=target.path, reason="the source and destination are the same, or one contains the other")
     check_conditions(request, source, target)
-    if target.exists and not to.may_replace:
+    if target.exists and not destination.may_replace:
         raise ConditionFailed(path=target.path)
     check_unlocked(request, target)
     if target.entry and not _is_file_overwrite(source, target):
         nearest.check_movable("Destination")
-        changes.trash(request.person, _release(request, target).entry_id)
+        changes.trash(request.caller, _release(request, target).entry_id)
 
 
-def _folder_id(place: ResolvedDavPath) -> str:
-    return place.entry.parent_id or "" if place.entry else place.require_writable().entry_id
+def _folder_id(resolved: ResolvedDavPath) -> str:
+    return resolved.entry.parent_id or "" if resolved.entry else resolved.require_writable().entry_id
 
 
 def _copy(
     request: DavRequest,
     source: ResolvedDavPath,
     target: ResolvedDavPath,
-    to: DavDestination,
+    destination: DavDestination,
     limits: DriveLimits,
     *,
     is_move: bool = False,
@@ -376,14 +378,14 @@ def _copy(
     folder_id = _folder_id(target)
     if _is_file_overwrite(source, target):
         overwritten = target.require_writable()
-        saves.overwrite(request.person, entry, overwritten, limits, is_move=False)
+        saves.overwrite(request.caller, entry, overwritten, limits, is_move=False)
         if is_move:
             favourites.follow_move({entry.entry_id: overwritten.entry_id}, overwritten.entry_id)
         return overwritten.entry_id
-    if entry.is_folder and not to.is_deep:
-        copy_id = changes.make_folder(request.person, folder_id, target.name, limits).folder_id
+    if entry.is_folder and not destination.is_deep:
+        copy_id = changes.make_folder(request.caller, folder_id, target.name, limits).folder_id
     else:
-        place = copying.CopyTarget(folder_id, target.name, draft=to.draft, is_move=is_move)
-        copy_id = saves.copy(request.person, entry.entry_id, place, limits, only_if_changed=True).entry_id
+        copy_target = copying.CopyTarget(folder_id, target.name, draft=destination.draft, is_move=is_move)
+        copy_id = saves.copy(request.caller, entry.entry_id, copy_target, limits, only_if_changed=True).entry_id
     properties.copy(entry.entry_id, copy_id)
     return copy_id

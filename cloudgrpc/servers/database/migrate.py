@@ -104,7 +104,7 @@ def _copy(source: SqliteSource, target: settings.Database, path: Path, args: arg
         raise
     print(f"copied {copied.rows:,} rows in {copied.copying_s:.1f} s")
     print(f"compared all {sum(counts.values()):,} rows in {copied.comparing_s:.1f} s: the databases are identical")
-    print(_next_steps(target, path) if args.to else START_HINT.format(path=shlex.quote(str(path))))
+    print(_format_next_steps(target, path) if args.to else START_HINT.format(path=shlex.quote(str(path))))
     return None
 
 
@@ -142,7 +142,7 @@ def _describe(target: settings.Database) -> str:
     return f"PostgreSQL {target.name} on {connection.format_addresses(target)} as {target.user}"
 
 
-def _next_steps(target: settings.Database, path: Path) -> str:
+def _format_next_steps(target: settings.Database, path: Path) -> str:
     sslmode = target.sslmode or (connection.VERIFY_FULL if connection.is_exposed(target) else "")
     encryption = f'\n       sslmode = "{sslmode}"' if sslmode else ""
     return f"""

@@ -6,19 +6,19 @@ from contextlib import closing
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import LocalFile
 from cloudgrpc.languages import placeholders
 from cloudgrpc.meta import db, schema_steps
 from cloudgrpc.meta.backups import database_reset, snapshots, upgrade_backup
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.servers.data_folder import check_database
-from cloudgrpc.servers.database.reset import exclusive_access
+from cloudgrpc.servers.database.reset import lock_out_gateways
 from cloudgrpc.servers.gateway import upgrade_backups
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.terminal import check_can_ask, confirm
-from cloudgrpc.text.reasons import system_reason
-from cloudgrpc.trust.secrets import existing_master_keys
+from cloudgrpc.text.reasons import describe_os_error
+from cloudgrpc.trust.secrets import load_existing_master_keys
 
 if TYPE_CHECKING:
     import argparse
@@ -39,7 +39,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
     description = db.describe(config.database, config.data_folder)
     if not config.database.host:
         check_database(config.data_folder / db.SQLITE_FILE, "there's no database to roll back")
-    with exclusive_access(config, description):
+    with lock_out_gateways(config, description):
         with database_reset.connect(config.database, config.data_folder):
             if not upgrade_backup.is_from_newer_version():
                 print(f"CloudGrpc {__version__} can already use this database, so there's nothing to roll back.")
@@ -71,10 +71,10 @@ def _describe_losses(path: Path) -> str:
         with path.open("rb") as file:
             made_at = upgrade_backup.verify(file).made_at
     except OSError as error:
-        raise LocalFile(path=path, reason=system_reason(error)) from error
+        raise LocalFile(path=path, reason=describe_os_error(error)) from error
     files, accounts, _ = snapshots.count_created_since(made_at)
     return (
-        f"This restores {path}, from {render.local_time(rfc3339(made_at))}. Later changes will be lost:\n"
+        f"This restores {path}, from {render.local_time(format_rfc3339(made_at))}. Later changes will be lost:\n"
         f"  uploaded files  {files:,}\n"
         f"  new accounts    {accounts:,}\n"
         "Payments, revocations and device keys are kept. Everyone will be signed out, and named admin keys revoked."
@@ -82,7 +82,7 @@ def _describe_losses(path: Path) -> str:
 
 
 def _roll_back(config: Config, path: Path) -> None:
-    keys = existing_master_keys(config)
+    keys = load_existing_master_keys(config)
     sealing.bind(lambda: keys)
     newer_tables = upgrade_backups.read_table_names(config)
     with path.open("rb") as file, closing(db.open_database(config.database, config.data_folder)) as database:

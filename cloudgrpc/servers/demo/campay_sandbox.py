@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.integrations.campay.sandbox import CampaySandbox
-from cloudgrpc.integrations.campay.sandbox_scenarios import table
+from cloudgrpc.integrations.campay.sandbox_scenarios import format_table
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.http_listener import HttpListener
 from cloudgrpc.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
@@ -49,12 +49,12 @@ async def serve(config: Config, port: int, webhook: str | None = None, *, exit_w
     Raises: PortInUse, LocalFile.
     """
     stop = create_stop_event()
-    keys = resolve_keys(config.campay)
-    webhook_url = webhook or _gateway_webhook(config)
+    credentials = resolve_keys(config.campay)
+    webhook_url = webhook or _gateway_webhook_url(config)
     sandbox = CampaySandbox(
-        keys.username,
-        keys.password,
-        keys.webhook_key,
+        credentials.username,
+        credentials.password,
+        credentials.webhook_key,
         webhook_url,
         journal=config.data_folder / JOURNAL,
         tell=_print_line,
@@ -62,7 +62,7 @@ async def serve(config: Config, port: int, webhook: str | None = None, *, exit_w
     listener = HttpListener(sandbox.app, HOST, port, "--port")
     port = await listener.start()
     try:
-        print("\n".join(_startup_message(port, keys, webhook_url, len(sandbox.transactions))), flush=True)
+        print("\n".join(_format_startup_message(port, credentials, webhook_url, len(sandbox.transactions))), flush=True)
         sandbox.resume()
         await run_until_stopped(stop, *([stop_on_parent_exit(stop)] if exit_with_parent else []))
     finally:
@@ -80,28 +80,30 @@ def resolve_keys(campay: Campay) -> SandboxCredentials:
     )
 
 
-def _gateway_webhook(config: Config) -> str:
+def _gateway_webhook_url(config: Config) -> str:
     return f"http://{HOST}:{config.http.port}{WEBHOOK_PATH}" if config.http.port else ""
 
 
-def _startup_message(port: int, keys: SandboxCredentials, webhook_url: str, transaction_count: int) -> list[str]:
+def _format_startup_message(
+    port: int, credentials: SandboxCredentials, webhook_url: str, transaction_count: int
+) -> list[str]:
     url = f"http://{rpc.address(HOST, port)}/api"
     lines = [
         f"Campay sandbox listens on {url}; no money is charged",
         f"  webhook       {webhook_url or 'none; set --webhook URL or [http] port'}",
         f"  transactions  {transaction_count} from previous runs" if transaction_count else "  transactions  none yet",
         "",
-        *table(),
+        *format_table(),
         "",
     ]
-    if keys.are_new:
+    if credentials.are_new:
         lines += [
             "Start the gateway with these environment variables:",
             "",
             f"  CAMPAY_BASE_URL={url}",
-            f"  CAMPAY_APP_USERNAME={keys.username}",
-            f"  CAMPAY_APP_PASSWORD={keys.password}",
-            f"  CLOUDGRPC_CAMPAY_WEBHOOK_KEY={keys.webhook_key}",
+            f"  CAMPAY_APP_USERNAME={credentials.username}",
+            f"  CAMPAY_APP_PASSWORD={credentials.password}",
+            f"  CLOUDGRPC_CAMPAY_WEBHOOK_KEY={credentials.webhook_key}",
             "",
         ]
     return lines

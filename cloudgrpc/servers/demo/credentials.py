@@ -15,7 +15,7 @@ from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
 from cloudgrpc.trust.gateway_credentials import open_gateway_credentials
 from cloudgrpc.trust.identity import node_identity
 from cloudgrpc.trust.join_record import read_join_record
-from cloudgrpc.trust.secrets import ADMIN, shared_secret
+from cloudgrpc.trust.secrets import ADMIN, ensure_shared_secret
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -66,7 +66,7 @@ class DemoCertificates:
         assert self._gateway is not None  # noqa: S101 - the constructor created the certificate
         return self._gateway.tls
 
-    def code_file(self, node_id: str) -> Path | None:
+    def find_code_file(self, node_id: str) -> Path | None:
         """Return the path of a node's join code file, or None if the node has already joined."""
         joined = Credentials(self._folder, node_identity(node_id)).has_certificate
         # If a node's folder is missing, it rejoins as a new node, because its old certificate may have been revoked.
@@ -82,11 +82,11 @@ class DemoCertificates:
         credentials = rpc.channel_credentials(self.client_tls)
         with grpc.secure_channel(address, credentials, options=rpc.CHANNEL_OPTIONS) as channel:
             for node_id in node_ids:
-                path = self.code_file(node_id)
+                path = self.find_code_file(node_id)
                 # The node has already joined.
                 if path is None:
                     continue
-                key = shared_secret(self._config, ADMIN)
+                key = ensure_shared_secret(self._config, ADMIN)
                 request = pb.InviteNodeRequest(admin_key=key, node_id=node_id, address=address)
                 try:
                     code = AdminServiceStub(channel).InviteNode(request, timeout=RPC_TIMEOUT_S).code

@@ -74,11 +74,12 @@ def build_plan(config: Config, args: argparse.Namespace, folder: Path) -> DemoPl
         )
     # A self-test uses random free ports so that it can run alongside another cluster.
     any_port = bool(args.self_test)
-    gateway_port = args.gateway_port or (_free_port() if any_port else config.gateway.port)
+    gateway_port = args.gateway_port or (_find_free_port() if any_port else config.gateway.port)
     first = args.node_port or FIRST_NODE_PORT
     names = [f"node{number}" for number in range(1, args.nodes + 1)]
     ports = {
-        name: _free_port() if any_port and not args.node_port else first + offset for offset, name in enumerate(names)
+        name: _find_free_port() if any_port and not args.node_port else first + offset
+        for offset, name in enumerate(names)
     }
     for name, port, flag in [
         ("gateway", gateway_port, "--gateway-port"),
@@ -138,10 +139,10 @@ def _pick_port(wanted: int, taken: set[int]) -> int:
         with contextlib.suppress(CloudError):
             rpc.check_port(HOST, wanted, "")
             return wanted
-    return _free_port()
+    return _find_free_port()
 
 
-def _free_port() -> int:
+def _find_free_port() -> int:
     with socket.socket() as probe:
         probe.bind((HOST, 0))
         return int(probe.getsockname()[1])
@@ -166,10 +167,10 @@ def build_environment(config: Config, plan: DemoPlan, is_self_test: bool) -> dic
         variables["CLOUDGRPC_CACHE_SIZE_MB"] = "0"
     if plan.cluster_port:
         variables["CLOUDGRPC_CLUSTER_LISTEN"] = f"{HOST}:{plan.cluster_port}"
-    return variables | _sandbox_environment(plan)
+    return variables | _build_sandbox_environment(plan)
 
 
-def _sandbox_environment(plan: DemoPlan) -> dict[str, str]:
+def _build_sandbox_environment(plan: DemoPlan) -> dict[str, str]:
     """Return environment variables with random credentials for the gateway and sandbox to share in this run."""
     if not plan.sandbox_port:
         return {}

@@ -22,14 +22,14 @@ from typing import TYPE_CHECKING, NoReturn
 
 from cloudgrpc import __version__
 from cloudgrpc.config import Gateway
-from cloudgrpc.deployment import launch_command
+from cloudgrpc.deployment import detect_launch_command
 from cloudgrpc.errors import CallTooSlow, ChildFailed, CloudError, Exit, NodeRemoved
 from cloudgrpc.servers.child_process import ChildProcess
 from cloudgrpc.servers.demo.credentials import DemoCertificates
 from cloudgrpc.servers.demo.plan import HOST, build_environment, build_plan
 from cloudgrpc.servers.supervisor import EMAIL_PREFIXES, GATEWAY_READY, POLL_INTERVAL_S, Supervisor
 from cloudgrpc.system.executable import debounce_signal
-from cloudgrpc.trust.secrets import cluster_secret
+from cloudgrpc.trust.secrets import ensure_cluster_secret
 
 if TYPE_CHECKING:
     import argparse
@@ -62,10 +62,10 @@ class DemoCluster:
         environment: dict[str, str],
         report: Callable[[str], None],
         *,
-        trust: DemoCertificates | None,
+        certificates: DemoCertificates | None,
     ) -> None:
         self.plan = plan
-        self.trust = trust
+        self.trust = certificates
         # The (email address, sign-in code) pairs printed by the gateway.
         self.codes: queue.Queue[tuple[str, str]] = queue.Queue()
         # Nodes that an admin has removed from the cluster. They aren't restarted.
@@ -81,7 +81,7 @@ class DemoCluster:
         for folder in (plan.folder, logs):
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
 
-        def child(name: str, *words: str) -> ChildProcess:
+        def create_child(name: str, *words: str) -> ChildProcess:
             return ChildProcess(
                 name,
                 [*words, *common_args],
@@ -90,17 +90,23 @@ class DemoCluster:
                 lambda line: self._handle_line(name, line),
             )
 
-        self.gateway = child("gateway", "gateway", "--host", HOST, "--port", str(plan.gateway_port))
+        self.gateway = create_child("gateway", "gateway", "--host", HOST, "--port", str(plan.gateway_port))
         self.nodes = {
-            name: child(
-                name, *_node_args(plan, name), "--host", HOST, "--gateway", plan.gateway, *_join_args(trust, name)
+            name: create_child(
+                name,
+                *_build_node_args(plan, name),
+                "--host",
+                HOST,
+                "--gateway",
+                plan.gateway,
+                *_join_args(certificates, name),
             )
             for name in plan.node_ports
         }
         self.sandbox = None
         if plan.sandbox_port:
             args = ("pay", "sandbox", "--port", str(plan.sandbox_port), "--webhook", plan.webhook)
-            self.sandbox = child("sandbox", *args)
+            self.sandbox = create_child("sandbox", *args)
         self.supervisor = Supervisor(self.gateway, report, self._was_removed)
 
     def start(self) -> None:
@@ -178,13 +184,13 @@ class DemoCluster:
             self._ready.put(name)
 
 
-def _node_args(plan: DemoPlan, name: str) -> list[str]:
+def _build_node_args(plan: DemoPlan, name: str) -> list[str]:
     http_port = str(plan.node_http_ports[name])
     return ["node", name, str(plan.node_ports[name]), str(NODE_GB), "--http-port", http_port]
 
 
-def _join_args(trust: DemoCertificates | None, name: str) -> list[str]:
-    code = trust.code_file(name) if trust else None
+def _join_args(certificates: DemoCertificates | None, name: str) -> list[str]:
+    code = certificates.find_code_file(name) if certificates else None
     return ["--join", str(code)] if code else []
 
 
@@ -197,9 +203,9 @@ def run(config: Config, args: argparse.Namespace) -> int:
         signal.signal(signum, debounce_signal(_interrupt))
     with _use_data_folder(config, args) as folder:
         plan = build_plan(config, args, folder)
-        trust = DemoCertificates(_with_folder(config, folder)) if plan.cluster_port else None
+        certificates = DemoCertificates(_with_folder(config, folder)) if plan.cluster_port else None
         environment = build_environment(config, plan, args.self_test)
-        cluster = DemoCluster(plan, _common_args(args, folder), environment, _print, trust=trust)
+        cluster = DemoCluster(plan, _build_common_args(args, folder), environment, _print, certificates=certificates)
         try:
             cluster.start()
             threading.Thread(target=cluster.supervisor.watch, name="watch", daemon=True).start()
@@ -207,8 +213,8 @@ def run(config: Config, args: argparse.Namespace) -> int:
                 # Imported here, because an ordinary demo doesn't need the client library.
                 from cloudgrpc.servers.demo import self_test
 
-                return self_test.run(cluster, cluster_secret(_with_folder(config, folder)))
-            _print(_startup_message(plan, trust, cluster))
+                return self_test.run(cluster, ensure_cluster_secret(_with_folder(config, folder)))
+            _print(_format_startup_message(plan, certificates, cluster))
             while True:
                 # Keep each sleep short, because a signal won't interrupt it if the signal arrives just beforehand or is
                 # delivered to another thread.
@@ -246,7 +252,7 @@ def _with_folder(config: Config, folder: Path) -> Config:
     return msgspec.structs.replace(config, data=msgspec.structs.replace(config.data, folder=str(folder)))
 
 
-def _common_args(args: argparse.Namespace, folder: Path) -> list[str]:
+def _build_common_args(args: argparse.Namespace, folder: Path) -> list[str]:
     argv = ["--data-dir", str(folder)]
     if args.config:
         argv += ["--config", str(args.config.absolute())]
@@ -266,15 +272,15 @@ def _is_other_gateway_default(plan: DemoPlan) -> bool:
         return False
 
 
-def _startup_message(plan: DemoPlan, trust: DemoCertificates | None, cluster: DemoCluster) -> str:
+def _format_startup_message(plan: DemoPlan, certificates: DemoCertificates | None, cluster: DemoCluster) -> str:
     """Return the running cluster's addresses, and some commands for the user to try next."""
     gateway_flag = (
         f" --gateway {plan.gateway}" if plan.gateway_port != Gateway().port or _is_other_gateway_default(plan) else ""
     )
-    shell = f"{launch_command()} shell{gateway_flag}"
-    pay = f"{launch_command()} pay{gateway_flag}"
+    shell = f"{detect_launch_command()} shell{gateway_flag}"
+    pay = f"{detect_launch_command()} pay{gateway_flag}"
     # Only the first command needs --ca, because the shell remembers the CA after a successful connection.
-    first = f"{shell} --ca {plan.folder / 'certs' / 'ca.crt'}" if trust else shell
+    first = f"{shell} --ca {plan.folder / 'certs' / 'ca.crt'}" if certificates else shell
     is_sandbox = plan.sandbox_port is not None
     node_ports = {name: port for name, port in plan.node_ports.items() if name not in cluster.left}
     nodes = [f"  {name:<9} {HOST}:{port}   stores up to {NODE_GB} GB" for name, port in node_ports.items()]
@@ -290,10 +296,10 @@ def _startup_message(plan: DemoPlan, trust: DemoCertificates | None, cluster: De
                 if cluster.console
                 else []
             ),
-            f"  gateway   {plan.gateway}" + ("   with TLS" if trust else ""),
-            *([f"  nodes at  {HOST}:{plan.cluster_port}   each with a certificate"] if trust else []),
+            f"  gateway   {plan.gateway}" + ("   with TLS" if certificates else ""),
+            *([f"  nodes at  {HOST}:{plan.cluster_port}   each with a certificate"] if certificates else []),
             *nodes,
-            *_payment_lines(plan),
+            *_format_payment_lines(plan),
             f"  metrics   http://{HOST}:{plan.http_port}/metrics   (nodes: port {node_metrics})",
             f"  data      {plan.folder}",
             f"  logs      {plan.folder / 'logs'}",
@@ -313,7 +319,7 @@ def _startup_message(plan: DemoPlan, trust: DemoCertificates | None, cluster: De
     )
 
 
-def _payment_lines(plan: DemoPlan) -> list[str]:
+def _format_payment_lines(plan: DemoPlan) -> list[str]:
     http = f"  http      {HOST}:{plan.http_port}   for Campay webhooks"
     if not plan.sandbox_port:
         return [http]

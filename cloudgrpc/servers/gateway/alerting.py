@@ -104,7 +104,7 @@ class AlertProbes:
 def build_alerts(
     config: Config,
     database: Database,
-    overviews: StatusCollector,
+    collector: StatusCollector,
     probes: AlertProbes,
     external: ExternalServices,
     *,
@@ -136,7 +136,7 @@ def build_alerts(
         if settings.ping_url:
             ping = partial(asyncio.to_thread, alert_hooks.ping, settings)
     return AlertSender(
-        database, overviews, channels, probes.refresh, delay_s=settings.delay_s, ping=ping, figures=figures
+        database, collector, channels, probes.refresh, delay_s=settings.delay_s, ping=ping, figures=figures
     )
 
 

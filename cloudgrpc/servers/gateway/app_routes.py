@@ -28,10 +28,10 @@ if TYPE_CHECKING:
 
 
 def with_webdav(
-    web_app: ASGIApp, config: Config, components: GatewayComponents, calls: HttpRequestRunner, files: FileDownloadRoute
+    web_app: ASGIApp, config: Config, components: GatewayComponents, runner: HttpRequestRunner, files: FileDownloadRoute
 ) -> ASGIApp:
     """Return an app that handles WebDAV and sync app requests, and passes all others to the web app."""
-    keys = AccessKeyRequestRunner(calls, components.users.accounts, components.users.access_keys)
+    keys = AccessKeyRequestRunner(runner, components.users.accounts, components.users.access_keys)
     resources = components.drive.dav_resources
     public_url = config.web.public_url
     dav = DavMethods(
@@ -40,7 +40,7 @@ def with_webdav(
         files,
         components.transfers.checksums,
         components.photos.previews,
-        archives=ZipDownloadRoute(calls, components.transfers.archives, components.transfers.downloads),
+        zip_route=ZipDownloadRoute(runner, components.transfers.archives, components.transfers.downloads),
         downloads=components.transfers.downloads,
         listing_guard=components.database.listing_guard,
         public_url=public_url,
@@ -48,18 +48,20 @@ def with_webdav(
     chunking = ChunkedUploadRoutes(components.transfers.part_uploads, dav, public_url)
     search = AppSearch(components.drive.search, resources, dav, components.database.listing_guard, public_url)
     routes = [
-        *Login(components.users.device_sign_in, components.users.access_keys, public_url).routes(keys),
-        *ServerInfo(config, components.users.site, components.drive.files, components.public_links.links).routes(keys),
-        *chunking.routes(keys),
-        *pictures.routes(keys, resources, components.photos.previews),
-        *streaming.routes(keys, components.users.stream_links, resources, files, public_url),
-        *search.routes(keys),
-        *AlbumFolders(components.public_links.albums, resources, dav, files).routes(keys),
-        *TrashFolder(components.drive.trash).routes(keys),
-        *VersionFolders(components.drive.versions, resources, files).routes(keys),
-        *links.LinkShares(components.public_links.links, resources).routes(keys),
-        *AppNotifications(components.users.notification_lists, public_url).routes(keys),
-        *empty_responses.routes(keys),
+        *Login(components.users.device_sign_in, components.users.access_keys, public_url).build_routes(keys),
+        *ServerInfo(config, components.users.site, components.drive.files, components.public_links.links).build_routes(
+            keys
+        ),
+        *chunking.build_routes(keys),
+        *pictures.build_routes(keys, resources, components.photos.previews),
+        *streaming.build_routes(keys, components.users.stream_links, resources, files, public_url),
+        *search.build_routes(keys),
+        *AlbumFolders(components.public_links.albums, resources, dav, files).build_routes(keys),
+        *TrashFolder(components.drive.trash).build_routes(keys),
+        *VersionFolders(components.drive.versions, resources, files).build_routes(keys),
+        *links.LinkShares(components.public_links.links, resources).build_routes(keys),
+        *AppNotifications(components.users.notification_lists, public_url).build_routes(keys),
+        *empty_responses.build_routes(keys),
     ]
     apps = AppsApp(web_app, routes if config.apps.enabled else [])
     return DavApp(apps, keys, dav, put=chunking.put, report=search.report, has_apps=config.apps.enabled)

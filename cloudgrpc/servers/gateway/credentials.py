@@ -74,14 +74,12 @@ class GatewayCertificates:
     def list_expiring(self) -> list[ExpiringCertificate]:
         """Return any of this gateway's certificates that are about to expire."""
         now = int(time.time() * MICROS)
-        validities = [(CertificateOwner.GATEWAY, "", *_validity(self.credentials.tls))]
+        validities = [(CertificateOwner.GATEWAY, "", *_read_validity(self.credentials.tls))]
         if self._own:
-            validities.append((CertificateOwner.PEOPLE, "", *_validity(self._own())))
+            validities.append((CertificateOwner.PEOPLE, "", *_read_validity(self._own())))
         known = self._authority.trusted_cas if self._authority else []
         validities += [
-            (CertificateOwner.AUTHORITY, authority.authority_id, 0, authority.expires_at * MICROS)
-            for authority in known
-            if authority.signs
+            (CertificateOwner.AUTHORITY, ca.authority_id, 0, ca.expires_at * MICROS) for ca in known if ca.signs
         ]
         return [
             ExpiringCertificate(owner, name, expires_at)
@@ -90,7 +88,7 @@ class GatewayCertificates:
         ]
 
 
-def _validity(tls: Tls) -> tuple[int, int]:
+def _read_validity(tls: Tls) -> tuple[int, int]:
     """Return the certificate's issue and expiry times, in microseconds since the Unix epoch."""
     from cryptography import x509
 

@@ -46,7 +46,7 @@ class FullDiskStart:
             self._db.reopen_sqlite(self._folder / SQLITE_FILE, is_exclusive=True)
 
     @contextlib.contextmanager
-    def optional_write(self) -> Iterator[None]:
+    def skip_if_disk_full(self) -> Iterator[None]:
         """Skip a startup step if it fails because the disk is full. Downloads must not depend on the step."""
         try:
             yield

@@ -54,36 +54,45 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
         sharing=components.drive.sharing,
         searching=components.drive.search,
         on_this_day=components.drive.on_this_day,
-        hiding=components.drive.hidden_photos,
+        hidden_photos=components.drive.hidden_photos,
         adapt_advice=components.users.site.adapt_advice,
     )
-    users = components.users
-    drive = components.drive
+    account_components = components.users
+    file_components = components.drive
     transfers = components.transfers
     return _build_credential_guard(components).wrap_servicers(
         files,
         AuthService(
-            users.accounts,
-            users.self_service,
-            users.access_keys,
-            users.device_sign_in,
-            users.passkeys,
-            site=users.site,
-            household=users.household,
-            oidc=users.oidc,
+            account_components.accounts,
+            account_components.self_service,
+            account_components.access_keys,
+            account_components.device_sign_in,
+            account_components.passkeys,
+            site=account_components.site,
+            household=account_components.household,
+            oidc=account_components.oidc,
         ),
         UploadService(transfers.sessions, transfers.deduplication),
-        HistoryService(drive.trash, drive.versions, drive.history, drive.rewinds, users.notification_lists),
+        HistoryService(
+            file_components.trash,
+            file_components.versions,
+            file_components.history,
+            file_components.rewinds,
+            account_components.notification_lists,
+        ),
         SharingService(
-            drive.sharing,
+            file_components.sharing,
             components.public_links.links,
             components.public_links.albums,
             components.public_links.sharing_previews,
-            drive.folder_transfers,
+            file_components.folder_transfers,
         ),
-        StorageService(drive.files, drive.cleanup),
+        StorageService(file_components.files, file_components.cleanup),
         PaymentService(
-            components.sales.payments, components.sales.shop, components.sales.claims, components.sales.gifts
+            components.payment_components.payments,
+            components.payment_components.shop,
+            components.payment_components.claims,
+            components.payment_components.gifts,
         ),
     )
 
@@ -92,7 +101,7 @@ def _build_credential_guard(components: GatewayComponents) -> CredentialGuard:
     return CredentialGuard(components.users.accounts, components.users.admin_keys)
 
 
-def build_calls(components: GatewayComponents) -> RequestRunner:
+def build_request_runner(components: GatewayComponents) -> RequestRunner:
     """Build the admission control and request metrics that all protocols share."""
     return RequestRunner(
         components.metrics,
@@ -105,7 +114,7 @@ def build_calls(components: GatewayComponents) -> RequestRunner:
     )
 
 
-def build_server(
+def build_client_server(
     components: GatewayComponents,
     config: Config,
     secret: AnySecret,
@@ -127,12 +136,12 @@ def build_server(
         # the caller that `AdmissionInterceptor` recorded.
         RequestMeter(components.metrics),
         ErrorInterceptor(components.audit.record_rejection, components.users.site.adapt_advice),
-        AdmissionInterceptor(build_calls(components), proxies),
+        AdmissionInterceptor(build_request_runner(components), proxies),
         ClusterSecretInterceptor(secret),
     ]
     server = grpc.aio.server(interceptors=interceptors, options=rpc.SERVER_OPTIONS)
     grpc_only_rpcs = _build_credential_guard(components).wrap_servicers(
-        _build_direct_service(components), JoinService(components.cluster.joining)
+        _build_direct_service(components), JoinService(components.cluster.node_certificates)
     )
     add_rpcs(server, [*user_rpcs, *grpc_only_rpcs, *build_admin_service(components)], config.drive.silence_s)
     if serves_nodes:
@@ -146,12 +155,12 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
     alerts = components.dependencies.config.alerts
     service = AdminService(
         admins=components.users.admin_keys,
-        payment_admin=components.sales.payment_admin,
-        mode=components.sales.payments.mode,
-        claims=components.sales.claims,
-        incoming=components.sales.incoming_transactions,
+        payment_admin=components.payment_components.payment_admin,
+        mode=components.payment_components.payments.mode,
+        claims=components.payment_components.claims,
+        incoming=components.payment_components.incoming_transactions,
         has_alerts=bool(alerts.emails or alerts.webhook_url),
-        overviews=components.monitoring.status_collector,
+        collector=components.monitoring.status_collector,
         user_admin=components.users.user_admin,
         folder_transfers=components.drive.folder_transfers,
         imports=components.users.imports,
@@ -162,17 +171,17 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
         node_admin=components.cluster.node_admin,
         upgrades=components.cluster.upgrades,
         exports=components.transfers.exports,
-        shop=components.sales.shop,
+        shop=components.payment_components.shop,
         backups=components.database.backups,
         node_backups=components.database.node_backups,
-        moving=components.database.server_move,
+        server_move=components.database.server_move,
         recovery=components.database.recovery,
         timelines=components.database.timelines,
         other_timelines=components.database.other_timelines,
         file_recovery=components.transfers.file_recovery,
         checking=components.replication.consistency_check,
         restore_mode=components.restore_mode,
-        joining=components.cluster.joining,
+        joining=components.cluster.node_certificates,
         clock=components.cluster.clock,
         reclaiming=components.replication.space_reclaimer,
         previews=components.photos.scheduler,
@@ -195,7 +204,7 @@ def build_cluster_server(components: GatewayComponents, secret: AnySecret) -> gr
         # `ClusterSecretInterceptor` comes first because it can reject a call without reading the request, whereas
         # `CertificateInterceptor` has to read the node ID from the request.
         ClusterSecretInterceptor(secret),
-        CertificateInterceptor(ALLOWED_ON_GATEWAYS, components.cluster.joining.refusal),
+        CertificateInterceptor(ALLOWED_ON_GATEWAYS, components.cluster.node_certificates.refusal),
     ]
     server = grpc.aio.server(interceptors=interceptors, options=rpc.cluster_options())
     _add_node_service(components, server)
@@ -206,15 +215,15 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
     # The generated base class returns UNIMPLEMENTED for any methods that `NodeService` doesn't implement.
     service = NodeService(
         components.cluster.nodes,
-        components.cluster.joining,
+        components.cluster.node_certificates,
         components.audit,
         components.cluster.clock,
         tunnels=components.cluster.tunnels,
         gateways=components.cluster.gateways,
-        names=components.cluster.hostname_changes,
+        hostname_changes=components.cluster.hostname_changes,
         restore_mode=components.restore_mode,
         upgrades=components.cluster.upgrades,
-        kits=components.recovery_kits,
+        kit_delivery=components.recovery_kits,
         cluster_choice=components.database.cluster_choice,
         log_shipper=components.database.log_shipper,
     )  # type: ignore[abstract]
@@ -224,11 +233,11 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
 def _build_direct_service(components: GatewayComponents) -> DirectService:
     """Build the direct transfer service. It hands out data keys, so it's never exposed to browser scripts."""
     transfers = components.transfers
-    trust = components.dependencies.trust
+    certificates = components.dependencies.trust
     return DirectService(
         transfers.downloads,
         transfers.direct_nodes,
         reading=transfers.direct_downloads,
-        writing=transfers.direct_uploads,
-        tls=trust.tls if trust else None,
+        uploads=transfers.direct_uploads,
+        tls=certificates.tls if certificates else None,
     )

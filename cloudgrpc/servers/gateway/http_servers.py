@@ -11,10 +11,10 @@ from cloudgrpc.core.nodes.peers import TrustedProxies
 from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.gateway import offered_release
-from cloudgrpc.servers.gateway.grpc_servers import build_admin_service, build_calls
+from cloudgrpc.servers.gateway.grpc_servers import build_admin_service, build_request_runner
 from cloudgrpc.servers.gateway.proxy_readiness import IN_SERVICE_PATH, ProxyReadiness
-from cloudgrpc.servers.gateway.web_url import has_tls, web_app_url
-from cloudgrpc.trust.secrets import DIGEST, shared_secret
+from cloudgrpc.servers.gateway.web_url import get_web_app_url, has_tls
+from cloudgrpc.trust.secrets import DIGEST, ensure_shared_secret
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -53,7 +53,7 @@ class HttpServers:
         components: GatewayComponents,
         database: Database,
         user_rpcs: Sequence[GuardedRpc],
-        trust: GatewayCertificates | None,
+        certificates: GatewayCertificates | None,
     ) -> None:
         """Start the configured servers. `user_rpcs` contains the RPCs from `build_services`.
 
@@ -78,8 +78,8 @@ class HttpServers:
             )
         if config.web.port:
             try:
-                await self._start_listener(_build_web_listener(config, components, user_rpcs, trust))
-                self.web_url_or_error = web_app_url(config, trust)
+                await self._start_listener(_build_web_listener(config, components, user_rpcs, certificates))
+                self.web_url_or_error = get_web_app_url(config, certificates)
                 self.console_url = f"{self.web_url_or_error.rstrip('/')}/admin" if config.web.admin else ""
             except PortInUse:
                 is_custom_port = config.web.port != Web().port
@@ -91,7 +91,7 @@ class HttpServers:
                     f"unavailable because port {config.web.port} is in use; set a different one with [web] port"
                 )
         # Only `serve` installations need this listener. On a server installed with `setup`, Caddy serves its port.
-        if deployment.served_folder() and config.cluster.gateway_host:
+        if deployment.get_serve_folder() and config.cluster.gateway_host:
             await self._start_listener(_build_release_download_listener(config, components))
 
     async def _start_listener(self, listener: HttpListener) -> int:
@@ -115,18 +115,18 @@ def _build_internal_listener(
 ) -> HttpListener:
     """Return the HTTP server for Campay's webhook and for monitoring. Raises: HttpInPlaintext."""
     rpc.check_http(config.http.host, config.cluster.allow_plaintext)
-    from cloudgrpc.api.http.monitoring import probe_route, routes
+    from cloudgrpc.api.http.monitoring import build_routes, probe_route
     from cloudgrpc.api.http.webhook import build_app
     from cloudgrpc.servers.http_listener import HttpListener
 
     app = build_app(
-        components.sales.reconciler,
+        components.payment_components.reconciler,
         config.campay.webhook_key,
         config.limits.webhooks_per_minute,
         proxies=_get_trusted_proxies(config),
-        watched=[*routes(metrics), probe_route(IN_SERVICE_PATH, proxy_readiness.is_in_service)],
+        watched=[*build_routes(metrics), probe_route(IN_SERVICE_PATH, proxy_readiness.is_in_service)],
     )
-    return HttpListener(app, config.gateway.own_host(config.http.host), config.http.port, "[http] port")
+    return HttpListener(app, config.gateway.get_listen_host(config.http.host), config.http.port, "[http] port")
 
 
 def _build_release_download_listener(config: Config, components: GatewayComponents) -> HttpListener:
@@ -139,18 +139,23 @@ def _build_release_download_listener(config: Config, components: GatewayComponen
     from cloudgrpc.api.http import release_downloads
     from cloudgrpc.servers.http_listener import HttpListener
 
-    app = Starlette(routes=release_downloads.routes(components.cluster.upgrades, lambda: offered_release.files(config)))
+    app = Starlette(
+        routes=release_downloads.build_routes(components.cluster.upgrades, lambda: offered_release.files(config))
+    )
     return HttpListener(app, config.cluster_endpoint[0], config.program_port, "[gateway] port")
 
 
 def _build_web_listener(
-    config: Config, components: GatewayComponents, user_rpcs: Sequence[GuardedRpc], trust: GatewayCertificates | None
+    config: Config,
+    components: GatewayComponents,
+    user_rpcs: Sequence[GuardedRpc],
+    certificates: GatewayCertificates | None,
 ) -> HttpListener:
     """Return the HTTP server for the web app.
 
     Raises: PlaintextRefused.
     """
-    tls = trust.people if trust and has_tls(config, trust) else None
+    tls = certificates.people if certificates and has_tls(config, certificates) else None
     proxies = _get_trusted_proxies(config)
     if tls is None and not config.web.has_home_http_url and not proxies.networks:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
@@ -183,30 +188,30 @@ def _build_web_listener(
     from cloudgrpc.servers.gateway.app_routes import with_webdav
     from cloudgrpc.servers.http_listener import HttpListener
 
-    is_secure = web_app_url(config, trust).startswith("https:")
-    calls = HttpRequestRunner(
-        build_calls(components),
+    is_secure = get_web_app_url(config, certificates).startswith("https:")
+    runner = HttpRequestRunner(
+        build_request_runner(components),
         components.users.accounts,
         SessionCookie(secure=is_secure, port=config.web.port),
         DeviceCookie(components.users.accounts.devices, secure=is_secure, port=config.web.port),
         proxies,
     )
     abuse_email = config.links.abuse_email or config.mail.sender or config.mail.user
-    files = downloads.FileDownloadRoute(calls, components.transfers.downloads)
+    files = downloads.FileDownloadRoute(runner, components.transfers.downloads)
     conversions = ConversionRoutes(
-        calls, components.transfers.downloads, components.photos.videos, components.photos.converter
+        runner, components.transfers.downloads, components.photos.videos, components.photos.converter
     )
     contents = LinkContents(
-        calls,
+        runner,
         components.public_links.visits,
         components.transfers.archives,
         components.photos.previews,
         conversions=conversions,
-        whole=components.transfers.downloads,
-        clean=components.public_links.stripped_downloads,
+        original_downloads=components.transfers.downloads,
+        stripped_downloads=components.public_links.stripped_downloads,
     )
     links = LinkRoutes(
-        calls,
+        runner,
         components.public_links.visits,
         meter=components.link_meter,
         site=components.users.site,
@@ -218,11 +223,11 @@ def _build_web_listener(
             components.public_links.links.page,
         ),
         receiver=VisitorUploadReceiver(components.public_links.visits, config.data_folder, config.drive.silence_s),
-        pieces=VisitorTusReceiver(components.public_links.visits, components.transfers.ordered_uploads),
+        tus_receiver=VisitorTusReceiver(components.public_links.visits, components.transfers.ordered_uploads),
         contents=contents,
     )
     app = build_app(
-        calls,
+        runner,
         user_rpcs,
         site=components.users.site,
         new_account_bytes=config.drive.new_account_mb * MIB,
@@ -231,24 +236,24 @@ def _build_web_listener(
         oidc_name=config.oidc.display_name,
         has_tls=is_secure,
         routes=[
-            *links.routes(),
-            *downloads.routes(calls, components.transfers.downloads),
-            *uploads.routes(calls, components.transfers.uploads),
-            *previews.routes(calls, components.photos.previews),
-            *thumbnail_batches.routes(calls, components.photos.previews),
-            *conversions.routes(),
-            *account_export.routes(calls, components.users.accounts, components.users.self_service),
-            *tus.routes(calls, components.transfers.ordered_uploads),
-            *zip_downloads.routes(calls, components.transfers.archives, components.transfers.downloads),
-            *release_downloads.routes(components.cluster.upgrades, lambda: offered_release.files(config)),
-            *unsubscribe.routes(calls, components.users.notification_lists),
-            *forwarded_sms.routes(calls, components.sales.incoming_transactions),
-            *security_txt.routes(config.web.security_contact),
-            *reverse_proxy.routes(proxies),
-            *_build_console_routes(config, components, calls),
+            *links.build_routes(),
+            *downloads.build_routes(runner, components.transfers.downloads),
+            *uploads.build_routes(runner, components.transfers.uploads),
+            *previews.build_routes(runner, components.photos.previews),
+            *thumbnail_batches.build_routes(runner, components.photos.previews),
+            *conversions.build_routes(),
+            *account_export.build_routes(runner, components.users.accounts, components.users.self_service),
+            *tus.build_routes(runner, components.transfers.ordered_uploads),
+            *zip_downloads.build_routes(runner, components.transfers.archives, components.transfers.downloads),
+            *release_downloads.build_routes(components.cluster.upgrades, lambda: offered_release.files(config)),
+            *unsubscribe.build_routes(runner, components.users.notification_lists),
+            *forwarded_sms.build_routes(runner, components.payment_components.incoming_transactions),
+            *security_txt.build_routes(config.web.security_contact),
+            *reverse_proxy.build_routes(proxies),
+            *_build_console_routes(config, components, runner),
         ],
     )
-    app = with_webdav(app, config, components, calls, files)
+    app = with_webdav(app, config, components, runner, files)
     if config.web.other_urls:
         app = OtherUrlMiddleware(app, config.web.other_urls)
     is_plain_http_for_all = tls is None and (config.web.has_home_http_url or config.cluster.allow_plaintext)
@@ -256,7 +261,7 @@ def _build_web_listener(
         app = reverse_proxy.PlainHttpMiddleware(app, proxies)
     return HttpListener(
         PrivateResponseMiddleware(app),
-        config.gateway.own_host(config.web_host),
+        config.gateway.get_listen_host(config.web_host),
         config.web.port,
         "[web] port",
         tls=tls,
@@ -269,23 +274,23 @@ def _get_trusted_proxies(config: Config) -> TrustedProxies:
     return TrustedProxies.from_settings(config.gateway.trusted_proxies, behind_proxy=config.gateway.behind_proxy)
 
 
-def _build_console_routes(config: Config, components: GatewayComponents, calls: HttpRequestRunner) -> list[Route]:
+def _build_console_routes(config: Config, components: GatewayComponents, runner: HttpRequestRunner) -> list[Route]:
     """Return the admin console's routes, or placeholders if the console is disabled."""
-    from cloudgrpc.api.http.console.app import ConsoleApp, disabled_routes
+    from cloudgrpc.api.http.console.app import ConsoleApp, build_disabled_routes
     from cloudgrpc.api.http.console.cookie import AdminCookie
 
     if not config.web.admin:
-        return disabled_routes()
-    cookie = AdminCookie(shared_secret(config, DIGEST), secure=calls.cookie.is_secure, port=config.web.port)
+        return build_disabled_routes()
+    cookie = AdminCookie(ensure_shared_secret(config, DIGEST), secure=runner.cookie.is_secure, port=config.web.port)
     gateway = rpc.address(config.gateway.host, config.gateway.port)
     # The command-line options that the console shows for starting a node on this machine.
     node_options = shlex.join(["--gateway", gateway, "--data-dir", str(config.data_folder.absolute())])
     is_local_only = rpc.is_loopback(config.cluster_endpoint[0]) or rpc.is_loopback(config.cluster.gateway_host)
     return ConsoleApp(
-        calls,
+        runner,
         cookie,
         components.users.admin_keys,
         build_admin_service(components),
         node_options,
         accepts_remote_nodes=not is_local_only,
-    ).routes()
+    ).build_routes()

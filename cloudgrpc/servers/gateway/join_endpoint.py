@@ -10,7 +10,12 @@ from cloudgrpc.actions.nodes.joining import JoinEndpoint, NodeCertificates
 from cloudgrpc.errors import AuthorityMissing
 from cloudgrpc.network import rpc
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import WILDCARD_HOSTS, guess_gateway_host, open_authority, public_certificate
+from cloudgrpc.trust.gateway_credentials import (
+    WILDCARD_HOSTS,
+    guess_gateway_host,
+    load_public_certificate,
+    open_authority,
+)
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 
 if TYPE_CHECKING:
@@ -20,33 +25,35 @@ if TYPE_CHECKING:
     from cloudgrpc.servers.gateway.credentials import GatewayCertificates
 
 
-def listening_host(config: Config, trust: GatewayCertificates | None) -> str:
+def choose_listening_host(config: Config, certificates: GatewayCertificates | None) -> str:
     """Return the host that the gateway's main port listens on.
 
     If `gateway_host` is set, remote nodes join on this port without the proxy, so a loopback host is widened to all
     interfaces. This only happens if TLS is enabled.
     """
-    if trust and config.cluster.gateway_host and rpc.is_loopback(config.gateway.host):
+    if certificates and config.cluster.gateway_host and rpc.is_loopback(config.gateway.host):
         return "0.0.0.0"
-    return config.gateway.own_host(config.gateway.host)
+    return config.gateway.get_listen_host(config.gateway.host)
 
 
-def address_for_nodes(config: Config, trust: GatewayCertificates | None) -> str:
+def get_address_for_nodes(config: Config, certificates: GatewayCertificates | None) -> str:
     """Return the address at which nodes reach this gateway."""
     host, port = (
-        config.own_cluster_endpoint if trust else (config.gateway.own_host(config.gateway.host), config.gateway.port)
+        config.own_cluster_endpoint
+        if certificates
+        else (config.gateway.get_listen_host(config.gateway.host), config.gateway.port)
     )
     if host in WILDCARD_HOSTS and config.gateway.processes > 1 and _is_behind_public_proxy(config):
         host = urlsplit(config.web.public_url).hostname or ""
     elif host in WILDCARD_HOSTS:
-        host = guess_gateway_host(config, trust.credentials) if trust else socket.gethostname()
+        host = guess_gateway_host(config, certificates.credentials) if certificates else socket.gethostname()
     return rpc.address(host, port)
 
 
 def build_joining(config: Config, database: Database, secret: AnySecret) -> NodeCertificates:
     """Create the component that creates join codes and issues certificates. Raises: SettingsWrong, LocalFile."""
 
-    def endpoint() -> JoinEndpoint:
+    def build_endpoint() -> JoinEndpoint:
         credentials = Credentials.open(config.data_folder / CERTS_FOLDER, GATEWAY_IDENTITY)
         if credentials is None:
             raise AuthorityMissing
@@ -55,7 +62,7 @@ def build_joining(config: Config, database: Database, secret: AnySecret) -> Node
             # its system CAs.
             url = urlsplit(config.web.public_url)
             return JoinEndpoint(url.hostname or "", url.port or 443, url.hostname or "", b"")
-        root, name = public_certificate(config, credentials)
+        root, name = load_public_certificate(config, credentials)
         host = config.cluster.gateway_host or guess_gateway_host(config, credentials)
         return JoinEndpoint(host, config.gateway.port, name, root)
 
@@ -63,7 +70,7 @@ def build_joining(config: Config, database: Database, secret: AnySecret) -> Node
     return NodeCertificates(
         database,
         open_authority(config),
-        endpoint,
+        build_endpoint,
         secret,
         # If the host is empty, the node uses the host from its join code for the cluster port too.
         cluster_place=(host if config.cluster.listen and host not in WILDCARD_HOSTS else "", port),

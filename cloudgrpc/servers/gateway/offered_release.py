@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__, deployment
 from cloudgrpc.core.nodes.offered_release import PATH, SCRIPT, OfferedRelease
-from cloudgrpc.servers.gateway.web_url import web_app_url
+from cloudgrpc.servers.gateway.web_url import get_web_app_url
 from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ TEMPLATE = PACKAGE / "setup/files" / SCRIPT
 def files(config: Config) -> list[Path]:
     """Return the release files. If there's no wheel among them, add one built from this installation."""
     # `serve` installs nothing, and anything in `INSTALLED` would belong to a different installation.
-    installed = _find_beside_executable() if deployment.served_folder() else sorted(INSTALLED.glob("cloudgrpc-*-*"))
+    installed = _find_beside_executable() if deployment.get_serve_folder() else sorted(INSTALLED.glob("cloudgrpc-*-*"))
     if any(path.suffix == ".whl" for path in installed):
         return installed
     return [*installed, *_build_wheel(config.data_folder)]
@@ -56,15 +56,15 @@ def _find_beside_executable() -> list[Path]:
     return []
 
 
-def build_offer(config: Config, trust: GatewayCertificates | None) -> OfferedRelease:
+def build_offer(config: Config, certificates: GatewayCertificates | None) -> OfferedRelease:
     """Describe the offered release. The offer is empty unless there's a web port, certificates and files."""
-    if not config.web.port or not trust:
+    if not config.web.port or not certificates:
         return OfferedRelease()
     release_files = files(config)
     if not release_files:
         return OfferedRelease()
 
-    url = web_app_url(config, trust).rstrip("/") + PATH
+    url = get_web_app_url(config, certificates).rstrip("/") + PATH
     if config.cluster.gateway_host:
         # Serve the files from `gateway_host`, because a node on another network can't reach a web app on a home
         # network. Plain HTTP is enough, because the digests protect the files.
@@ -79,14 +79,14 @@ def build_offer(config: Config, trust: GatewayCertificates | None) -> OfferedRel
 
 def _install_script(release_files: list[Path], url: str, wget: str) -> str:
     """Return the script's template, preceded by the shell variables that it needs."""
-    checksum_lines = [f"{_digest(path, path.stat().st_mtime_ns)} {path.name}" for path in release_files]
+    checksum_lines = [f"{_compute_digest(path, path.stat().st_mtime_ns)} {path.name}" for path in release_files]
     variables = {"URL": url, "WGET": wget, "SUMS": "\n".join(checksum_lines)}
     assignments = "".join(f"{name}={shlex.quote(value)}\n" for name, value in variables.items())
     return assignments + TEMPLATE.read_text(encoding="utf-8")
 
 
 @functools.cache
-def _digest(path: Path, _modified_ns: int) -> str:
+def _compute_digest(path: Path, _modified_ns: int) -> str:
     """Return a file's SHA-256 digest.
 
     The modification time is part of the cache key, so that a changed file is hashed again.
@@ -101,7 +101,7 @@ def _build_wheel(folder: Path) -> list[Path]:
 
     Return an empty list unless the program was installed by pip.
     """
-    members = _installed_files()
+    members = _list_installed_files()
     # An editable install doesn't list its source files, and an install that didn't come from a wheel has no WHEEL file.
     names = {member.name for member in members}
     if "cli.py" not in names or "WHEEL" not in names:
@@ -117,7 +117,7 @@ def _build_wheel(folder: Path) -> list[Path]:
     return [path]
 
 
-def _installed_files() -> list[importlib.metadata.PackagePath]:
+def _list_installed_files() -> list[importlib.metadata.PackagePath]:
     """Return the files that pip unpacked for this program, excluding generated launchers and bytecode."""
     distributions = importlib.metadata.distributions(name="cloudgrpc", path=[str(PACKAGE.parent)])
     distribution = next(iter(distributions), None)

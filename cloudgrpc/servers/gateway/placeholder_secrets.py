@@ -13,7 +13,7 @@ from cloudgrpc.core.monitoring import placeholders
 from cloudgrpc.core.monitoring.admin_warnings import PlaceholderAdminKey
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.network import rpc
-from cloudgrpc.trust.secrets import ADMIN, DIGEST, shared_secret
+from cloudgrpc.trust.secrets import ADMIN, DIGEST, ensure_shared_secret
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
@@ -26,7 +26,7 @@ def check_new_server(config: Config) -> None:
 
     Raises: SettingsWrong, LocalFile.
     """
-    if _is_reachable(config) and placeholders.is_placeholder(shared_secret(config, ADMIN)):
+    if _is_reachable(config) and placeholders.is_placeholder(ensure_shared_secret(config, ADMIN)):
         raise SettingsWrong(faults=PlaceholderAdminKey().message)
 
 
@@ -34,8 +34,8 @@ class PlaceholderSecretMonitor:
     """Warns if any of the secrets that this gateway accepts are placeholders."""
 
     def __init__(self, config: Config, cluster_secret: AnySecret) -> None:
-        self._admin_key = shared_secret(config, ADMIN)
-        self._digest_key = shared_secret(config, DIGEST)
+        self._admin_key = ensure_shared_secret(config, ADMIN)
+        self._digest_key = ensure_shared_secret(config, DIGEST)
         self._cluster_secret = cluster_secret
 
     async def get_warnings(self) -> list[AdminWarning]:

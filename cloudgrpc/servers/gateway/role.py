@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import __version__, deployment
 from cloudgrpc.core.backoff import Backoff
-from cloudgrpc.core.encryption.rotation import fingerprint
+from cloudgrpc.core.encryption.rotation import compute_fingerprint
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import DatabaseUnavailable, MasterKeyElsewhere
@@ -33,9 +33,9 @@ from cloudgrpc.servers.gateway.components.shared import GatewayDependencies
 from cloudgrpc.servers.gateway.credentials import GatewayCertificates
 from cloudgrpc.servers.gateway.external_services import ExternalServices
 from cloudgrpc.servers.gateway.full_disk import FullDiskStart
-from cloudgrpc.servers.gateway.grpc_servers import build_cluster_server, build_server, build_services
+from cloudgrpc.servers.gateway.grpc_servers import build_client_server, build_cluster_server, build_services
 from cloudgrpc.servers.gateway.http_servers import HttpServers
-from cloudgrpc.servers.gateway.join_endpoint import listening_host
+from cloudgrpc.servers.gateway.join_endpoint import choose_listening_host
 from cloudgrpc.servers.gateway.proxy_readiness import ProxyReadiness
 from cloudgrpc.servers.gateway.tasks import build_maintenance
 from cloudgrpc.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
@@ -48,11 +48,11 @@ from cloudgrpc.trust.secrets import (
     ADMIN,
     DIGEST,
     MASTER,
-    cluster_secret,
     describe_secret_source,
+    ensure_cluster_secret,
+    ensure_shared_secret,
     secret_path,
-    shared_secret,
-    watched_master_keys,
+    watch_master_keys,
 )
 
 if TYPE_CHECKING:
@@ -113,7 +113,7 @@ async def _restart_on_address_change(configured: Config, running: Config) -> Non
     anyway.
     """
     is_systemd_service = "INVOCATION_ID" in os.environ
-    if configured.cluster.gateway_host and (is_systemd_service or deployment.served_folder()):
+    if configured.cluster.gateway_host and (is_systemd_service or deployment.get_serve_folder()):
         await home_address.wait_for_change(configured, running)
         signal.raise_signal(signal.SIGTERM)
 
@@ -124,8 +124,8 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
     Raises: PlaintextRefused, PortInUse, FolderInUse, SchemaNewer, CopyUnfinished, SettingsWrong, DatabaseUnavailable,
     MasterKeyMissing, MasterKeyElsewhere, UpgradeBackupFailed, PostgresUnreachable, DatabaseUnfit, SqliteNotMoved.
     """
-    trust = GatewayCertificates.open(config)
-    _check_settings(config, trust)
+    certificates = GatewayCertificates.open(config)
+    _check_settings(config, certificates)
     stop = create_stop_event()
     with (
         lock_data_folder(config.data_folder, is_shared=config.gateway.processes > 1),
@@ -141,15 +141,15 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
             return
         # Check again now that the database can show whether this server has real customers.
         payment_sandbox.check(config, has_real_payments=await database.read(payment_lists.has_real_payments))
-        secret = cluster_secret(config)
+        secret = ensure_cluster_secret(config)
         mailer = _build_mailer(config)
         campay = _build_campay(config)
         external = _build_external_services(config, mailer, campay)
         components = GatewayComponents(
-            GatewayDependencies(config, database, secret, cluster_id, external, trust, config_file)
+            GatewayDependencies(config, database, secret, cluster_id, external, certificates, config_file)
         )
         _log_warnings(await components.monitoring.placeholder_secrets.get_warnings())
-        with full_disk.optional_write():
+        with full_disk.skip_if_disk_full():
             await components.cluster.clock.check()
             # If a decoder has changed, this requeues the previews and video copies that previously failed.
             await components.photos.scheduler.retry_if_decoders_changed()
@@ -159,22 +159,24 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         # From here on, failed TLS handshakes go to the audit log.
         cleanup.enter_context(watch_handshakes(lambda failed: _audit_failed_handshake(components, config, failed)))
         user_rpcs = build_services(components)
-        server = build_server(components, config, secret, user_rpcs, serves_nodes=trust is None)
-        client_credentials = rpc.server_credentials(trust.people, demand=False) if trust else None
-        port = rpc.listen(server, listening_host(config, trust), config.gateway.port, "--port", client_credentials)
-        cluster_server = build_cluster_server(components, secret) if trust else None
-        if trust and cluster_server:
-            cluster_credentials = rpc.server_credentials(trust.tls, demand=True)
+        server = build_client_server(components, config, secret, user_rpcs, serves_nodes=certificates is None)
+        client_credentials = rpc.server_credentials(certificates.people, demand=False) if certificates else None
+        port = rpc.listen(
+            server, choose_listening_host(config, certificates), config.gateway.port, "--port", client_credentials
+        )
+        cluster_server = build_cluster_server(components, secret) if certificates else None
+        if certificates and cluster_server:
+            cluster_credentials = rpc.server_credentials(certificates.tls, demand=True)
             rpc.listen(cluster_server, *config.own_cluster_endpoint, "[cluster] listen", cluster_credentials)
         proxy_readiness = ProxyReadiness(config, components.cluster.nodes, stop)
         http = HttpServers(proxy_readiness)
-        await http.start(config, components, database, user_rpcs, trust)
+        await http.start(config, components, database, user_rpcs, certificates)
         await components.monitoring.health.update_statuses()
         await server.start()
         if cluster_server:
             await cluster_server.start()
-        capacity_bytes = await database.read(nodes.pool_capacity)
-        await _print_startup_message(config, components, port, http, capacity_bytes, trust=trust)
+        capacity_bytes = await database.read(nodes.get_pool_capacity)
+        await _print_startup_message(config, components, port, http, capacity_bytes, certificates=certificates)
         try:
             # This event is never set. Instead, `wait_until_drained` waits for the signal, so that background
             # work continues while in-flight requests finish.
@@ -182,7 +184,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
                 asyncio.Event(),
                 proxy_readiness.wait_until_drained(http.is_busy),
                 full_disk.run(),
-                *_build_background_coroutines(config, components, trust),
+                *_build_background_coroutines(config, components, certificates),
             )
         finally:
             if mailer is not None:
@@ -197,7 +199,7 @@ async def _stop_serving(
     components: GatewayComponents, http: HttpServers, server: grpc.aio.Server, cluster_server: grpc.aio.Server | None
 ) -> None:
     """Stop serving clients, send their final changes to the nodes, and only then close the nodes' tunnels."""
-    async with components.database.log_shipper.shutting_down():
+    async with components.database.log_shipper.delay_node_shutdown():
         await components.monitoring.health.stop()
         # Close the feed first, because stopping the servers would cut off the event streams.
         await components.monitoring.feed.close()
@@ -212,12 +214,12 @@ async def _stop_serving(
     await components.registry.close()
 
 
-def _check_settings(config: Config, trust: GatewayCertificates | None) -> None:
+def _check_settings(config: Config, certificates: GatewayCertificates | None) -> None:
     """Reject unsafe settings, and log a warning for those that are merely inadvisable.
 
     Raises: PlaintextRefused, SettingsWrong.
     """
-    if trust is None:
+    if certificates is None:
         rpc.check_listen(config.gateway.host, config.cluster.allow_plaintext)
     payment_sandbox.check(config)
     _log_warnings(connection.get_warnings(config.database))
@@ -229,12 +231,16 @@ def _log_warnings(warnings: Iterable[AdminWarning]) -> None:
 
 
 def _build_background_coroutines(
-    config: Config, components: GatewayComponents, trust: GatewayCertificates | None
+    config: Config, components: GatewayComponents, certificates: GatewayCertificates | None
 ) -> list[Coroutine[Any, Any, None]]:
     """Return the background coroutines. Only the first process on a machine renews the certificate."""
     work = [build_maintenance(components).run()]
-    if trust and config.gateway.number == 1 and not (config.data_folder / UPGRADE_TEST_MARKER).exists():
-        work.append(keep_renewed(trust.credentials, make_gateway_renewer(open_authority(config), trust.credentials)))
+    if certificates and config.gateway.number == 1 and not (config.data_folder / UPGRADE_TEST_MARKER).exists():
+        work.append(
+            keep_renewed(
+                certificates.credentials, make_gateway_renewer(open_authority(config), certificates.credentials)
+            )
+        )
     return work
 
 
@@ -261,7 +267,7 @@ async def _prepare_database(
             if await database.run(schema.is_new):
                 placeholder_secrets.check_new_server(config)
             cluster_id = await database.run(schema.cluster_id)
-            with full_disk.optional_write():
+            with full_disk.skip_if_disk_full():
                 await database.run(change_log.set_change_tracking, is_on=bool(config.upkeep.backup_s))
                 await database.run(site_time_zone.store_offset, config)
                 await database.run(index_state.apply_setting, is_on=config.search.contents)
@@ -298,8 +304,10 @@ async def _load_keys(config: Config, database: db.Database) -> None:
         # If stored data needs a key that has been lost, stop here. A new key file would get in the way of restoring the
         # lost key.
         await database.read(sealing.check_can_create_key)
-    keys = watched_master_keys(config)
-    sealing.bind(lambda: keys.value, seals_new=config.encryption.at_rest, digest_key=shared_secret(config, DIGEST))
+    keys = watch_master_keys(config)
+    sealing.bind(
+        lambda: keys.value, seals_new=config.encryption.at_rest, digest_key=ensure_shared_secret(config, DIGEST)
+    )
     await database.read(sealing.check_master_keys)
     try:
         await database.run(sealing.claim)
@@ -313,7 +321,7 @@ async def _load_keys(config: Config, database: db.Database) -> None:
 
 async def _record_digest_key(config: Config, database: db.Database) -> None:
     """Record the fingerprint of this gateway's digest key, and warn if the database had a different one."""
-    key_id = fingerprint(shared_secret(config, DIGEST).encode())
+    key_id = compute_fingerprint(ensure_shared_secret(config, DIGEST).encode())
     if not await database.run(key_agreement.record_digest_key, key_id):
         log.warning(
             "the digest key %s is different from the one previously used by this database's gateways, so users "
@@ -366,7 +374,7 @@ async def _print_startup_message(
     http: HttpServers,
     capacity_bytes: int,
     *,
-    trust: GatewayCertificates | None,
+    certificates: GatewayCertificates | None,
 ) -> None:
     """Print the gateway's addresses and settings at startup. `demo-cluster` parses some of these lines.
 
@@ -375,13 +383,17 @@ async def _print_startup_message(
     site = await components.users.site.get_cached()
     payments = PAYMENT_MODE_LABELS[config.campay.mode].format(most=config.campay.demo_max_xaf)
     pool_hint = "" if capacity_bytes else ", will grow as nodes join"
-    own_host = config.gateway.own_host
+    own_host = config.gateway.get_listen_host
     lines = [
         f"CloudGrpc {__version__} gateway",
-        f"  listens on  {rpc.address(own_host(config.gateway.host), port)}{', with TLS' if trust else ''}",
+        f"  listens on  {rpc.address(own_host(config.gateway.host), port)}{', with TLS' if certificates else ''}",
         *([f"  web         {http.web_url_or_error}"] if http.web_url_or_error else []),
         *([f"  console     {http.console_url}"] if http.console_url else []),
-        *([f"  nodes       {rpc.address(*config.own_cluster_endpoint)}, with cluster certificates"] if trust else []),
+        *(
+            [f"  nodes       {rpc.address(*config.own_cluster_endpoint)}, with cluster certificates"]
+            if certificates
+            else []
+        ),
         *(
             [f"  http        {rpc.address(own_host(config.http.host), http.internal_port)}"]
             if http.internal_port

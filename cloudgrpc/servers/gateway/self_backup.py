@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import BackupUnreadable, LocalFile
 from cloudgrpc.system.executable import spawn_self
-from cloudgrpc.trust.secrets import DIGEST, shared_secret, watched_master_keys
+from cloudgrpc.trust.secrets import DIGEST, ensure_shared_secret, watch_master_keys
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -20,21 +20,21 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 
-def sealing_keys(config: Config) -> Callable[[], list[bytes]]:
+def make_key_loader(config: Config) -> Callable[[], list[bytes]]:
     """Return a function that lists the backup keys.
 
     The first key encrypts new backups, and all of them are tried for decryption. The current master key comes first,
     then the other master keys, and finally the digest key. Without encryption at rest, the digest key may be the only
     one.
     """
-    watched = watched_master_keys(config)
-    digest_key = shared_secret(config, DIGEST).encode()
+    watched = watch_master_keys(config)
+    digest_key = ensure_shared_secret(config, DIGEST).encode()
 
-    def keys() -> list[bytes]:
+    def load_keys() -> list[bytes]:
         master = watched.value
         return [*(master.keys[key_id] for key_id in sorted(master.keys, key=master.current.__ne__)), digest_key]
 
-    return keys
+    return load_keys
 
 
 async def run_test_restore(config: Config, config_file: Path | None, pieces: AsyncIterator[bytes]) -> str:

@@ -8,7 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.leases import MAINTENANCE_LEASE, Leases
-from cloudgrpc.actions.maintenance import MaintenanceScheduler, periodic
+from cloudgrpc.actions.maintenance import MaintenanceScheduler, make_periodic_task
 from cloudgrpc.actions.monitoring.task_errors import TaskErrorRecorder
 from cloudgrpc.actions.nodes.failure_detector import FailureDetector
 from cloudgrpc.errors import DatabaseUnavailable
@@ -41,7 +41,7 @@ def build_maintenance(components: GatewayComponents) -> MaintenanceScheduler:
     # Every gateway takes the leases in the same order, so that two of them can't deadlock.
     lease_names = dict.fromkeys([MAINTENANCE_LEASE, *(task.lease for task in registry.tasks.values() if task.lease)])
     leases = Leases(database, list(lease_names), round_s, on_acquired=on_lease_gained)
-    failure_detector = periodic(FailureDetector(database, components.cluster.nodes, leases, round_s).run_once)
+    failure_detector = make_periodic_task(FailureDetector(database, components.cluster.nodes, leases, round_s).run_once)
 
     tasks = dict(registry.process_tasks)
     is_first_process = config.gateway.number == 1
@@ -50,7 +50,7 @@ def build_maintenance(components: GatewayComponents) -> MaintenanceScheduler:
     elif is_first_process:
         # These two tasks never go idle, so they also keep the leases renewed.
         tasks["node watch"] = replace(failure_detector, lease=MAINTENANCE_LEASE)
-        tasks["alerts"] = periodic(partial(_run_alerts, components.monitoring.alerts, leases))
+        tasks["alerts"] = make_periodic_task(partial(_run_alerts, components.monitoring.alerts, leases))
         tasks |= registry.tasks
     return MaintenanceScheduler(
         tasks, components.activity, leases, error_recorder, round_s=round_s, paused=components.database.is_paused

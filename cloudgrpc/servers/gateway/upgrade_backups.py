@@ -24,7 +24,7 @@ from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS, UPGRADE_TEST_MARKER
 from cloudgrpc.system import files
 from cloudgrpc.system.flushing import flush_folder
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
@@ -68,7 +68,7 @@ def back_up_and_migrate(config: Config) -> None:
             if not _is_written_by_upgrade(config, path):
                 backup_times.append(_write_backup(path))
         except OSError as error:
-            raise UpgradeBackupFailed(path=path, reason=system_reason(error)) from error
+            raise UpgradeBackupFailed(path=path, reason=describe_os_error(error)) from error
 
     schema.migrate(back_up=back_up)
     # This makes full nodes keep the backup's chunks. It needs the current schema.
@@ -101,7 +101,7 @@ def read_table_names(config: Config) -> list[str]:
     return content.decode().split()
 
 
-def earliest_rollback_time(config: Config) -> int | None:
+def find_earliest_rollback_time(config: Config) -> int | None:
     """Return a timestamp just before the oldest backup that a rollback could restore, if there is one.
 
     Each file is named after its last migration. A rollback never restores a backup that has the current schema.

@@ -34,7 +34,7 @@ class ChunkForwarder:
     def __init__(self, tls: Callable[[], Tls] | None, within_s: float) -> None:
         self._tls = tls
         self._within_s = within_s
-        self._context_of = lru_cache(1)(chunk_http.client_context)
+        self._context_of = lru_cache(1)(chunk_http.create_client_context)
         # The time until which each node is skipped, by node ID.
         self._left_out: dict[str, float] = {}
         self._connections = NodeConnections(self)

@@ -79,18 +79,18 @@ class DirectRequests:
         self,
         store: DiskStore,
         access: Callable[[], DirectAccess],
-        onward: ChunkForwarder,
-        meters: ProcessMetrics,
+        forwarder: ChunkForwarder,
+        metrics: ProcessMetrics,
         limits: DirectLimits,
     ) -> None:
         self._store = store
         self._access = access
-        self._onward = onward
+        self._forwarder = forwarder
         self._limits = limits
-        self._running = ConcurrencyLimit(limits.requests, limits.requests_of_account)
+        self._concurrency_limit = ConcurrencyLimit(limits.requests, limits.requests_of_account)
         self._buffers = deque[FileImage](maxlen=BUFFER_POOL_SIZE)
-        self._count_in = meters.transferred_bytes.labels("in").inc
-        self._count_out = meters.transferred_bytes.labels("out").inc
+        self._count_in = metrics.transferred_bytes.labels("in").inc
+        self._count_out = metrics.transferred_bytes.labels("out").inc
 
     def serve(self, connection: ChunkConnection) -> None:
         """Handle requests until one is rejected. Raises: OSError."""
@@ -111,7 +111,7 @@ class DirectRequests:
         if headers.get("content-length", "0") != str(length) or "transfer-encoding" in headers:
             return HTTPStatus.BAD_REQUEST
         # The holder is a pseudonym for the account, so the node can apply per-account limits without identifying it.
-        if not self._running.take(ticket.holder):
+        if not self._concurrency_limit.take(ticket.holder):
             return HTTPStatus.TOO_MANY_REQUESTS
         try:
             connection.set_timeouts(self._limits.request_s, self._limits.silence_s)
@@ -119,7 +119,7 @@ class DirectRequests:
                 return self._write(connection, ticket, key, headers)
             return self._read(connection, ticket)
         finally:
-            self._running.release(ticket.holder)
+            self._concurrency_limit.release(ticket.holder)
 
     def _read(self, connection: ChunkConnection, ticket: Ticket) -> HTTPStatus | None:
         """Send a chunk straight from its file, unverified. Return an error status, or None if it was sent."""
@@ -151,7 +151,7 @@ class DirectRequests:
                 # The next hop's ticket was issued at the same time as this one, so it's useless once this one has
                 # expired.
                 is_fresh = self._access().clock_ms < ticket.expires_ms
-                forwarded = self._onward.send(hop, chunk) if hop and is_fresh else {}
+                forwarded = self._forwarder.send(hop, chunk) if hop and is_fresh else {}
         except BadInput:
             return HTTPStatus.CONFLICT
         except CloudError:

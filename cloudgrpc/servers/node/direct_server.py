@@ -13,11 +13,11 @@ import threading
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.disk import DiskStore
-from cloudgrpc.core.transfers.tickets import DirectAccess, keys_at
+from cloudgrpc.core.transfers.tickets import DirectAccess, derive_current_keys
 from cloudgrpc.network import rpc
 from cloudgrpc.network.chunk_http import ChunkConnection, tune
 from cloudgrpc.network.tcp_acceptor import accept
-from cloudgrpc.network.tls_contexts import server_context
+from cloudgrpc.network.tls_contexts import create_server_context
 from cloudgrpc.servers.node.chunk_forwarding import ChunkForwarder
 from cloudgrpc.servers.node.direct_requests import ConcurrencyLimit, DirectLimits, DirectRequests
 from cloudgrpc.system import clock
@@ -40,18 +40,18 @@ class DirectServer:
         self,
         store: object,
         settings: Node,
-        meters: ProcessMetrics,
+        metrics: ProcessMetrics,
         tls: Callable[[], rpc.Tls] | None,
         limits: DirectLimits = DEFAULT_LIMITS,
     ) -> None:
         # Connections for forwarding uploaded chunks to the next node.
-        self._onward = ChunkForwarder(tls, limits.onward_s)
+        self._forwarder = ChunkForwarder(tls, limits.onward_s)
         self._requests = None
         if isinstance(store, DiskStore):
-            self._requests = DirectRequests(store, self.access, self._onward, meters, limits)
+            self._requests = DirectRequests(store, self.access, self._forwarder, metrics, limits)
         self._settings = settings
         self._limits = limits
-        self._context = server_context(tls) if tls else None
+        self._context = create_server_context(tls) if tls else None
         # Never persisted: tickets and acknowledgements, like the monotonic clock, are only valid within this process.
         self._secret = secrets.token_bytes(32)
         self._port = 0
@@ -62,7 +62,9 @@ class DirectServer:
     def access(self) -> DirectAccess:
         """Return the details a gateway needs to issue tickets. The port is 0 if the server isn't listening."""
         clock_ms = int(clock.monotonic() * 1000)
-        return DirectAccess(self._settings.direct_host, self._port, keys_at(self._secret, clock_ms), clock_ms)
+        return DirectAccess(
+            self._settings.direct_host, self._port, derive_current_keys(self._secret, clock_ms), clock_ms
+        )
 
     def listen(self, host: str) -> None:
         """Open the port. Raises: PortInUse, AddressUnusable."""
@@ -90,7 +92,7 @@ class DirectServer:
                 await asyncio.sleep(0)
         finally:
             self._listener.close()
-            self._onward.close()
+            self._forwarder.close()
             for connection, thread in self._threads.copy().items():
                 connection.interrupt()
                 thread.join(self._limits.head_s)

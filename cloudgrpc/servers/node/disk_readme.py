@@ -44,7 +44,7 @@ nothing on this disk will be changed.
 """)
 
 
-def content() -> bytes:
+def build_content() -> bytes:
     """Return the note in English and every available translation, since we don't know who will read it."""
     notes = [Locale(languages.ENGLISH).tr(NOTE, folder=PROGRAM_FOLDER, language_flag="")]
     for language in languages.list_available():
@@ -55,7 +55,7 @@ def content() -> bytes:
 
 def write(folder: Path) -> None:
     """Write the note unless it's up to date. A full or read-only disk doesn't stop the node from starting."""
-    note = content()
+    note = build_content()
     try:
         if private_files.read(folder / FILE_NAME, is_secret=False) != note:
             private_files.write(folder / FILE_NAME, note)

@@ -30,10 +30,10 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import JoinServiceStub
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.text import text_files
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 from cloudgrpc.trust import private_files
-from cloudgrpc.trust.ca_bundle import CA_FILE, bundle_digest
-from cloudgrpc.trust.certificate_authority import KEY_FILE, csr_key_digest
+from cloudgrpc.trust.ca_bundle import CA_FILE, compute_bundle_digest
+from cloudgrpc.trust.certificate_authority import KEY_FILE, compute_csr_key_digest
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
 from cloudgrpc.trust.identity import RESERVED_NODE_IDS, node_identity
 from cloudgrpc.trust.join_record import JoinCodeUse, JoinRecord, read_join_record, write_join_record
@@ -64,7 +64,7 @@ def read_code(source: str) -> str:
             with Path(source).open("rb") as file:
                 return text_files.decode_leniently(file.read(MAX_CODE_BYTES))
         except OSError as error:
-            raise LocalFile(path=source, reason=system_reason(error)) from error
+            raise LocalFile(path=source, reason=describe_os_error(error)) from error
     # With piped input, the code is the first line.
     if not sys.stdin.isatty():
         return sys.stdin.readline(MAX_CODE_BYTES)
@@ -120,7 +120,7 @@ async def join(config: Config, node_id: str, code_text: str) -> bool:
     _save_secrets(config, list(reply.cluster_secrets))
     with private_files.lock_folder(folder):
         record = read_join_record(folder)
-        uses = (record.uses if record else {}) | {node_id: JoinCodeUse(digest, csr_key_digest(request))}
+        uses = (record.uses if record else {}) | {node_id: JoinCodeUse(digest, compute_csr_key_digest(request))}
         cluster_address = reply.cluster_host or code.host, reply.cluster_port
         write_join_record(folder, JoinRecord(code.cluster_id, code.host, code.port, *cluster_address, uses))
     credentials.accept(reply.certificate, reply.authorities)
@@ -179,7 +179,7 @@ def _check_ca(folder: Path, authorities: bytes) -> None:
     """
     if (folder / KEY_FILE).exists():
         local_ca = private_files.read(folder / CA_FILE, is_secret=False) or b""
-        if bundle_digest(local_ca) != bundle_digest(authorities):
+        if compute_bundle_digest(local_ca) != compute_bundle_digest(authorities):
             raise FolderForeign(folder=folder, owner="a gateway in a different cluster")
 
 

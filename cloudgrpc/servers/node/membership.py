@@ -34,8 +34,8 @@ from cloudgrpc.servers.node.local_address import LocalAddressTracker
 from cloudgrpc.servers.node.recovery_kit_file import RecoveryKitFile
 from cloudgrpc.servers.node.storage import update_capacity
 from cloudgrpc.system import clock
-from cloudgrpc.system.machine_clocks import clock_id
-from cloudgrpc.trust.ca_bundle import bundle_digest
+from cloudgrpc.system.machine_clocks import read_clock_id
+from cloudgrpc.trust.ca_bundle import compute_bundle_digest
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 
 if TYPE_CHECKING:
@@ -140,7 +140,7 @@ class ClusterMembership:
         self._upgrader = upgrader
         # An object store has no folder to keep the sealed recovery kit in.
         self._kit = RecoveryKitFile(store.path) if isinstance(store.path, Path) else None
-        self._own = LocalAddressTracker(profile.host, gateway_address)
+        self._address_tracker = LocalAddressTracker(profile.host, gateway_address)
         # The node's own host at the time it registered.
         self._host = ""
         # The node's address as seen by the gateway. Behind NAT, it's the router's address.
@@ -157,7 +157,7 @@ class ClusterMembership:
         Raises: ClusterSecretWrong, NodeForeign, NodeRemoved, BadInput, CertificateRevoked, IdentityWrong. These errors
         need manual intervention.
         """
-        tasks = [asyncio.create_task(self._own.keep_refreshed())]
+        tasks = [asyncio.create_task(self._address_tracker.keep_refreshed())]
         if self._kit:
             tasks.append(asyncio.create_task(self._kit.run()))
         try:
@@ -208,7 +208,7 @@ class ClusterMembership:
             return
         log.info("the gateway's hostname changed to %s", host)
         self.gateway = address
-        self._own.gateways = address
+        self._address_tracker.gateways = address
         if self._dialer:
             self._dialer.rename(address)
 
@@ -222,7 +222,7 @@ class ClusterMembership:
                 )
                 # Binds the store to the cluster, or raises NodeForeign if it belongs to a different one.
                 await self._store.adopt(response.cluster_id)
-                self._set_revoked(response.revoked_serials)
+                self._set_revoked(response.list_revoked_serials)
             except FATAL_ERRORS as error:
                 # Keep retrying these two errors if the node has registered before. A wrong secret means that the secret
                 # is being rotated: the node rereads the secret file, and an admin may correct it. A different cluster
@@ -279,7 +279,7 @@ class ClusterMembership:
                 # (when `_logged` is set).
                 has_moved = self._logged and response.peer != self._peer
                 self._logged = None
-                if has_moved or self._own.host != self._host:
+                if has_moved or self._address_tracker.host != self._host:
                     log.info("registering again: this machine's address has changed")
                     return
                 self._peer = response.peer
@@ -296,11 +296,13 @@ class ClusterMembership:
         rejected = self._trust.refusals.pending() if self._trust else []
         request = await self._build_heartbeat_request()
         request.refused.extend(
-            pb.RefusedCall(error_code=call.error_code, message=call.message, method=call.method, peer=call.peer)
-            for call in rejected
+            pb.RefusedCall(
+                error_code=rejected.error_code, message=rejected.message, method=rejected.method, peer=rejected.peer
+            )
+            for rejected in rejected
         )
         if self._trust:
-            request.authorities_digest = bundle_digest(self._trust.credentials.bundle)
+            request.authorities_digest = compute_bundle_digest(self._trust.credentials.bundle)
         response: pb.HeartbeatResponse = await self._call(channel, "Heartbeat", request)
         if self._kit and response.sealed_kit:
             self._kit.receive(response.sealed_kit)
@@ -325,14 +327,14 @@ class ClusterMembership:
             self._dialer.update_gateways(response.other_gateways)
         if response.way not in {"", self._way}:
             self._way = response.way
-            address = rpc.address(*self._advertised_address())
+            address = rpc.address(*self._get_advertised_address())
             if self._way == TUNNEL:
                 route = f"can't reach it at {address}, so the node will use tunnels (outgoing connections) instead"
             else:
                 route = f"connects to it at {address}"
             print(f"  route to {self._store.name}: the gateway {route}", flush=True)
 
-    def _advertised_address(self) -> tuple[str, int]:
+    def _get_advertised_address(self) -> tuple[str, int]:
         profile = self._profile
         return rpc.places(profile.address)[0] if profile.address else (self._host, profile.port)
 
@@ -343,21 +345,21 @@ class ClusterMembership:
     async def _build_register_request(self) -> pb.RegisterNodeRequest:
         """Refresh this machine's address, and build the request that describes the node and its store.
 
-        `clock_id` is the same for all processes on a machine. `instance_id` distinguishes this store from another with
-        the same node ID.
+        `read_clock_id` is the same for all processes on a machine. `instance_id` distinguishes this store from another
+        with the same node ID.
         """
-        await self._own.refresh()
-        self._host = self._own.host
+        await self._address_tracker.refresh()
+        self._host = self._address_tracker.host
         usage = await self._store.usage()
         identity = self._store.identity
-        (host, port) = self._advertised_address()
+        (host, port) = self._get_advertised_address()
         http_port = self._profile.http_port
         return pb.RegisterNodeRequest(
             node_id=identity.node_id,
             host=host,
             port=port,
             storage_capacity=await self._refresh_capacity_bytes(),
-            clock_id=clock_id(),
+            clock_id=read_clock_id(),
             cpu_cores=self._profile.cpu_cores,
             instance_id=identity.instance_id,
             cluster_id=identity.cluster_id or "",
@@ -369,7 +371,7 @@ class ClusterMembership:
             zone=self._profile.zone,
             metrics_address=rpc.address(self._host, http_port) if http_port else "",
             opens_tunnels=self._dialer is not None,
-            program=self._program_report(),
+            program=self._build_program_report(),
         )
 
     async def _build_heartbeat_request(self) -> pb.HeartbeatRequest:
@@ -378,8 +380,8 @@ class ClusterMembership:
             gateway_host=rpc.places(self.gateway)[0][0],
             kit=self._kit.held if self._kit else None,
             clock_us=clock.wall_us(),
-            program=self._program_report(),
-            clock_id=clock_id(),
+            program=self._build_program_report(),
+            clock_id=read_clock_id(),
             node_id=self._store.name,
             storage_capacity=await self._refresh_capacity_bytes(),
             storage_used=usage.used_bytes,
@@ -391,7 +393,7 @@ class ClusterMembership:
             stores_on_disk=self._profile.stores_on_disk,
         )
 
-    def _program_report(self) -> pb.NodeProgram:
+    def _build_program_report(self) -> pb.NodeProgram:
         return pb.NodeProgram(**asdict(self._upgrader.report if self._upgrader else UpgradeReport()))
 
     async def _refresh_capacity_bytes(self) -> int:

@@ -24,11 +24,11 @@ REMINDER_INTERVAL_S = 600.0
 
 def remember(folder: Path) -> None:
     """Record the mount point of a node's folder, now that the folder is in use."""
-    mount_point = _mount_point(folder)
+    mount_point = _find_mount_point(folder)
     paths = _record_paths(folder)
     # The record must be on a different disk from the folder, or it would disappear along with that disk. A folder on
     # the system disk doesn't need a record.
-    record = next((candidate for candidate in paths if _mount_point(candidate.parent) != mount_point), None)
+    record = next((candidate for candidate in paths if _find_mount_point(candidate.parent) != mount_point), None)
     for path in paths:
         if path != record or mount_point == Path("/"):
             with contextlib.suppress(OSError):
@@ -87,7 +87,7 @@ def _find_missing_mount(folder: Path) -> tuple[Path, Path] | None:
         return None
     for record in _record_paths(folder):
         mount_point = _read_record(record)
-        if mount_point and _mount_point(folder) in mount_point.parents:
+        if mount_point and _find_mount_point(folder) in mount_point.parents:
             return mount_point, record
     return None
 
@@ -111,7 +111,7 @@ def _read_record(record: Path) -> Path | None:
         return None
 
 
-def _mount_point(path: Path) -> Path:
+def _find_mount_point(path: Path) -> Path:
     real = Path(os.path.realpath(path))
     return next(
         candidate for candidate in (real, *real.parents) if os.path.ismount(candidate) or candidate == candidate.parent

@@ -20,7 +20,7 @@ from cloudgrpc.pb.cloud_storage_pb2_grpc import JoinServiceStub
 from cloudgrpc.trust import key_proof
 from cloudgrpc.trust.certificate_authority import KEY_FILE
 from cloudgrpc.trust.credentials import CERTS_FOLDER
-from cloudgrpc.trust.gateway_credentials import WILDCARD_HOSTS, public_certificate
+from cloudgrpc.trust.gateway_credentials import WILDCARD_HOSTS, load_public_certificate
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 from cloudgrpc.trust.join_record import read_join_record
 
@@ -77,9 +77,9 @@ def _list_endpoints(config: Config, credentials: Credentials) -> list[RejoinEndp
     folder = config.data_folder / CERTS_FOLDER
     joined = read_join_record(folder)
     if joined is None:
-        return [_configured_endpoint(config, credentials)]
+        return [_build_configured_endpoint(config, credentials)]
     configured_hosts = [host for host, _ in rpc.places(config.node.gateways)] if config.node.gateways else []
-    endpoints = [_configured_endpoint(config, credentials)] if (folder / KEY_FILE).exists() else []
+    endpoints = [_build_configured_endpoint(config, credentials)] if (folder / KEY_FILE).exists() else []
     for host in dict.fromkeys([joined.host, *configured_hosts]):
         address = rpc.address(host, joined.port)
         endpoints += [
@@ -89,11 +89,11 @@ def _list_endpoints(config: Config, credentials: Credentials) -> list[RejoinEndp
     return endpoints
 
 
-def _configured_endpoint(config: Config, credentials: Credentials) -> RejoinEndpoint:
+def _build_configured_endpoint(config: Config, credentials: Credentials) -> RejoinEndpoint:
     """Return the endpoint of the gateway that shares this node's settings."""
     host = "127.0.0.1" if config.gateway.host in WILDCARD_HOSTS else config.gateway.host
     address = rpc.address(host, config.gateway.port)
     if not config.tls.certificate_file:
         return RejoinEndpoint(address, GATEWAY_IDENTITY.host, credentials.bundle)
-    root, name = public_certificate(config, credentials)
+    root, name = load_public_certificate(config, credentials)
     return RejoinEndpoint(address, name, ssl.DER_cert_to_PEM_cert(root).encode())

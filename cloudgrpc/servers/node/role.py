@@ -33,7 +33,7 @@ from cloudgrpc.system.meters import ProcessMetrics
 from cloudgrpc.trust.credentials import CERTS_FOLDER
 from cloudgrpc.trust.identity import node_identity
 from cloudgrpc.trust.join_record import read_join_record, rename_gateway
-from cloudgrpc.trust.secrets import cluster_secret
+from cloudgrpc.trust.secrets import ensure_cluster_secret
 
 if TYPE_CHECKING:
     import argparse
@@ -105,18 +105,18 @@ async def serve(
     """
     _check_usage(node_id, port, capacity_gb, zone, http_port)
     await storage.wait_for_disk(config, node_id, store_url)
-    refusals = RejectedRequestLog()
+    rejection_log = RejectedRequestLog()
 
     def on_failed_handshake(failed: FailedHandshake) -> None:
-        refusals.record(METHOD, failed.error(f"node {node_id}"), failed.visitor.host)
+        rejection_log.record(METHOD, failed.error(f"node {node_id}"), failed.visitor.host)
 
     with watch_handshakes(on_failed_handshake):
         if code is not None:
             await joining.join(config, node_id, code)
         credentials = joining.load_credentials(config, node_id)
-        trust = NodeTrustState(credentials, refusals) if credentials else None
+        trust = NodeTrustState(credentials, rejection_log) if credentials else None
         _check_plaintext(config, host, http_port, trust)
-        secret = cluster_secret(config)
+        secret = ensure_cluster_secret(config)
         stop = create_stop_event()
         if credentials and credentials.expires_at < time.time():
             await run_until_stopped(stop, _rejoin(config, credentials))
@@ -125,17 +125,17 @@ async def serve(
             return
         try:
             readiness = NodeReadyInterceptor(node_id)
-            meters = ProcessMetrics()
+            metrics = ProcessMetrics()
             health = HealthReporter(readiness.check_readiness, full_service_names("NodeService"))
-            direct = DirectServer(store, config.node, meters, trust.tls if trust else None)
-            server = _build_server(store, readiness, secret, config, meters, trust=trust, direct=direct)
+            direct = DirectServer(store, config.node, metrics, trust.tls if trust else None)
+            server = _build_server(store, readiness, secret, config, metrics, trust=trust, direct=direct)
             health.add_to(server)
             port = _listen(server, direct, host, port, trust)
-            http = _build_http_listener(meters, store, readiness, host, http_port) if http_port else None
+            http = _build_http_listener(metrics, store, readiness, host, http_port) if http_port else None
             if http is not None:
                 await http.start()
             await server.start()
-            gateway = config.node.gateways or rpc.address(*_gateway_address(config, trust))
+            gateway = config.node.gateways or rpc.address(*_get_gateway_address(config, trust))
             http_address = rpc.address(host, http_port) if http_port else ""
             _print_startup_summary(
                 store, rpc.address(host, port), gateway, http_address, (await store.usage()).read_only_reason
@@ -148,7 +148,7 @@ async def serve(
                 http_port,
                 config.node.address,
                 storage.reserve_bytes(config, store),
-                storage.disk_share(config, store),
+                storage.get_disk_share(config, store),
                 stores_on_disk=storage.is_disk(store),
             )
             dialer = TunnelDialer(
@@ -181,7 +181,7 @@ async def serve(
                     membership.run(),
                     dialer.run(),
                     health.run(),
-                    *storage.background_work(store, config),
+                    *storage.create_background_work(store, config),
                     *([_keep_renewed(config, credentials, membership, secret)] if credentials else []),
                     direct.run(),
                     *([upgrader.run()] if upgrader else []),
@@ -251,14 +251,14 @@ def _build_server(
     readiness: NodeReadyInterceptor,
     secret: AnySecret,
     config: Config,
-    meters: ProcessMetrics,
+    metrics: ProcessMetrics,
     *,
     trust: NodeTrustState | None,
     direct: DirectServer,
 ) -> grpc.aio.Server:
     """Build the gRPC server that serves chunks to gateways and other nodes. `trust` is None for plaintext."""
     interceptors = [
-        RequestMeter(meters),
+        RequestMeter(metrics),
         ErrorInterceptor(trust.refusals.record) if trust else ErrorInterceptor(),
         *([CertificateInterceptor(ALLOWED_ON_NODES, trust.check_revoked)] if trust else []),
         ClusterSecretInterceptor(secret),
@@ -273,7 +273,7 @@ def _build_server(
             node_id, host, port, secret, config.cluster.node_timeout_s, current_tls=tls, expected=expected
         )
 
-    add_node_disk(NodeDisk(store, connect_to_node, config.node), server, meters, direct.access)
+    add_node_disk(NodeDisk(store, connect_to_node, config.node), server, metrics, direct.access)
     return server
 
 
@@ -286,14 +286,14 @@ def _listen(server: grpc.aio.Server, direct: DirectServer, host: str, port: int,
 
 
 def _build_http_listener(
-    meters: ProcessMetrics, store: NodeStore, readiness: NodeReadyInterceptor, host: str, port: int
+    metrics: ProcessMetrics, store: NodeStore, readiness: NodeReadyInterceptor, host: str, port: int
 ) -> HttpListener:
     # Imported here, so that nodes without an HTTP port start faster.
     from cloudgrpc.api.http.metrics import NodeMetrics
     from cloudgrpc.api.http.monitoring import build_app
     from cloudgrpc.servers.http_listener import HttpListener
 
-    return HttpListener(build_app(NodeMetrics(meters, store, readiness.check_readiness)), host, port, "--http-port")
+    return HttpListener(build_app(NodeMetrics(metrics, store, readiness.check_readiness)), host, port, "--http-port")
 
 
 def _print_startup_summary(
@@ -313,7 +313,7 @@ def _make_rename_callback(config: Config, trust: NodeTrustState | None) -> Calla
     return partial(rename_gateway, config.data_folder / CERTS_FOLDER) if trust and not config.node.gateways else None
 
 
-def _gateway_address(config: Config, trust: NodeTrustState | None) -> tuple[str, int]:
+def _get_gateway_address(config: Config, trust: NodeTrustState | None) -> tuple[str, int]:
     """Return the host and port of the gateway that this node connects to.
 
     A node with a certificate received these when it joined, and keeps using them until it joins again.

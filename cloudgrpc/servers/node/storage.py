@@ -23,7 +23,7 @@ from cloudgrpc.core.accounts import shared_quotas
 from cloudgrpc.errors import DiskFailed, LocalFile, StoreMismatch, StoreUnusable
 from cloudgrpc.servers.node import disk_readme, mount_check
 from cloudgrpc.servers.process import run_until_stopped
-from cloudgrpc.text.reasons import system_reason
+from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine
@@ -69,7 +69,7 @@ async def open_store(
         disk_store = DiskStore.open(folder, node_id, capacity_bytes=capacity_bytes, reserve_bytes=reserved_bytes)
         mount_check.remember(folder)
         disk_readme.write(folder)
-        if share := disk_share(config, disk_store):
+        if share := get_disk_share(config, disk_store):
             await update_capacity(disk_store, share)
         return disk_store
     bucket = Bucket(url, config.store)
@@ -87,7 +87,7 @@ async def open_store(
     return store
 
 
-def background_work(store: NodeStore, config: Config) -> list[Coroutine[Any, Any, None]]:
+def create_background_work(store: NodeStore, config: Config) -> list[Coroutine[Any, Any, None]]:
     """Return the coroutines that must run while the store is in use."""
     return [store.watch(config.cluster.heartbeat_s)] if isinstance(store, BucketStore) else []
 
@@ -101,7 +101,7 @@ def reserve_bytes(config: Config, store: NodeStore) -> int | None:
     return None if isinstance(store, BucketStore) or config.node.disk_grows else config.node.disk_reserve_mb * MIB
 
 
-def disk_share(config: Config, store: NodeStore) -> float | None:
+def get_disk_share(config: Config, store: NodeStore) -> float | None:
     """Return the fraction of the disk that the store's capacity tracks, or None if the capacity is fixed."""
     is_following = shared_quotas.has_shared_quotas(config) and shared_quotas.is_measured_capacity(os.environ)
     if not is_following or reserve_bytes(config, store) is None:
@@ -117,7 +117,7 @@ async def update_capacity(store: NodeStore, share: float) -> None:
     """
     with suppress(DiskFailed):
         free_bytes = (await store.free_space()).free_bytes
-        store.capacity_bytes = shared_quotas.next_capacity(store.capacity_bytes, store.used_bytes, free_bytes, share)
+        store.capacity_bytes = shared_quotas.compute_capacity(store.capacity_bytes, store.used_bytes, free_bytes, share)
 
 
 def _node_folder(config: Config, node_id: str) -> Path:
@@ -148,7 +148,7 @@ def _read_record(path: Path) -> UsedStore | None:
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as error:
-        raise LocalFile(path=path, reason=system_reason(error)) from error
+        raise LocalFile(path=path, reason=describe_os_error(error)) from error
     except ValueError as error:
         raise LocalFile(path=path, reason=error) from error
 
@@ -160,4 +160,4 @@ def _write_record(path: Path, used: UsedStore) -> None:
         temp_path.unlink(missing_ok=True)
         write_durably(DiskOperations(), NewFile(temp_path, path, [msgspec.json.encode(used) + b"\n"]))
     except OSError as error:
-        raise LocalFile(path=path, reason=system_reason(error)) from error
+        raise LocalFile(path=path, reason=describe_os_error(error)) from error

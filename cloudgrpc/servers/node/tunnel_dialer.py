@@ -40,7 +40,7 @@ GATEWAY_EXPIRY_S = 600.0
 
 # Keepalive pings detect a dead connection within 30 s, and stop the router from dropping an idle one. Gateways allow
 # one ping every 10 s.
-OPTIONS = [*rpc.CLUSTER_CHANNEL_OPTIONS, *rpc.client_keepalive(12)]
+OPTIONS = [*rpc.CLUSTER_CHANNEL_OPTIONS, *rpc.build_client_keepalive(12)]
 
 # Errors raised by writing to a call that has already ended.
 CALL_ENDED_ERRORS = (grpc.aio.AioRpcError, asyncio.InvalidStateError)
@@ -67,7 +67,7 @@ class TunnelDialer:
     ) -> None:
         self._node_id, self._instance_id = folder
         self._own = LOOPBACK_BY_WILDCARD.get(own[0], own[0]), own[1]
-        self._named = rpc.addresses(gateways)
+        self._named = rpc.split_addresses(gateways)
         self._secret = secret
         self._current_tls = current_tls
         self._reported_at: dict[str, float] = {}
@@ -100,7 +100,7 @@ class TunnelDialer:
     def rename(self, gateways: str) -> None:
         """Replace the configured gateways. Tunnels to the old ones are allowed to finish their calls."""
         former = self._named
-        self._named = rpc.addresses(gateways)
+        self._named = rpc.split_addresses(gateways)
         self.update_gateways(former)
 
     def redial(self, *, has_moved: bool) -> None:
@@ -203,7 +203,7 @@ class TunnelDialer:
         async with closing:
             try:
                 family, *_, target = (await loop.getaddrinfo(host.strip("[]"), port, type=socket.SOCK_STREAM))[0]
-                local = closing.enter_context(tunnels.local_socket(family))
+                local = closing.enter_context(tunnels.create_local_socket(family))
                 await loop.sock_connect(local, target)
                 await loop.sock_sendall(local, first)
                 await tunnels.relay(local, lambda: _receive(call), lambda data: call.write(pb.TunnelRequest(data=data)))

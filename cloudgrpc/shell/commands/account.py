@@ -40,26 +40,26 @@ NO_REFUND_WARNING = "- Paid storage won't be refunded or paused."
 CODE_PROMPT = "We're sending you a code. Enter it to confirm, or press Ctrl-D to cancel."
 
 
-def _whoami_parser() -> CommandParser:
+def _build_whoami_parser() -> CommandParser:
     parser = CommandParser("whoami", "Show who is signed in and when the session expires.", "whoami\nwhoami --json")
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
 
 
 class AccountCommands:
-    def __init__(self, session: Callable[[], Session], sign_in: SignInFlow, user: SignInPrompts) -> None:
+    def __init__(self, session: Callable[[], Session], sign_in: SignInFlow, prompts: SignInPrompts) -> None:
         """`session` returns the current session on each call, or raises SessionEnded if no one is signed in."""
         self._session = session
         self._sign_in = sign_in
-        self._user = user
+        self._prompts = prompts
 
     def commands(self) -> list[Command]:
         return [
-            Command("Show who is signed in.", _whoami_parser(), self._show),
-            Command("Rename, export, close or reopen your account.", self._account_parser(), run_action),
+            Command("Show who is signed in.", _build_whoami_parser(), self._show),
+            Command("Rename, export, close or reopen your account.", self._build_account_parser(), run_action),
         ]
 
-    def _account_parser(self) -> CommandParser:
+    def _build_account_parser(self) -> CommandParser:
         parser = CommandParser(
             "account",
             "View or manage your account.",
@@ -124,7 +124,7 @@ class AccountCommands:
             raise AccountClosed(closes_at=render.local_time(me.closes_at))
         if email == me.email:
             raise InvalidField(field="email", reason="is the same as your current email address")
-        self._user.tell(
+        self._prompts.tell(
             "You'll keep your files, links and shares. Your other sessions will be signed out. Press Ctrl-D to cancel."
         )
         print(f"Your email address is now {self._sign_in.change_email(session.token, me.email, email).email}.")
@@ -148,14 +148,14 @@ class AccountCommands:
         if me.closes_at:
             raise AccountClosed(closes_at=render.local_time(me.closes_at))
         for line in CLOSE_WARNING:
-            self._user.tell(line.format(email=me.email))
+            self._prompts.tell(line.format(email=me.email))
         if members := {share.shared_with_email for share in shared_by_me(session) if share.path}:
-            self._user.tell(
+            self._prompts.tell(
                 MEMBERS_WARNING.format(people="1 person" if len(members) == 1 else f"{len(members)} people")
             )
         if not is_without_purchases(tiers(session.gateway, session.token)):
-            self._user.tell(NO_REFUND_WARNING)
-        self._user.tell(CODE_PROMPT)
+            self._prompts.tell(NO_REFUND_WARNING)
+        self._prompts.tell(CODE_PROMPT)
         closes_at = account.close(session, self._sign_in.verify_email(me.email))
         print(
             f"Your account is closed. Your files will be deleted on {render.local_time(closes_at)}. To keep them, "

@@ -11,7 +11,7 @@ from cloudgrpc.errors import Missing, UsageWrong
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.terminal import render, streams
 from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER
-from cloudgrpc.terminal.parser import Command, CommandParser, whole_number
+from cloudgrpc.terminal.parser import Command, CommandParser, parse_whole_number
 
 if TYPE_CHECKING:
     import argparse
@@ -26,7 +26,7 @@ ASCII_LINES = str.maketrans("├└│─", "|`|-")
 JSON_HELP = "print as JSON"
 
 
-def _cd_parser() -> CommandParser:
+def _build_cd_parser() -> CommandParser:
     parser = CommandParser(
         "cd",
         """
@@ -45,7 +45,7 @@ def _cd_parser() -> CommandParser:
     return parser
 
 
-def _pwd_parser() -> CommandParser:
+def _build_pwd_parser() -> CommandParser:
     return CommandParser("pwd", "Show the current folder.", "pwd")
 
 
@@ -62,7 +62,7 @@ class ListParser(CommandParser):
         return super().parse_args(words, namespace)
 
 
-def _list_parser(name: str) -> CommandParser:
+def _build_list_parser(name: str) -> CommandParser:
     parser = ListParser(
         name,
         """
@@ -95,7 +95,7 @@ def _list_parser(name: str) -> CommandParser:
     return parser
 
 
-def _tree_parser() -> CommandParser:
+def _build_tree_parser() -> CommandParser:
     parser = CommandParser(
         "tree",
         "Show a folder and its contents as a tree.",
@@ -111,12 +111,14 @@ def _tree_parser() -> CommandParser:
         )
     )
     parser.add_argument("-d", "--folders", action="store_true", help="show only folders")
-    parser.add_argument("-L", "--depth", metavar="DEPTH", type=whole_number, default=0, help="number of levels to show")
+    parser.add_argument(
+        "-L", "--depth", metavar="DEPTH", type=parse_whole_number, default=0, help="number of levels to show"
+    )
     parser.add_argument("--json", action="store_true", help=JSON_HELP)
     return parser
 
 
-def _stat_parser() -> CommandParser:
+def _build_stat_parser() -> CommandParser:
     parser = CommandParser(
         "stat",
         "Show file and folder details: size, type, version, checksum, dates, owner and shares.",
@@ -127,7 +129,7 @@ def _stat_parser() -> CommandParser:
     return parser
 
 
-def _cat_parser() -> CommandParser:
+def _build_cat_parser() -> CommandParser:
     parser = CommandParser(
         "cat",
         """
@@ -147,22 +149,22 @@ class BrowseCommands:
         self._session = session
         self._places = places
 
-    def commands(self) -> list[Command]:
+    def build_commands(self) -> list[Command]:
         return [
-            Command("Change the current folder.", _cd_parser(), self._cd),
-            Command("Show the current folder.", _pwd_parser(), self._pwd),
-            Command("List folder contents.", _list_parser("ls"), self._ls),
-            Command("Same as ls.", _list_parser("list"), self._ls),
-            Command("Show a folder as a tree.", _tree_parser(), self._tree),
-            Command("Show file and folder details.", _stat_parser(), self._stat),
-            Command("Print file contents.", _cat_parser(), self._cat),
+            Command("Change the current folder.", _build_cd_parser(), self._cd),
+            Command("Show the current folder.", _build_pwd_parser(), self._pwd),
+            Command("List folder contents.", _build_list_parser("ls"), self._ls),
+            Command("Same as ls.", _build_list_parser("list"), self._ls),
+            Command("Show a folder as a tree.", _build_tree_parser(), self._tree),
+            Command("Show file and folder details.", _build_stat_parser(), self._stat),
+            Command("Print file contents.", _build_cat_parser(), self._cat),
         ]
 
     def _cd(self, args: argparse.Namespace) -> None:
         """Change the current folder in the drive. "-" returns to the previous folder and prints its path."""
         places = self._places()
         is_back = args.path == PREVIOUS_FOLDER
-        place = places.at(places.working.previous) if is_back else _folder_to_enter(places, args.path)
+        place = places.at(places.working.previous) if is_back else _resolve_cd_target(places, args.path)
         if not place.is_folder:
             raise UsageWrong(reason=f"{place.path} is a file, not a folder")
         places.working.go(address_of(place.path))
@@ -191,7 +193,7 @@ class BrowseCommands:
             raise UsageWrong(reason=f"{top.path} is a file, not a folder")
         tree = FolderTreePrinter(places, args.depth, args.folders)
         if args.json:
-            render.print_json_list(_tree_to_json(tree.branches(top)))
+            render.print_json_list(_tree_to_json(tree.iter_branches(top)))
         else:
             _print_tree(tree, top)
 
@@ -201,27 +203,27 @@ class BrowseCommands:
         places = self._places()
         details = EntryDetailsPrinter(self._session(), places)
         if args.json:
-            render.print_json([details.facts(place) for place in places.expand(args.paths)])
+            render.print_json([details.to_json(place) for place in places.expand(args.paths)])
             return
-        attempts = BulkOperation()
-        for number, place in enumerate(attempts.resolve(places, args.paths)):
-            with attempts.attempt():
+        operation = BulkOperation()
+        for number, place in enumerate(operation.resolve(places, args.paths)):
+            with operation.attempt():
                 if number > 0:
                     print()
                 details.show(place)
-        attempts.finish("found")
+        operation.finish("found")
 
     def _cat(self, args: argparse.Namespace) -> None:
         from cloudgrpc.shell.files.printing import print_file
 
-        attempts = BulkOperation()
-        for place in attempts.resolve(self._places(), args.paths):
-            with attempts.attempt():
+        operation = BulkOperation()
+        for place in operation.resolve(self._places(), args.paths):
+            with operation.attempt():
                 print_file(self._session(), place, is_checked=sys.stdout.isatty() and not args.force)
-        attempts.finish("printed")
+        operation.finish("printed")
 
 
-def _folder_to_enter(places: Places, path: str) -> RemotePlace:
+def _resolve_cd_target(places: Places, path: str) -> RemotePlace:
     """Return the item that `path` refers to. `~` means the root folder, unless an item has that name."""
     try:
         return places.find(path)
@@ -234,7 +236,7 @@ def _folder_to_enter(places: Places, path: str) -> RemotePlace:
 def _print_tree(tree: FolderTreePrinter, top: RemotePlace) -> None:
     """Print a folder as a tree, followed by the counts. Use ASCII if box-drawing characters can't be shown."""
     print(render.styled(render.printable(top.path), render.FOLDER))
-    for branch in tree.branches(top):
+    for branch in tree.iter_branches(top):
         place = branch.place
         name = render.path_words(place.name, place.is_folder)
         lines = branch.lines if streams.can_show(branch.lines) else branch.lines.translate(ASCII_LINES)

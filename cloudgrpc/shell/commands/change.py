@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 PERMANENT_HELP = "delete permanently and free up storage now; this can't be undone"
 
 
-def _mkdir_parser() -> CommandParser:
+def _build_mkdir_parser() -> CommandParser:
     parser = CommandParser(
         "mkdir",
         "Create folders in your drive, or in a shared folder that you can edit.",
@@ -39,7 +39,7 @@ def _mkdir_parser() -> CommandParser:
     return parser
 
 
-def _mv_parser() -> CommandParser:
+def _build_mv_parser() -> CommandParser:
     parser = CommandParser(
         "mv",
         """
@@ -58,7 +58,7 @@ def _mv_parser() -> CommandParser:
     return parser
 
 
-def _cp_parser() -> CommandParser:
+def _build_cp_parser() -> CommandParser:
     parser = CommandParser(
         "cp",
         """
@@ -82,7 +82,7 @@ def _cp_parser() -> CommandParser:
     return parser
 
 
-def _rm_parser() -> CommandParser:
+def _build_rm_parser() -> CommandParser:
     parser = CommandParser(
         "rm",
         """
@@ -104,7 +104,7 @@ def _rm_parser() -> CommandParser:
     return parser
 
 
-def _delete_parser() -> CommandParser:
+def _build_delete_parser() -> CommandParser:
     parser = CommandParser(
         "delete",
         "Move a file or an entire folder to the trash, or delete it permanently.",
@@ -140,23 +140,23 @@ class ChangeCommands:
         self._session = session
         self._places = places
 
-    def commands(self) -> list[Command]:
+    def build_commands(self) -> list[Command]:
         return [
-            Command("Create folders.", _mkdir_parser(), self._mkdir),
-            Command("Move or rename files and folders.", _mv_parser(), self._mv),
-            Command("Copy files and folders.", _cp_parser(), self._cp),
-            Command("Move items to the trash, or delete them permanently.", _rm_parser(), self._rm),
-            Command("Like rm, but for a single path or ID.", _delete_parser(), self._delete),
+            Command("Create folders.", _build_mkdir_parser(), self._mkdir),
+            Command("Move or rename files and folders.", _build_mv_parser(), self._mv),
+            Command("Copy files and folders.", _build_cp_parser(), self._cp),
+            Command("Move items to the trash, or delete them permanently.", _build_rm_parser(), self._rm),
+            Command("Like rm, but for a single path or ID.", _build_delete_parser(), self._delete),
         ]
 
     def _mkdir(self, args: argparse.Namespace) -> None:
-        self._changes().make_folders(args.paths, args.parents)
+        self._file_operations().make_folders(args.paths, args.parents)
 
     def _mv(self, args: argparse.Namespace) -> None:
-        self._changes().move(args.sources, args.target, args.if_version)
+        self._file_operations().move(args.sources, args.target, args.if_version)
 
     def _cp(self, args: argparse.Namespace) -> None:
-        self._changes().copy(args.sources, args.target, args.recursive, args.replace, args.if_version)
+        self._file_operations().copy(args.sources, args.target, args.recursive, args.replace, args.if_version)
 
     def _rm(self, args: argparse.Namespace) -> None:
         removal = EntryRemover(self._session(), self._places())
@@ -165,5 +165,5 @@ class ChangeCommands:
     def _delete(self, args: argparse.Namespace) -> None:
         EntryRemover(self._session(), self._places()).delete(args.path, args.permanent)
 
-    def _changes(self) -> ShellFileOperations:
+    def _file_operations(self) -> ShellFileOperations:
         return ShellFileOperations(self._session(), self._places(), is_prompting=self._is_prompting())

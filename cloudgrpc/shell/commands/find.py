@@ -14,7 +14,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.terminal import dates, render
 from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER, suggest
-from cloudgrpc.terminal.parser import Command, CommandParser, whole_number
+from cloudgrpc.terminal.parser import Command, CommandParser, parse_whole_number
 from cloudgrpc.terminal.sizes import parse_size
 from cloudgrpc.text.collation import fold, path_key
 
@@ -38,7 +38,7 @@ TYPES = {
 CATEGORIES = ("document", "spreadsheet", "presentation", "archive")
 
 
-def _find_parser() -> CommandParser:
+def _build_find_parser() -> CommandParser:
     parser = CommandParser(
         "find",
         """
@@ -92,7 +92,7 @@ def _find_parser() -> CommandParser:
     return parser
 
 
-def _du_parser() -> CommandParser:
+def _build_du_parser() -> CommandParser:
     parser = CommandParser(
         "du",
         """
@@ -113,7 +113,7 @@ def _du_parser() -> CommandParser:
         "-d",
         "--depth",
         metavar="DEPTH",
-        type=whole_number,
+        type=parse_whole_number,
         default=1,
         help="number of folder levels to show (default: 1)",
     )
@@ -121,7 +121,7 @@ def _du_parser() -> CommandParser:
     return parser
 
 
-def _favourites_parser() -> CommandParser:
+def _build_favourites_parser() -> CommandParser:
     parser = CommandParser(
         "favourites",
         """
@@ -148,9 +148,9 @@ class FindCommands:
 
     def commands(self) -> list[Command]:
         return [
-            Command("Find files and folders.", _find_parser(), self._find),
-            Command("Show folder sizes.", _du_parser(), self._du),
-            Command("List, add or remove favourites.", _favourites_parser(), self._favourites),
+            Command("Find files and folders.", _build_find_parser(), self._find),
+            Command("Show folder sizes.", _build_du_parser(), self._du),
+            Command("List, add or remove favourites.", _build_favourites_parser(), self._favourites),
         ]
 
     def _find(self, args: argparse.Namespace) -> None:
@@ -176,21 +176,21 @@ class FindCommands:
     def _favourites(self, args: argparse.Namespace) -> None:
         """Add or remove the given favourites. Without paths, or with --json, print all favourites.
 
-        `attempts` lets the remaining items continue after a failure, and `finish` reports the failures.
+        `operation` lets the remaining items continue after a failure, and `finish` reports the failures.
         """
         from cloudgrpc.client.favourites import list_favourites, set_favourite
 
         if args.remove and not args.paths:
             raise UsageWrong(reason="--remove requires the files or folders to remove from your favourites")
-        attempts = BulkOperation()
-        for place in attempts.resolve(self._places(), args.paths):
-            with attempts.attempt():
+        operation = BulkOperation()
+        for place in operation.resolve(self._places(), args.paths):
+            with operation.attempt():
                 set_favourite(self._session(), place, is_favourite=not args.remove)
                 if not args.json:
                     print(f"{render.printable(place.path)} is {'no longer ' if args.remove else ''}in your favourites.")
         if args.json or not args.paths:
             self._print(list_favourites(self._session()), as_json=args.json)
-        attempts.finish("changed")
+        operation.finish("changed")
 
     def _print(self, items: list[RemotePlace], *, as_json: bool) -> None:
         places = self._places()
@@ -204,12 +204,12 @@ class FindCommands:
 
     def _du(self, args: argparse.Namespace) -> None:
         places = self._places()
-        attempts = BulkOperation()
+        operation = BulkOperation()
         totals: list[FolderSizeTotals] = []
-        for place in attempts.resolve(places, args.paths or ["."]):
-            with attempts.attempt():
+        for place in operation.resolve(places, args.paths or ["."]):
+            with operation.attempt():
                 totals.append(self._sum_sizes(place, args.depth))
-        lines = [line for sums in totals for line in sums.largest_first()]
+        lines = [line for totals in totals for line in totals.list_largest_first()]
         if args.json:
             render.print_json([{"path": path, "size": total.size, "files": total.files} for path, total in lines])
         elif lines:
@@ -218,7 +218,7 @@ class FindCommands:
                 for path, total in lines
             ]
             render.print_table(["Size", "Files", "Path"], rows, right=["Size", "Files"])
-        attempts.finish("measured")
+        operation.finish("measured")
 
     def _sum_sizes(self, place: RemotePlace, depth: int) -> FolderSizeTotals:
         """Add up the sizes of all files under a path, with totals for `depth` levels of subfolders.
@@ -228,18 +228,18 @@ class FindCommands:
         from cloudgrpc.client.search import search
         from cloudgrpc.shell.files.usage import FolderSizeTotals
 
-        sums = FolderSizeTotals(place.path, depth)
+        totals = FolderSizeTotals(place.path, depth)
         if place.file:
-            sums.add(place)
-            return sums
+            totals.add(place)
+            return totals
         if place.is_shared_list:
             raise UsageWrong(
                 reason=f"{place.path} is only a list of what's shared with you; specify a folder inside it"
             )
         for page in search(self._session(), place, pb.SearchFilesRequest()):
             for descendant in page:
-                sums.add(descendant)
-        return sums
+                totals.add(descendant)
+        return totals
 
 
 def split_arguments(words: Sequence[str], name: str | None) -> tuple[str, str]:
@@ -302,11 +302,14 @@ def _items_to_json(items: list[RemotePlace]) -> Iterator[dict[str, object]]:
 
 
 def _print_table(items: list[RemotePlace], places: Places) -> None:
-    from cloudgrpc.shell.files.entries import modified_cell, name_cell, name_style, size_cell
+    from cloudgrpc.shell.files.entries import format_modified_cell, format_name_cell, format_size_cell, name_style
     from cloudgrpc.terminal.stream_table import StreamTable
 
     if not items:
         print("No matches found.")
         return
-    rows = [(size_cell(place), modified_cell(place), name_cell(place, places.near(place))) for place in items]
+    rows = [
+        (format_size_cell(place), format_modified_cell(place), format_name_cell(place, places.near(place)))
+        for place in items
+    ]
     StreamTable(["Size", "Modified", "Path"], right=["Size"]).add(rows, [name_style(place) for place in items])

@@ -25,7 +25,7 @@ class GatewayCommands:
         self._trusted = KnownGateways(store.folder)
         self._connected = connected
 
-    def commands(self) -> list[Command]:
+    def build_commands(self) -> list[Command]:
         parser = CommandParser(
             "gateways",
             "List the gateways saved on this computer, or forget one.",
@@ -43,7 +43,7 @@ class GatewayCommands:
         )
         return [Command("List or forget gateways saved on this computer.", parser, run_action)]
 
-    def _addresses(self) -> list[str]:
+    def _list_addresses(self) -> list[str]:
         return sorted({*self._store.addresses(), *self._trusted.addresses(), self._store.last_address()} - {""})
 
     def _gateway_to_json(self, address: str) -> dict[str, object]:
@@ -63,17 +63,17 @@ class GatewayCommands:
         }
 
     def _list(self, args: argparse.Namespace) -> None:
-        gateways = [self._gateway_to_json(address) for address in self._addresses()]
+        gateways = [self._gateway_to_json(address) for address in self._list_addresses()]
         if args.json:
             render.print_json(gateways)
         elif gateways:
-            render.print_table(["Gateway", "TLS", "Signed in"], [_row(gateway) for gateway in gateways])
+            render.print_table(["Gateway", "TLS", "Signed in"], [_format_row(gateway) for gateway in gateways])
         else:
             print("No gateways are saved on this computer.")
 
     def _forget(self, args: argparse.Namespace) -> None:
         address = (self._connected if args.address is None else args.address).strip().lower()
-        if address not in self._addresses():
+        if address not in self._list_addresses():
             raise GatewayUnknown(address=address)
         # Remove the session before the TLS settings. Otherwise, an interruption could leave a token that the next shell
         # would send in plaintext.
@@ -85,6 +85,6 @@ class GatewayCommands:
         )
 
 
-def _row(facts: dict[str, object]) -> list[str]:
+def _format_row(facts: dict[str, object]) -> list[str]:
     signed_in = f"{facts['email'] or 'no'}{'  (last sign-in)' if facts['is_last'] else ''}"
     return [render.printable(str(cell)) for cell in (facts["address"], facts["tls"] or "no", signed_in)]

@@ -13,7 +13,7 @@ from cloudgrpc.shell.files.trash_restore import RestoreOptions, TrashRestorer
 from cloudgrpc.shell.files.versions import ShellVersions
 from cloudgrpc.terminal import dates
 from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER, TRASH
-from cloudgrpc.terminal.parser import Command, CommandParser, add_if_version, version_number
+from cloudgrpc.terminal.parser import Command, CommandParser, add_if_version, parse_version_number
 from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 TRASH_ITEM_HELP = "the item's name, original path, ID or ID prefix"
 
 
-def _restore_parser() -> CommandParser:
+def _build_restore_parser() -> CommandParser:
     parser = CommandParser(
         "restore",
         """
@@ -58,7 +58,7 @@ def _restore_parser() -> CommandParser:
     return parser
 
 
-def _rewind_parser() -> CommandParser:
+def _build_rewind_parser() -> CommandParser:
     parser = CommandParser(
         "rewind",
         """
@@ -113,15 +113,15 @@ class HistoryCommands:
         self._session = session
         self._places = places
 
-    def commands(self) -> list[Command]:
+    def build_commands(self) -> list[Command]:
         return [
-            Command("List deleted files, or empty the trash.", self._trash_parser(), run_action),
-            Command("Restore items from the trash.", _restore_parser(), self._restore),
-            Command("List a file's versions, or restore one.", self._versions_parser(), run_action),
-            Command("Rewind a folder to an earlier point in time.", _rewind_parser(), self._rewind),
+            Command("List deleted files, or empty the trash.", self._build_trash_parser(), run_action),
+            Command("Restore items from the trash.", _build_restore_parser(), self._restore),
+            Command("List a file's versions, or restore one.", self._build_versions_parser(), run_action),
+            Command("Rewind a folder to an earlier point in time.", _build_rewind_parser(), self._rewind),
         ]
 
-    def _trash_parser(self) -> CommandParser:
+    def _build_trash_parser(self) -> CommandParser:
         parser = CommandParser(
             "trash",
             """
@@ -148,7 +148,7 @@ class HistoryCommands:
         add_yes(remove)
         return parser
 
-    def _versions_parser(self) -> CommandParser:
+    def _build_versions_parser(self) -> CommandParser:
         parser = _VersionsParser(
             "versions",
             """
@@ -184,7 +184,7 @@ class HistoryCommands:
             "versions restore plan.odt 3",
         )
         REMOTE.apply_to(restore.add_argument("path", metavar="PATH", help="a file"))
-        restore.add_argument("number", metavar="N", type=version_number, help="version number")
+        restore.add_argument("number", metavar="N", type=parse_version_number, help="version number")
         add_if_version(restore, "restore only if the file's latest version is N")
         add_yes(restore)
         remove = actions.add(
@@ -194,7 +194,7 @@ class HistoryCommands:
             "versions rm plan.odt 1 2\nversions rm / --older",
         )
         REMOTE.apply_to(remove.add_argument("path", metavar="PATH", help="a file (or a folder, with --older)"))
-        remove.add_argument("numbers", metavar="N", nargs="*", type=version_number, help="version numbers")
+        remove.add_argument("numbers", metavar="N", nargs="*", type=parse_version_number, help="version numbers")
         remove.add_argument(
             "--older",
             action="store_true",

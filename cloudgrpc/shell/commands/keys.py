@@ -20,7 +20,7 @@ class KeyCommands:
     def __init__(self, session: Callable[[], Session]) -> None:
         self._session = session
 
-    def commands(self) -> list[Command]:
+    def build_commands(self) -> list[Command]:
         parser = CommandParser(
             "keys",
             "List, create or revoke access keys. An access key lets an app use your files without signing in.",

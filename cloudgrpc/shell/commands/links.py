@@ -25,7 +25,7 @@ LINK_HELP = "the link's ID (shown by the links command) or URL, or the path of a
 MAX_DOWNLOADS = 1_000_000_000
 
 
-def _link_parser() -> CommandParser:
+def _build_link_parser() -> CommandParser:
     parser = CommandParser(
         "link",
         """
@@ -82,13 +82,13 @@ class LinkCommands:
         self._session = session
         self._places = places
 
-    def commands(self) -> list[Command]:
+    def build_commands(self) -> list[Command]:
         return [
-            Command("Create a public link to a file or folder.", _link_parser(), self._create),
-            Command("List, change or disable your public links.", self._links_parser(), run_action),
+            Command("Create a public link to a file or folder.", _build_link_parser(), self._create),
+            Command("List, change or disable your public links.", self._build_links_parser(), run_action),
         ]
 
-    def _links_parser(self) -> CommandParser:
+    def _build_links_parser(self) -> CommandParser:
         parser = CommandParser(
             "links",
             "List your public links and their usage, or change or disable a link.",
@@ -112,17 +112,17 @@ class LinkCommands:
         return parser
 
     def _create(self, args: argparse.Namespace) -> None:
-        self._links().create(self._places().find(args.path), self._options(args), is_json=args.json)
+        self._links().create(self._places().find(args.path), self._build_options(args), is_json=args.json)
 
     def _change(self, args: argparse.Namespace) -> None:
         links = self._links()
-        links.change(links.find(args.link), self._options(args), is_json=args.json)
+        links.change(links.find(args.link), self._build_options(args), is_json=args.json)
 
     def _disable(self, args: argparse.Namespace) -> None:
         links = self._links()
         links.end(links.find(args.link), is_json=args.json)
 
-    def _options(self, args: argparse.Namespace) -> pb.LinkOptions:
+    def _build_options(self, args: argparse.Namespace) -> pb.LinkOptions:
         """Return the link options that the user specified. The rest are left unset, so an update doesn't touch them.
 
         An empty `until` or `password` removes the expiry date or password. `hide_position` makes the link serve photos

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     import argparse
 
 
-def _lcd_parser() -> CommandParser:
+def _build_lcd_parser() -> CommandParser:
     parser = CommandParser(
         "lcd",
         "Change the local folder used by upload, download, sync and !COMMAND.",
@@ -40,10 +40,10 @@ class LocalCommands:
     def __init__(self) -> None:
         self._previous = "."
 
-    def commands(self) -> list[Command]:
+    def build_commands(self) -> list[Command]:
         summary = "Show the current folder on this computer."
         return [
-            Command("Change the current folder on this computer.", _lcd_parser(), self._lcd),
+            Command("Change the current folder on this computer.", _build_lcd_parser(), self._lcd),
             Command(summary, CommandParser("lpwd", f"{summary} Use !ls to list its contents.", "lpwd"), self._lpwd),
         ]
 
@@ -52,16 +52,16 @@ class LocalCommands:
         before = self._previous
         # The user must be able to leave a folder that was deleted.
         with suppress(LocalFile):
-            before = _current_folder()
+            before = _get_current_folder()
         try:
             os.chdir(target)
         except OSError as error:
             raise LocalFile(path=target, reason=error.strerror or error) from error
         self._previous = before
-        print(f"The local folder is now {render.printable(_current_folder())}")
+        print(f"The local folder is now {render.printable(_get_current_folder())}")
 
     def _lpwd(self, _: argparse.Namespace) -> None:
-        print(render.printable(_current_folder()))
+        print(render.printable(_get_current_folder()))
 
 
 def run_local(command: str, *, is_prompting: bool) -> None:
@@ -74,7 +74,7 @@ def run_local(command: str, *, is_prompting: bool) -> None:
         raise UsageWrong(reason="!cd has no lasting effect; use lcd to change the local folder")
     if not words and not is_prompting:
         raise UsageWrong(reason="! must be followed by a command")
-    shell_command = console.shell_command(command if words else "", is_interactive=is_prompting)
+    shell_command = console.build_shell_command(command if words else "", is_interactive=is_prompting)
     # The command mustn't consume the rest of the script from standard input.
     stdin = None if is_prompting else subprocess.DEVNULL
     sys.stdout.flush()
@@ -90,7 +90,7 @@ def run_local(command: str, *, is_prompting: bool) -> None:
         raise LocalCommandFailed(returncode=process.returncode)
 
 
-def _current_folder() -> str:
+def _get_current_folder() -> str:
     try:
         return str(Path.cwd())
     except OSError as error:

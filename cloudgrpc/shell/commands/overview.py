@@ -6,13 +6,13 @@ import json
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import account
-from cloudgrpc.client.history import event_pages
+from cloudgrpc.client.history import iter_event_pages
 from cloudgrpc.client.payments import tiers
-from cloudgrpc.client.storage import set_auto_free, storage_info, storage_usage
+from cloudgrpc.client.storage import get_storage_info, get_storage_usage, set_auto_free
 from cloudgrpc.errors import SessionNeeded
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.completion_hints import REMOTE_FOLDER
-from cloudgrpc.terminal.parser import Command, CommandParser, whole_number
+from cloudgrpc.terminal.parser import Command, CommandParser, parse_whole_number
 
 if TYPE_CHECKING:
     import argparse
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 DEFAULT_LINES = 20
 
 
-def _storage_parser() -> CommandParser:
+def _build_storage_parser() -> CommandParser:
     parser = CommandParser(
         "storage",
         "Show how much storage you have and what's using it.",
@@ -40,7 +40,7 @@ def _storage_parser() -> CommandParser:
     return parser
 
 
-def _history_parser() -> CommandParser:
+def _build_history_parser() -> CommandParser:
     parser = CommandParser(
         "history",
         "Show activity in your drive and account, or who changed what in a folder, newest first.",
@@ -57,7 +57,7 @@ def _history_parser() -> CommandParser:
         "-n",
         "--lines",
         metavar="N",
-        type=whole_number,
+        type=parse_whole_number,
         default=DEFAULT_LINES,
         help=f"number of events to show (default: {DEFAULT_LINES}); 0 for all",
     )
@@ -71,10 +71,10 @@ class OverviewCommands:
         self._session = session
         self._places = places
 
-    def commands(self) -> list[Command]:
+    def build_commands(self) -> list[Command]:
         return [
-            Command("Show how much storage you have and what's using it.", _storage_parser(), self._storage),
-            Command("Show activity history.", _history_parser(), self._history),
+            Command("Show how much storage you have and what's using it.", _build_storage_parser(), self._storage),
+            Command("Show activity history.", _build_history_parser(), self._history),
         ]
 
     def _storage(self, args: argparse.Namespace) -> None:
@@ -89,8 +89,8 @@ class OverviewCommands:
         session = self._session()
         if args.auto_free:
             set_auto_free(session, is_on=args.auto_free == "on")
-        info = storage_info(session)
-        usage = storage_usage(session)
+        info = get_storage_info(session)
+        usage = get_storage_usage(session)
         try:
             offer = tiers(session.gateway, session.token)
         except SessionNeeded:
@@ -105,7 +105,9 @@ class OverviewCommands:
 
     def _history(self, args: argparse.Namespace) -> None:
         session = self._session()
-        pages = event_pages(session, args.lines, self._places().folder(args.folder).entry_id if args.folder else "")
+        pages = iter_event_pages(
+            session, args.lines, self._places().folder(args.folder).entry_id if args.folder else ""
+        )
         if args.json:
             render.print_json_list(_event_to_json(entry) for page in pages for entry in page)
         else:

@@ -18,7 +18,7 @@ from cloudgrpc.terminal import receipt, render, terminal
 from cloudgrpc.terminal.completion_hints import PAYMENT, TIER
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.money import PROVIDERS
-from cloudgrpc.terminal.parser import Command, CommandParser, positive_int32, whole_number
+from cloudgrpc.terminal.parser import Command, CommandParser, parse_positive_int32, parse_whole_number
 from cloudgrpc.terminal.sizes import parse_size
 from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
@@ -37,7 +37,7 @@ ID_HELP = "payment ID or ID prefix (default: latest payment)"
 def _add_buy_options(buy: CommandParser) -> None:
     TIER.apply_to(buy.add_argument("--tier", metavar="T", help="ID of the plan to buy (see pay tiers)"))
     help_text = "buy N times the plan's storage at N times the price, in one payment (default: 1)"
-    buy.add_argument("--quantity", metavar="N", type=positive_int32, default=1, help=help_text)
+    buy.add_argument("--quantity", metavar="N", type=parse_positive_int32, default=1, help=help_text)
     buy.add_argument(
         "--gift", action="store_true", help="buy a gift voucher for someone else instead of storage for yourself"
     )
@@ -53,7 +53,7 @@ def _add_payment_options(buy: CommandParser) -> None:
     waiting.add_argument(
         "--wait",
         metavar="SECONDS",
-        type=whole_number,
+        type=parse_whole_number,
         default=WAIT_S,
         help=f"how long to wait for confirmation (default: {WAIT_S})",
     )
@@ -76,16 +76,16 @@ def _add_payment_id_option(parser: CommandParser, words: str) -> None:
 
 
 class PayCommands:
-    def __init__(self, gateway: Gateway, store: SessionStore, sign_in: SignInFlow, user: SignInPrompts) -> None:
+    def __init__(self, gateway: Gateway, store: SessionStore, sign_in: SignInFlow, prompts: SignInPrompts) -> None:
         self._gateway = gateway
         self._store = store
         self._sign_in = sign_in
-        self._user = user
+        self._prompts = prompts
 
-    def commands(self) -> list[Command]:
-        return [Command("Buy storage with mobile money.", self._parser(), run_action)]
+    def build_commands(self) -> list[Command]:
+        return [Command("Buy storage with mobile money.", self._build_parser(), run_action)]
 
-    def _parser(self) -> CommandParser:
+    def _build_parser(self) -> CommandParser:
         parser = CommandParser(
             "pay",
             "Buy storage with mobile money and manage your payments.",
@@ -133,7 +133,7 @@ class PayCommands:
             "-n",
             "--lines",
             metavar="N",
-            type=whole_number,
+            type=parse_whole_number,
             default=DEFAULT_LINES,
             help=f"number of payments to show (default: {DEFAULT_LINES}); 0 for all",
         )
@@ -167,7 +167,7 @@ class PayCommands:
         Prices are public, so a session is only required if `email` is given.
         """
         if email:
-            return tiers(self._gateway, self._session(email).token), True
+            return tiers(self._gateway, self._get_session(email).token), True
         saved = self._store.known(self._gateway.address)
         if saved:
             try:
@@ -177,25 +177,25 @@ class PayCommands:
         return tiers(self._gateway, ""), False
 
     def _buy(self, args: argparse.Namespace) -> None:
-        session = self._session(args.email)
+        session = self._get_session(args.email)
         options = PurchaseOptions(args.tier, args.provider, args.phone, args.yes, args.quantity, args.to, args.gift)
-        PurchaseFlow(session, self._user).run(options, wait_s=args.wait, is_json=args.json)
+        PurchaseFlow(session, self._prompts).run(options, wait_s=args.wait, is_json=args.json)
 
     def _renew(self, args: argparse.Namespace) -> None:
-        session = self._session(args.email)
+        session = self._get_session(args.email)
         overrides = PurchaseOptions(None, args.provider, args.phone, args.yes, place=args.to)
         offer = tiers(self._gateway, session.token)
         if offer.has_no_shop:
             raise NotSelling
         options = build_renewal_options(offer, overrides)
-        PurchaseFlow(session, self._user).run(options, wait_s=args.wait, is_json=args.json)
+        PurchaseFlow(session, self._prompts).run(options, wait_s=args.wait, is_json=args.json)
 
     def _claim(self, args: argparse.Namespace) -> None:
         if not args.text and not args.payer:
             raise UsageWrong(
                 reason="specify the transaction ID; if you didn't get one, use --payer with your phone number"
             )
-        payments = PaymentClient(self._session(args.email))
+        payments = PaymentClient(self._get_session(args.email))
         payment_id = (
             payments.resolve_id(args.payment_id) if args.payment_id else transfers.find_order_to_claim(payments)
         )
@@ -210,7 +210,7 @@ class PayCommands:
 
         If the preview has a `payment_id`, this user has already redeemed the code, so there's nothing to confirm.
         """
-        session = self._session(args.email)
+        session = self._get_session(args.email)
         code = "".join(args.code)
         if terminal.can_ask() and not (args.yes or args.json):
             preview = PaymentClient(session).preview(code)
@@ -222,21 +222,21 @@ class PayCommands:
         if args.json:
             render.print_json(receipt.to_json(payment))
         else:
-            PurchaseFlow(session, self._user).show_paid(payment, "Redeemed")
+            PurchaseFlow(session, self._prompts).show_paid(payment, "Redeemed")
 
     def _gift(self, args: argparse.Namespace) -> None:
-        payments = PaymentClient(self._session(args.email))
+        payments = PaymentClient(self._get_session(args.email))
         payment_id = (
-            payments.resolve_id(args.payment_id) if args.payment_id else payments.newest_unused_gift().payment_id
+            payments.resolve_id(args.payment_id) if args.payment_id else payments.find_newest_unused_gift().payment_id
         )
-        voucher = payments.gift_voucher(payment_id)
+        voucher = payments.issue_gift_voucher(payment_id)
         if args.json:
             render.print_json({"payment_id": payment_id, "code": voucher.code, "url": voucher.url or None})
         else:
             show_gift(voucher)
 
     def _status(self, args: argparse.Namespace) -> None:
-        session = self._session(args.email)
+        session = self._get_session(args.email)
         payments = PaymentClient(session)
         reply = payments.check(payments.resolve_id(args.payment_id))
         if args.json:
@@ -252,7 +252,7 @@ class PayCommands:
             print(render.printable(_describe_next_step(reply)))
 
     def _history(self, args: argparse.Namespace) -> None:
-        pages = PaymentClient(self._session(args.email)).pages(args.lines)
+        pages = PaymentClient(self._get_session(args.email)).pages(args.lines)
         if args.json:
             render.print_json_list(receipt.to_json(payment) for page in pages for payment in page)
             return
@@ -267,7 +267,7 @@ class PayCommands:
             print("You haven't bought anything yet. To see the plans, run: pay tiers")
 
     def _cancel(self, args: argparse.Namespace) -> None:
-        payments = PaymentClient(self._session(args.email))
+        payments = PaymentClient(self._get_session(args.email))
         if not args.yes and not terminal.can_ask():
             raise UsageWrong(reason="can't ask for confirmation without a terminal; add --yes")
         payment_id = (
@@ -276,9 +276,9 @@ class PayCommands:
             else _choose_pending_payment(payments.list_pending())
         )
         if payment_id and not args.yes:
-            self._user.tell(receipt.format_summary(payments.check(payment_id).payment))
+            self._prompts.tell(receipt.format_summary(payments.check(payment_id).payment))
         if not payment_id or not (args.yes or terminal.confirm("Cancel this payment?")):
-            self._user.tell("Nothing was cancelled.")
+            self._prompts.tell("Nothing was cancelled.")
             return
         payment = payments.cancel(payment_id)
         if args.json:
@@ -290,7 +290,7 @@ class PayCommands:
         print(f"Payment {short(payment)} was cancelled. Don't confirm it on your phone.")
         print("If you're charged anyway, the storage will still be added.")
 
-    def _session(self, email: str | None) -> Session:
+    def _get_session(self, email: str | None) -> Session:
         """Return a session for the account `email` (None for the current one), signing in if necessary.
 
         Raises: SessionEnded if no one is signed in, or if a script isn't signed in as `email`; any error from
@@ -301,7 +301,7 @@ class PayCommands:
         saved = self._store.known(self._gateway.address)
         if saved and saved.email.lower() == email.strip().lower():
             return Session(self._gateway, saved.session_token)
-        if not self._user.is_interactive:
+        if not self._prompts.is_interactive:
             raise SessionEnded.with_message(
                 f"This shell isn't signed in as {email}, and it can't ask for a sign-in code in a script."
             )
@@ -330,7 +330,7 @@ def _describe_next_step(reply: pb.CheckPaymentStatusResponse) -> str:
         return f"{payment.message.rstrip('.')}. Your total storage is {format_size(reply.quota_bytes)}."
     if payment.mode == TRANSFER:
         return payment.message
-    return receipt.UNCLEAR_MESSAGE if payment.is_unclear else receipt.confirmation_message(payment)
+    return receipt.UNCLEAR_MESSAGE if payment.is_unclear else receipt.format_confirmation_message(payment)
 
 
 _BUY_HELP = "Buy storage. Asks for any missing details, shows the price and waits for you to confirm on your phone."

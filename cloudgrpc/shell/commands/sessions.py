@@ -10,7 +10,7 @@ from cloudgrpc.client import account
 from cloudgrpc.client.session import Session
 from cloudgrpc.errors import NotSignedIn, SessionUnknown, SignInLeft, UsageWrong
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.client_names import client_name
+from cloudgrpc.terminal.client_names import format_client_name
 from cloudgrpc.terminal.parser import Command, CommandParser
 from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 SHORT_ID_LENGTH = 8
 
 
-def _enroll_parser() -> CommandParser:
+def _build_enroll_parser() -> CommandParser:
     parser = CommandParser(
         "enroll",
         "Create an account. You'll get a code by email; enter it to verify your email address.",
@@ -37,7 +37,7 @@ def _enroll_parser() -> CommandParser:
     return parser
 
 
-def _login_parser() -> CommandParser:
+def _build_login_parser() -> CommandParser:
     parser = CommandParser(
         "login",
         "Sign in with a code sent to your email address. Sessions last 24 hours. If you don't have an account, you "
@@ -57,26 +57,26 @@ def _login_parser() -> CommandParser:
     return parser
 
 
-def _logout_parser() -> CommandParser:
+def _build_logout_parser() -> CommandParser:
     return CommandParser("logout", "Sign out of your current session.", "logout")
 
 
 class SessionCommands:
-    def __init__(self, gateway: Gateway, store: SessionStore, sign_in: SignInFlow, user: SignInPrompts) -> None:
+    def __init__(self, gateway: Gateway, store: SessionStore, sign_in: SignInFlow, prompts: SignInPrompts) -> None:
         self._gateway = gateway
         self._store = store
         self._sign_in = sign_in
-        self._user = user
+        self._prompts = prompts
 
     def commands(self) -> list[Command]:
         return [
-            Command("Create an account.", _enroll_parser(), self._enroll),
-            Command("Sign in with a code sent by email.", _login_parser(), self._login),
-            Command("Sign out.", _logout_parser(), self._logout),
-            Command("List your sessions, or sign out of them.", self._sessions_parser(), run_action),
+            Command("Create an account.", _build_enroll_parser(), self._enroll),
+            Command("Sign in with a code sent by email.", _build_login_parser(), self._login),
+            Command("Sign out.", _build_logout_parser(), self._logout),
+            Command("List your sessions, or sign out of them.", self._build_sessions_parser(), run_action),
         ]
 
-    def _sessions_parser(self) -> CommandParser:
+    def _build_sessions_parser(self) -> CommandParser:
         parser = CommandParser(
             "sessions",
             "List the devices where you're signed in, or sign out of a session, such as one on a lost device.",
@@ -148,7 +148,7 @@ class SessionCommands:
         if saved:
             return saved.email
         try:
-            email = self._user.ask("Email: ")
+            email = self._prompts.ask("Email: ")
         except EOFError:
             email = ""
         if not email:
@@ -173,7 +173,7 @@ def _format_row(session: pb.SessionInfo) -> tuple[str, str, str, str, str]:
     mark = "  (this one)" if session.is_current else ""
     since = render.local_time(session.created_at)
     used = render.local_time(session.last_used_at)
-    return _short_id(session), since, used, render.printable(session.peer), client_name(session.client) + mark
+    return _short_id(session), since, used, render.printable(session.peer), format_client_name(session.client) + mark
 
 
 def _short_id(session: pb.SessionInfo) -> str:

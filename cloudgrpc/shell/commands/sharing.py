@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 
-def _share_parser() -> CommandParser:
+def _build_share_parser() -> CommandParser:
     parser = CommandParser(
         "share",
         """
@@ -51,7 +51,7 @@ def _share_parser() -> CommandParser:
     return parser
 
 
-def _unshare_parser() -> CommandParser:
+def _build_unshare_parser() -> CommandParser:
     parser = CommandParser(
         "unshare",
         """
@@ -76,7 +76,7 @@ def _unshare_parser() -> CommandParser:
     return parser
 
 
-def _shares_parser() -> CommandParser:
+def _build_shares_parser() -> CommandParser:
     parser = CommandParser(
         "shares",
         "List what you've shared, who has access and when it expires.",
@@ -104,15 +104,15 @@ class SharingCommands:
         self._session = session
         self._places = places
 
-    def commands(self) -> list[Command]:
+    def build_commands(self) -> list[Command]:
         return [
-            Command("Share a file or folder with someone.", _share_parser(), self._share),
-            Command("Stop sharing, or remove an item shared with you.", _unshare_parser(), self._unshare),
-            Command("List items you've shared.", _shares_parser(), self._shares),
-            Command("List items shared with you.", self._shared_parser(), run_action),
+            Command("Share a file or folder with someone.", _build_share_parser(), self._share),
+            Command("Stop sharing, or remove an item shared with you.", _build_unshare_parser(), self._unshare),
+            Command("List items you've shared.", _build_shares_parser(), self._shares),
+            Command("List items shared with you.", self._build_shared_parser(), run_action),
         ]
 
-    def _shared_parser(self) -> CommandParser:
+    def _build_shared_parser(self) -> CommandParser:
         parser = CommandParser(
             "shared",
             """

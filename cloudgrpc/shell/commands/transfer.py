@@ -8,7 +8,13 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.transfers.ranges import read_range
 from cloudgrpc.client.transfers.rate_limit import MIN_BYTES_S
 from cloudgrpc.terminal.completion_hints import LOCAL, LOCAL_TO_REMOTE, REMOTE, REMOTE_TO_LOCAL, SIDE
-from cloudgrpc.terminal.parser import Command, CommandParser, add_if_version, version_number, version_or_none
+from cloudgrpc.terminal.parser import (
+    Command,
+    CommandParser,
+    add_if_version,
+    parse_version_number,
+    parse_version_or_none,
+)
 from cloudgrpc.terminal.sizes import parse_size
 from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
@@ -50,13 +56,13 @@ def _add_flush(parser: CommandParser) -> None:
     parser.add_argument("--flush", action="store_true", help="also wait for large downloads to be written to disk")
 
 
-def _common_options(args: argparse.Namespace) -> TransferOptions:
+def _build_common_options(args: argparse.Namespace) -> TransferOptions:
     from cloudgrpc.shell.transfers.options import TransferOptions
 
     return TransferOptions(args.limit_rate, args.exclude or (), args.exclude_from or (), getattr(args, "flush", False))
 
 
-def _upload_parser() -> CommandParser:
+def _build_upload_parser() -> CommandParser:
     parser = CommandParser(
         "upload",
         """
@@ -96,12 +102,12 @@ def _upload_parser() -> CommandParser:
     add_if_version(
         parser,
         "upload a single file only if its latest version is N; use 0 to upload only if it doesn't exist",
-        version_or_none,
+        parse_version_or_none,
     )
     return _add_common_options(parser)
 
 
-def _download_parser() -> CommandParser:
+def _build_download_parser() -> CommandParser:
     parser = CommandParser(
         "download",
         """
@@ -133,7 +139,9 @@ def _download_parser() -> CommandParser:
         )
     )
     parser.add_argument("-r", "--recursive", action="store_true", help="download folders and their contents")
-    parser.add_argument("--version", metavar="N", type=version_number, default=0, help="download a previous version")
+    parser.add_argument(
+        "--version", metavar="N", type=parse_version_number, default=0, help="download a previous version"
+    )
     parser.add_argument(
         "--range",
         metavar="A-B",
@@ -154,7 +162,7 @@ def _download_parser() -> CommandParser:
     return _add_common_options(parser)
 
 
-def _sync_parser() -> CommandParser:
+def _build_sync_parser() -> CommandParser:
     parser = CommandParser(
         "sync",
         """
@@ -212,15 +220,15 @@ class TransferCommands:
         self._session = session
         self._places = places
 
-    def commands(self) -> list[Command]:
+    def build_commands(self) -> list[Command]:
         return [
-            Command("Upload files and folders.", _upload_parser(), self._upload),
-            Command("Download files and folders.", _download_parser(), self._download),
-            Command("List or discard unfinished uploads.", self._uploads_parser(), run_action),
-            Command("Sync a folder with your drive.", _sync_parser(), self._sync),
+            Command("Upload files and folders.", _build_upload_parser(), self._upload),
+            Command("Download files and folders.", _build_download_parser(), self._download),
+            Command("List or discard unfinished uploads.", self._build_uploads_parser(), run_action),
+            Command("Sync a folder with your drive.", _build_sync_parser(), self._sync),
         ]
 
-    def _uploads_parser(self) -> CommandParser:
+    def _build_uploads_parser(self) -> CommandParser:
         parser = CommandParser(
             "uploads",
             """
@@ -250,7 +258,7 @@ class TransferCommands:
         options = UploadOptions(
             args.recursive, args.resume, args.if_version, args.force, args.name, self._is_typed(), args.json
         )
-        UploadCommand(self._session(), self._places(), options, _common_options(args)).upload(args.paths, args.to)
+        UploadCommand(self._session(), self._places(), options, _build_common_options(args)).upload(args.paths, args.to)
 
     def _download(self, args: argparse.Namespace) -> None:
         from cloudgrpc.shell.transfers.download_conflicts import ExistingFilePolicy
@@ -259,7 +267,7 @@ class TransferCommands:
         options = DownloadOptions(
             args.recursive, args.version, args.range, args.existing and ExistingFilePolicy(args.existing)
         )
-        DownloadCommand(self._session(), self._places(), options, _common_options(args)).download(
+        DownloadCommand(self._session(), self._places(), options, _build_common_options(args)).download(
             args.words, args.output
         )
 
@@ -267,7 +275,9 @@ class TransferCommands:
         from cloudgrpc.shell.transfers.syncing import SyncCommand, SyncOptions
 
         options = SyncOptions(args.delete, args.dry_run, args.checksum, args.yes, args.json)
-        SyncCommand(self._session(), self._places(), options, _common_options(args)).sync(args.source, args.target)
+        SyncCommand(self._session(), self._places(), options, _build_common_options(args)).sync(
+            args.source, args.target
+        )
 
     def _show_uploads(self, args: argparse.Namespace) -> None:
         self._unfinished_uploads().show(args.json)

@@ -33,14 +33,14 @@ class ShellFileOperations:
 
     def make_folders(self, words: Sequence[str], with_parents: bool) -> None:
         """Create folders. Raises: a single error covering all failures."""
-        attempts = BulkOperation()
+        operation = BulkOperation()
         for path in words:
-            with attempts.attempt():
+            with operation.attempt():
                 if with_parents:
                     changes.make_folders(self._places, path, _print_created)
                 else:
                     _print_created(changes.make_folder(self._places, path))
-        attempts.finish("created")
+        operation.finish("created")
 
     def move(self, words: Sequence[str], to: str, if_version: int | None) -> None:
         """Move files and folders, or rename a single item.
@@ -70,7 +70,7 @@ class ShellFileOperations:
             try:
                 copied = changes.copy(self._session, source, target, may_replace, if_version)
             except NameTaken as error:
-                raise _name_taken_error(target.path(source), source.is_folder or may_replace) from error
+                raise _build_name_taken_error(target.path(source), source.is_folder or may_replace) from error
             there = render.path_words(target.path(source), source.is_folder)
             print(f"Copied {format_path(source)} to {there} ({_summarise_copy(copied)})")
 
@@ -89,8 +89,8 @@ class ShellFileOperations:
         `to` must be an existing folder or, if there's only one source, its new name. `if_version` is only used here to
         check that the source is a single file. `action` is "move" or "copy".
         """
-        attempts = BulkOperation()
-        sources = attempts.resolve(self._places, words)
+        operation = BulkOperation()
+        sources = operation.resolve(self._places, words)
         if sources:
             is_single = len(words) == len(sources) == 1
             target = (
@@ -100,9 +100,9 @@ class ShellFileOperations:
             if not self._confirm_access_change(action, sources, target.folder):
                 return
         for source in sources:
-            with attempts.attempt():
+            with operation.attempt():
                 change(source, target)
-        attempts.finish("moved" if action == "move" else "copied")
+        operation.finish("moved" if action == "move" else "copied")
 
     def _confirm_access_change(self, action: str, sources: Sequence[RemotePlace], folder: RemotePlace) -> bool:
         """At a terminal, say whose access will change. Only ask at the prompt, because scripts can't answer."""
@@ -148,7 +148,7 @@ def format_path(place: RemotePlace) -> str:
     return render.path_words(place.path, place.is_folder)
 
 
-def _name_taken_error(path: str, is_final: bool) -> CloudError:
+def _build_name_taken_error(path: str, is_final: bool) -> CloudError:
     """Return the error for a name conflict. Set `is_final` if --replace wouldn't help, to avoid suggesting it."""
     if is_final:
         return NameTaken(name=path)

@@ -41,16 +41,16 @@ def confirm_entries(session: Session, paths: Mapping[str, str]) -> dict[str, str
     try:
         counted = losses.preview_entries(session, list(paths))
     except NotOffered:
-        return {} if agreed_to_delete(list(paths.values()), []) else None
-    if not agreed_to_delete(list(paths.values()), counted):
+        return {} if confirm_delete(list(paths.values()), []) else None
+    if not confirm_delete(list(paths.values()), counted):
         return None
     return dict.fromkeys(paths, NOT_SHOWN) | {loss.file_id: loss.change_token for loss in counted}
 
 
-def agreed_to_delete(paths: Sequence[str], counted: Sequence[pb.Loss]) -> bool:
+def confirm_delete(paths: Sequence[str], counted: Sequence[pb.Loss]) -> bool:
     """Ask whether to delete these paths, showing the total loss. Folder paths must end with a slash."""
     folder_count = sum(path.endswith("/") for path in paths)
-    what = paths[0] if len(paths) == 1 else _files_and_folders(len(paths) - folder_count, folder_count)
+    what = paths[0] if len(paths) == 1 else _format_files_and_folders(len(paths) - folder_count, folder_count)
     amounts = [format_size(sum(loss.bytes for loss in counted))]
     if folder_count:
         what += " and its contents" if folder_count == 1 else " and their contents"
@@ -74,7 +74,7 @@ def delete_if_confirmed(preview: Callable[[], pb.Loss], delete: Callable[[str], 
             is_confirmed = terminal.confirm(f"Permanently delete {what} {where}? This can't be undone.")
             return delete("") if is_confirmed else None
         items = render.count(loss.versions, "previous version") if loss.versions else ""
-        items = items or _files_and_folders(loss.files, loss.folders)
+        items = items or _format_files_and_folders(loss.files, loss.folders)
         question = f"Permanently delete {items} {where} ({format_size(loss.bytes)})? This can't be undone."
         if items and not terminal.confirm(question):
             return None
@@ -83,6 +83,6 @@ def delete_if_confirmed(preview: Callable[[], pb.Loss], delete: Callable[[str], 
         print("Something changed while you were deciding, so nothing has been deleted yet.")
 
 
-def _files_and_folders(file_count: int, folder_count: int) -> str:
+def _format_files_and_folders(file_count: int, folder_count: int) -> str:
     counts = {"file": file_count, "folder": folder_count}
     return " and ".join(render.count(count, noun) for noun, count in counts.items() if count)

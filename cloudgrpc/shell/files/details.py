@@ -9,7 +9,7 @@ from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.units import format_size
-from cloudgrpc.shell.files.entries import mode_cell, modified_cell, to_json
+from cloudgrpc.shell.files.entries import format_mode_cell, format_modified_cell, to_json
 from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ class EntryDetailsPrinter:
         self._places = places
         self._is_key = is_access_key(session.token)
 
-    def facts(self, place: RemotePlace) -> dict[str, object]:
+    def to_json(self, place: RemotePlace) -> dict[str, object]:
         """Return the details as JSON data: the fields from `entries.to_json`, plus the following.
 
         owner        email address; null for the virtual folders that list other users' shares
@@ -79,10 +79,10 @@ class EntryDetailsPrinter:
         if entry is None:
             return
         yield "Created", render.local_time(entry.created_at)
-        yield "Modified", modified_cell(place)
+        yield "Modified", format_modified_cell(place)
         if place.file and entry.attributes.HasField("modified_ns"):
             yield "Uploaded", render.local_time(entry.modified_at)
-        if mode := mode_cell(place):
+        if mode := format_mode_cell(place):
             yield "Mode", mode
         yield "Owner", place.owner_email
         # This is the account's permission. An access key may be more restricted.

@@ -7,7 +7,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.places import UNTOLD
-from cloudgrpc.core.units import format_size, rfc3339
+from cloudgrpc.core.units import format_rfc3339, format_size
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render
 
@@ -65,7 +65,7 @@ def to_json(place: RemotePlace) -> dict[str, object]:
     }
 
 
-def size_cell(place: RemotePlace) -> str:
+def format_size_cell(place: RemotePlace) -> str:
     """Return a file's size or a summary of a folder's contents.
 
     A folder's size is only added at a terminal, because the extra words would break scripts that split the line into
@@ -95,7 +95,7 @@ def file_count(place: RemotePlace) -> int | None:
     return place.folder.file_count if place.folder and place.folder.file_count != UNTOLD else None
 
 
-def modified_cell(place: RemotePlace) -> str:
+def format_modified_cell(place: RemotePlace) -> str:
     entry = place.file or place.folder
     return render.local_time(modified_at(entry)) if entry else ""
 
@@ -103,11 +103,11 @@ def modified_cell(place: RemotePlace) -> str:
 def modified_at(entry: pb.FileEntry | pb.FolderEntry) -> str:
     """Return an entry's original modification time, or failing that its upload time, in RFC 3339 format."""
     if entry.attributes.HasField("modified_ns"):
-        return rfc3339(entry.attributes.modified_ns // 1000)
+        return format_rfc3339(entry.attributes.modified_ns // 1000)
     return entry.modified_at or entry.created_at
 
 
-def mode_cell(place: RemotePlace) -> str:
+def format_mode_cell(place: RemotePlace) -> str:
     """Return the mode in the style of Unix `ls -l`, or "" if unknown."""
     entry = place.file or place.folder
     if link_target(place):
@@ -121,15 +121,15 @@ def link_target(place: RemotePlace) -> str:
     return place.file.attributes.link_target if place.file else ""
 
 
-def id_cell(place: RemotePlace) -> str:
+def format_id_cell(place: RemotePlace) -> str:
     return "" if place.is_shared_list else render.printable(place.entry_id)
 
 
-def version_cell(place: RemotePlace) -> str:
+def format_version_cell(place: RemotePlace) -> str:
     return str(place.file.version) if place.file else ""
 
 
-def shared_cell(place: RemotePlace) -> str:
+def format_shared_cell(place: RemotePlace) -> str:
     """Return the "Shared" cell: "yes" or "" for the user's own items, and the permission for anyone else's."""
     if place.permission != "own":
         return place.permission
@@ -137,7 +137,7 @@ def shared_cell(place: RemotePlace) -> str:
     return "yes" if entry and entry.is_shared else ""
 
 
-def name_cell(place: RemotePlace, name: str) -> str:
+def format_name_cell(place: RemotePlace, name: str) -> str:
     """Return the "Name" cell. `name` is the text to display for the item, such as its path."""
     arrow = f" -> {render.printable(link_target(place))}" if link_target(place) else ""
     return render.path_words(name, place.is_folder) + arrow + ("  (in the trash)" if place.is_deleted else "")

@@ -35,7 +35,7 @@ class FolderTreePrinter:
     folders: int = field(default=0, init=False)
     files: int = field(default=0, init=False)
 
-    def branches(self, top: RemotePlace) -> Iterator[TreeBranch]:
+    def iter_branches(self, top: RemotePlace) -> Iterator[TreeBranch]:
         """Yield the contents of the folder `top` in drawing order. Raises: Missing."""
         stack = [(mark_last(self._list_children(top)), "")]
         while stack:

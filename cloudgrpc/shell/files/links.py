@@ -29,7 +29,7 @@ class ShellLinks:
         link = sharing.create_link(self._session, place, options)
         _print(link, render.printable(link.url), is_json=is_json)
         if not is_json:
-            terminal.hint(
+            terminal.print_hint(
                 f"Access for anyone with the link: {link_text.describe_access(link)}",
                 f"To disable it, run: links end {link.link_id[:SHORT_ID_LENGTH]}",
             )

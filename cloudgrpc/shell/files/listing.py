@@ -10,15 +10,15 @@ from msgspec import Struct
 from cloudgrpc.errors import Missing
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.shell.files.entries import (
-    id_cell,
-    mode_cell,
-    modified_cell,
-    name_cell,
+    format_id_cell,
+    format_mode_cell,
+    format_modified_cell,
+    format_name_cell,
+    format_shared_cell,
+    format_size_cell,
+    format_version_cell,
     name_style,
-    shared_cell,
-    size_cell,
     to_json,
-    version_cell,
 )
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.stream_table import GAP, StreamTable, display_width, terminal_width
@@ -30,8 +30,8 @@ if TYPE_CHECKING:
 
     Columns: TypeAlias = "dict[str, Callable[[RemotePlace], str]]"
 
-SHORT_COLUMNS: Columns = {"Size": size_cell, "Modified": modified_cell}
-LONG_COLUMNS: Columns = {**SHORT_COLUMNS, "Version": version_cell, "Shared": shared_cell}
+SHORT_COLUMNS: Columns = {"Size": format_size_cell, "Modified": format_modified_cell}
+LONG_COLUMNS: Columns = {**SHORT_COLUMNS, "Version": format_version_cell, "Shared": format_shared_cell}
 
 
 class ListOptions(Struct, frozen=True):
@@ -50,18 +50,18 @@ class FolderLister:
 
         Raises: a single error covering all failures.
         """
-        attempts = BulkOperation()
+        operation = BulkOperation()
         self._places.expect_listing(**self._request_options(with_checksums=False))
-        matches = attempts.resolve(self._places, words)
+        matches = operation.resolve(self._places, words)
         files = [place for place in matches if not place.is_folder]
         folders = [place for place in matches if place.is_folder]
         if files:
             self._print_table([files], self._places.near)
         with_heading = len(matches) > 1 or self._options.is_recursive
         for number, top in enumerate(folders):
-            with attempts.attempt():
+            with operation.attempt():
                 self._show_folder(top, with_heading, is_first=not files and not number)
-        attempts.finish("listed")
+        operation.finish("listed")
 
     def facts(self, words: Sequence[str]) -> Iterator[dict[str, object]]:
         """Yield the given files and the contents of the given folders as JSON data. Raises: Missing."""
@@ -118,7 +118,7 @@ class FolderLister:
         table = None
         columns = LONG_COLUMNS
         for page in filter(None, pages):
-            names = [name_cell(place, name(place)) for place in page]
+            names = [format_name_cell(place, name(place)) for place in page]
             if table is None:
                 columns = self._choose_columns(page, names)
                 table = StreamTable([*columns, "Name"], right=["Size", "Version"])
@@ -138,8 +138,8 @@ class FolderLister:
         without_id = LONG_COLUMNS if self._options.is_long else SHORT_COLUMNS
         # Only add this column at a terminal, because scripts rely on the column positions.
         if self._options.is_long and sys.stdout.isatty():
-            without_id = {"Mode": mode_cell, **without_id}
-        columns = {**without_id, "ID": id_cell}
+            without_id = {"Mode": format_mode_cell, **without_id}
+        columns = {**without_id, "ID": format_id_cell}
         if not sys.stdout.isatty() or self._options.with_trash:
             return columns
         widths = [

@@ -48,13 +48,13 @@ def ensure_plain_text(pieces: Iterator[bytes], name: str) -> Iterator[bytes]:
         try:
             text = decoder.decode(piece)
         except UnicodeDecodeError as error:
-            raise _not_text_error(name) from error
+            raise _build_not_text_error(name) from error
         if not CONTROL_CHARS.isdisjoint(text):
-            raise _not_text_error(name)
+            raise _build_not_text_error(name)
         yield piece
 
 
-def _not_text_error(name: str) -> UsageWrong:
+def _build_not_text_error(name: str) -> UsageWrong:
     return UsageWrong(
         reason=f"{name} isn't plain text and could garble your terminal; download it instead, or add --force"
     )

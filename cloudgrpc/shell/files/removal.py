@@ -43,8 +43,8 @@ class EntryRemover:
 
         Raises: a single error covering all failures.
         """
-        attempts = BulkOperation()
-        items = attempts.resolve(self._places, words)
+        operation = BulkOperation()
+        items = operation.resolve(self._places, words)
         if items:
             check_if_version(options.if_version, items)
         tokens: dict[str, str] | None = {}
@@ -63,13 +63,13 @@ class EntryRemover:
             return
         trashed = []
         for place in items:
-            with attempts.attempt():
+            with operation.attempt():
                 # Without -r, a folder is deleted only if it's empty, perhaps because its files have just been deleted.
                 must_be_empty = place.is_folder and not options.is_recursive
                 if self._remove(place, options, if_match="" if must_be_empty else tokens.get(place.entry_id, "")):
                     trashed.append(place)
         self._print_restore_hint(trashed)
-        attempts.finish("deleted")
+        operation.finish("deleted")
 
     def delete(self, path_or_id: str, is_permanent: bool) -> None:
         """Delete a file or folder by path or ID.
@@ -116,9 +116,9 @@ class EntryRemover:
             return
         # The deletion has already succeeded, so ignore errors and skip the hint.
         with suppress(CloudError, IndexError):
-            newest = next(history.trash_pages(self._session, size=1))[0]
+            newest = next(history.iter_trash_pages(self._session, size=1))[0]
             name = terminal.shell_quote(trashed[-1].path) if len(trashed) == 1 else "NAME"
-            terminal.hint(f"To restore it before {render.local_time(newest.ends_at)}, run: restore {name}")
+            terminal.print_hint(f"To restore it before {render.local_time(newest.ends_at)}, run: restore {name}")
 
 
 def _without_nested(places: Sequence[RemotePlace]) -> list[RemotePlace]:

@@ -82,4 +82,4 @@ def _print_changes(preview: pb.PreviewRewindResponse, action: str, heading: str)
 
 
 def _print_progress(remaining: int) -> None:
-    terminal.hint(f"Changes remaining: {remaining:,}")
+    terminal.print_hint(f"Changes remaining: {remaining:,}")

@@ -60,10 +60,10 @@ class ShellShares:
             raise _reword_email_error(error, who) from error
         print(
             f"Shared {format_path(place)} with {render.printable(who)} "
-            f"({PERMISSIONS[permission]}){_expiry_suffix(until)}"
+            f"({PERMISSIONS[permission]}){_format_expiry_suffix(until)}"
         )
         print(f"Token {render.printable(token)}")
-        terminal.hint(
+        terminal.print_hint(
             "They can see it by running: shared",
             f"To stop sharing, run: unshare {terminal.shell_quote(who)} {terminal.shell_quote(place.path)}",
         )
@@ -79,7 +79,7 @@ class ShellShares:
         for email in report.shared_with:
             print(
                 f"Shared {format_path(place)} with {render.printable(email)} "
-                f"({PERMISSIONS[permission]}){_expiry_suffix(until)}"
+                f"({PERMISSIONS[permission]}){_format_expiry_suffix(until)}"
             )
         if report.not_mailed:
             print(
@@ -104,7 +104,7 @@ class ShellShares:
 
     def print_ended(self) -> None:
         rows = [
-            (_expiry_cell(share.kept_until), render.path_words(path, share.is_folder))
+            (_format_expiry_cell(share.kept_until), render.path_words(path, share.is_folder))
             for path, share in self._list_ended().items()
         ]
         if not rows:
@@ -158,21 +158,23 @@ class ShellShares:
         if not shares:
             print("You aren't sharing anything." if path is None else "You aren't sharing this item.")
             return
-        render.print_table(["Shared with", "Access", "Expires", "Path"], [_outgoing_row(share) for share in shares])
+        render.print_table(
+            ["Shared with", "Access", "Expires", "Path"], [_format_outgoing_row(share) for share in shares]
+        )
 
     def print_outgoing_json(self, path: str | None) -> None:
         render.print_json_list(_outgoing_to_json(share) for share in self._iter_outgoing(path))
 
     def print_incoming(self) -> None:
         shares = list(self._iter_incoming())
-        rows = [_incoming_row(path, entry) for path, entry in shares]
+        rows = [_format_incoming_row(path, entry) for path, entry in shares]
         if not rows:
             print("Nothing is shared with you.")
             return
         render.print_table(["Size", "Access", "Expires", "Path"], rows, right=["Size"])
         if pending := dict.fromkeys(entry.shared_by_email for _, entry in shares if entry.is_waiting):
             print(f"Pending shares from: {render.printable(', '.join(pending))}")
-            terminal.hint("To respond, run: shared accept WHO, shared decline WHO or shared block WHO")
+            terminal.print_hint("To respond, run: shared accept WHO, shared decline WHO or shared block WHO")
 
     def print_incoming_json(self) -> None:
         render.print_json_list(_incoming_to_json(path, entry) for path, entry in self._iter_incoming())
@@ -191,8 +193,8 @@ class ShellShares:
             render.print_json(_incoming_to_json(path, entry))
         else:
             label = render.path_words(path, entry.is_folder)
-            print(f"{label} is shared with you ({PERMISSIONS[entry.permission]}){_expiry_suffix(entry.until)}")
-            terminal.hint(f"To view it, run: {'ls' if entry.is_folder else 'stat'} {terminal.shell_quote(path)}")
+            print(f"{label} is shared with you ({PERMISSIONS[entry.permission]}){_format_expiry_suffix(entry.until)}")
+            terminal.print_hint(f"To view it, run: {'ls' if entry.is_folder else 'stat'} {terminal.shell_quote(path)}")
 
     def _list_ended(self) -> dict[str, pb.EndedShare]:
         return {
@@ -222,10 +224,10 @@ def _print_remaining_access(removal: pb.UnshareFileResponse) -> None:
     outermost = (removal.kept_above or removal.removed)[0]
     if (removal.kept_above or removal.kept_inside) and outermost.path:
         arguments = " ".join(map(terminal.shell_quote, [removed.shared_with_email, outermost.path]))
-        terminal.hint(f"To remove that access too, run: unshare --recursive {arguments}")
+        terminal.print_hint(f"To remove that access too, run: unshare --recursive {arguments}")
     if removal.links.grants or removal.links.public_links:
-        terminal.hint("To disable a link, run: links end ID")
-    terminal.hint("Copies that they've already made can't be taken back.")
+        terminal.print_hint("To disable a link, run: links end ID")
+    terminal.print_hint("Copies that they've already made can't be taken back.")
 
 
 def _are_user_names(who: str, path: str) -> bool:
@@ -320,25 +322,25 @@ def _incoming_to_json(path: str, entry: pb.SharedFileEntry) -> dict[str, object]
     }
 
 
-def _outgoing_row(share: pb.ShareEntry) -> tuple[str, str, str, str]:
+def _format_outgoing_row(share: pb.ShareEntry) -> tuple[str, str, str, str]:
     path = render.path_words(share.path, share.is_folder) if share.path else "(in the trash)"
     if share.is_suspended:
         path += " (suspended after a restore; share it again to resume)"
-    return render.printable(share.shared_with_email), share.permission, _expiry_cell(share.until), path
+    return render.printable(share.shared_with_email), share.permission, _format_expiry_cell(share.until), path
 
 
-def _incoming_row(path: str, entry: pb.SharedFileEntry) -> tuple[str, str, str, str]:
+def _format_incoming_row(path: str, entry: pb.SharedFileEntry) -> tuple[str, str, str, str]:
     size = "" if entry.is_folder else format_size(entry.file_size)
-    return size, entry.permission, _expiry_cell(entry.until), render.path_words(path, entry.is_folder)
+    return size, entry.permission, _format_expiry_cell(entry.until), render.path_words(path, entry.is_folder)
 
 
 def _kind(is_folder: bool) -> str:
     return "folder" if is_folder else "file"
 
 
-def _expiry_cell(until: str) -> str:
+def _format_expiry_cell(until: str) -> str:
     return render.local_time(until) if until else "-"
 
 
-def _expiry_suffix(until: str) -> str:
+def _format_expiry_suffix(until: str) -> str:
     return f" until {render.local_time(until)}" if until else ""

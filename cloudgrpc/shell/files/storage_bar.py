@@ -37,11 +37,13 @@ def build_segments(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse)
 
 def draw_bar(segments: Sequence[BarSegment]) -> str:
     """Draw the bar. Each non-empty segment gets at least one cell, and the largest absorbs rounding errors."""
-    total = sum(part.size for part in segments) or 1
-    cells = [max(1, round(part.size / total * BAR_WIDTH)) if part.size > 0 else 0 for part in segments]
+    total = sum(segment.size for segment in segments) or 1
+    cells = [max(1, round(segment.size / total * BAR_WIDTH)) if segment.size > 0 else 0 for segment in segments]
     largest = max(range(len(segments)), key=lambda index: (cells[index], index))
     cells[largest] += BAR_WIDTH - sum(cells)
-    return "".join(render.styled(part.sign * count, part.style) for part, count in zip(segments, cells, strict=True))
+    return "".join(
+        render.styled(segment.sign * count, segment.style) for segment, count in zip(segments, cells, strict=True)
+    )
 
 
 def show_bar(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> None:
@@ -53,8 +55,8 @@ def show_bar(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> No
 def show(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> None:
     show_bar(info, usage)
     print()
-    for part in build_segments(info, usage):
-        print(f"  {render.styled(part.sign, part.style)}  {part.words:<18}{format_size(part.size):>10}")
+    for segment in build_segments(info, usage):
+        print(f"  {render.styled(segment.sign, segment.style)}  {segment.words:<18}{format_size(segment.size):>10}")
     if info.auto_free:
         print(
             "\n"

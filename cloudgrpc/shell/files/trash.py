@@ -9,8 +9,8 @@ from itertools import groupby
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import changes, history, losses
-from cloudgrpc.client.storage import storage_usage
-from cloudgrpc.core.files.paths import loose_key, name_key
+from cloudgrpc.client.storage import get_storage_usage
+from cloudgrpc.core.files.paths import make_loose_key, name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NotInTrash, OwnerOnly, SeveralInTrash
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
@@ -48,9 +48,9 @@ class ShellTrash:
             return
         StreamTable(["ID", "Size", "Deleted", "Expires", "Path"], right=["Size"]).add(rows)
         if terminal.can_hint():
-            terminal.hint(
+            terminal.print_hint(
                 "To restore an item, run: restore NAME_OR_ID",
-                f"To permanently delete everything ({format_size(self._total_bytes())}), run: trash empty",
+                f"To permanently delete everything ({format_size(self._get_total_bytes())}), run: trash empty",
             )
 
     def print_json(self) -> None:
@@ -82,8 +82,8 @@ class ShellTrash:
 
     def remove(self, words: Sequence[str], is_confirmed: bool) -> None:
         """Permanently delete items from the trash. Raises: a single error covering all failures."""
-        attempts = BulkOperation()
-        matches = self.resolve(words, attempts)
+        operation = BulkOperation()
+        matches = self.resolve(words, operation)
         paths = {entry.file_id: format_entry_path(entry) for entry in matches}
         if (
             not is_confirmed
@@ -95,7 +95,7 @@ class ShellTrash:
         # Read the trash again, because an older gateway ignores `if_match` and would delete an item that was restored.
         remaining_ids = {entry.file_id for entry in self.entries()}
         for entry in matches:
-            with attempts.attempt():
+            with operation.attempt():
                 if entry.file_id not in remaining_ids:
                     raise NotInTrash(name=entry.path)
                 # The item was deleted from someone else's shared folder.
@@ -103,14 +103,14 @@ class ShellTrash:
                     raise OwnerOnly(name=entry.path)
                 changes.delete(self._session, entry.file_id, is_permanent=True, if_match=entry.change_token)
                 print(f"Permanently deleted {format_entry_path(entry)}.")
-        attempts.finish("deleted")
+        operation.finish("deleted")
 
-    def resolve(self, words: Sequence[str], attempts: BulkOperation) -> list[pb.TrashEntry]:
+    def resolve(self, words: Sequence[str], operation: BulkOperation) -> list[pb.TrashEntry]:
         """Resolve names, paths or IDs to unique trash entries. Each one that doesn't match is a failed attempt."""
         entries = list(self.entries())
         matches: dict[str, pb.TrashEntry] = {}
         for query in words:
-            with attempts.catch_lookup_errors():
+            with operation.catch_lookup_errors():
                 entry = self._resolve_one(query, entries)
                 if entry is not None:
                     matches[entry.file_id] = entry
@@ -118,7 +118,7 @@ class ShellTrash:
 
     def entries(self) -> Iterator[pb.TrashEntry]:
         """Yield the items in the trash, newest first."""
-        return (entry for page in history.trash_pages(self._session) for entry in page)
+        return (entry for page in history.iter_trash_pages(self._session) for entry in page)
 
     def _resolve_one(self, query: str, entries: Sequence[pb.TrashEntry]) -> pb.TrashEntry | None:
         """Return the matching item. If several match, ask the user to choose, and return None if they don't.
@@ -127,7 +127,7 @@ class ShellTrash:
         """
         matches = self._find_matches(query, entries)
         if not matches:
-            raise self._not_found_error(query, entries)
+            raise self._build_not_found_error(query, entries)
         if len(matches) == 1:
             return matches[0]
         newest = [_format_choice(entry) for entry in matches[:MAX_CHOICES]]
@@ -147,7 +147,7 @@ class ShellTrash:
             texts = [entry.name for entry in entries]
 
         # Only fall back to loose matching if there's no exact match.
-        for normalize in (name_key, loose_key):
+        for normalize in (name_key, make_loose_key):
             wanted = normalize(typed)
             matches = [entry for entry, text in zip(entries, texts, strict=True) if normalize(text) == wanted]
             if matches:
@@ -157,7 +157,7 @@ class ShellTrash:
             return []
         return [entry for entry in entries if entry.file_id.startswith(query.lower())]
 
-    def _not_found_error(self, query: str, entries: Sequence[pb.TrashEntry]) -> CloudError:
+    def _build_not_found_error(self, query: str, entries: Sequence[pb.TrashEntry]) -> CloudError:
         """Return the error for an item that wasn't found, mentioning any deleted folder that may contain it."""
         path = f"{name_key(str(self._places.address(query)))}/" if "/" in query else ""
         parent = next((entry.path for entry in entries if path.startswith(f"{name_key(entry.path)}/")), None)
@@ -165,8 +165,8 @@ class ShellTrash:
             return NotInTrash(name=query)
         return NotInTrash.with_message(f"{query} may be inside {parent}, which is in the trash as a single item.")
 
-    def _total_bytes(self) -> int:
-        return storage_usage(self._session).trash_bytes
+    def _get_total_bytes(self) -> int:
+        return get_storage_usage(self._session).trash_bytes
 
 
 def to_json(entry: pb.TrashEntry) -> dict[str, object]:

@@ -46,11 +46,11 @@ class TrashRestorer:
         """Restore the given items. Raises: UsageWrong; a single error covering all failures."""
         if options.name and len(words) > 1:
             raise UsageWrong(reason="--as only works with a single item")
-        attempts = BulkOperation()
-        for entry in ShellTrash(self._session, self._places).resolve(words, attempts):
-            with attempts.attempt():
+        operation = BulkOperation()
+        for entry in ShellTrash(self._session, self._places).resolve(words, operation):
+            with operation.attempt():
                 self._restore(entry, options)
-        attempts.finish("restored")
+        operation.finish("restored")
 
     def restore_since(self, when: str) -> None:
         """Restore everything deleted since the given time, such as 2h. Raises: UsageWrong, PathTooLong."""
@@ -100,7 +100,7 @@ class TrashRestorer:
         """
         is_taken = isinstance(error, NameTaken)
         if not terminal.can_ask():
-            raise _name_taken_error(options.name or entry.name) if is_taken else error
+            raise _build_name_taken_error(options.name or entry.name) if is_taken else error
         automatic = "restore it with a number added to its name" if is_taken else "restore it to the root folder"
         manual = "restore it with a different name" if is_taken else "restore it to a different folder"
         choice = terminal.choose(str(error), [automatic, manual, "leave it in the trash"])
@@ -113,7 +113,7 @@ class TrashRestorer:
         return replace(options, name=answer) if is_taken else replace(options, folder=self._places.folder(answer))
 
 
-def _name_taken_error(name: str) -> CloudError:
+def _build_name_taken_error(name: str) -> CloudError:
     return NameTaken.with_message(
         f"{name} already exists. Add --anyway to restore it with an unused name, or --as NAME to choose one."
     )

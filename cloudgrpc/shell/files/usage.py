@@ -44,7 +44,7 @@ class FolderSizeTotals:
                 total.size += place.file.file_size
                 total.files += 1
 
-    def largest_first(self) -> list[tuple[str, FolderSize]]:
+    def list_largest_first(self) -> list[tuple[str, FolderSize]]:
         """Return the totals, largest first, followed by the grand total for the top folder."""
         top = str(self._top)
         below = [(path, total) for path, total in self.by_path.items() if path != top]

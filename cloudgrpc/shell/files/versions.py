@@ -31,7 +31,7 @@ class ShellVersions:
         columns = ["Version", "Size", "Created", "By"]
         render.print_table(columns, [_format_row(version) for version in versions], right=["Version", "Size"])
         if len(versions) > 1:
-            terminal.hint(f"To restore a version, run: versions restore {terminal.shell_quote(file.path)} N")
+            terminal.print_hint(f"To restore a version, run: versions restore {terminal.shell_quote(file.path)} N")
 
     def print_json(self, path: str) -> None:
         render.print_json_list(
@@ -58,12 +58,12 @@ class ShellVersions:
     def remove(self, path: str, numbers: Sequence[int]) -> None:
         """Permanently delete versions of a file. Raises: a single error covering all failures."""
         file = self._find_file(path)
-        attempts = BulkOperation()
+        operation = BulkOperation()
         for number in dict.fromkeys(numbers):
-            with attempts.attempt():
+            with operation.attempt():
                 history.delete_version(self._session, file, number)
                 print(f"Permanently deleted version {number} of {render.printable(file.path)}.")
-        attempts.finish("deleted")
+        operation.finish("deleted")
 
     def remove_previous(self, path: str, is_confirmed: bool) -> None:
         """Permanently delete the previous versions of a file, or of every file under a folder."""

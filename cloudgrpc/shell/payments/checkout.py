@@ -89,9 +89,9 @@ class PurchaseOptions:
 
 
 class Checkout:
-    def __init__(self, session: Session, user: SignInPrompts) -> None:
+    def __init__(self, session: Session, prompts: SignInPrompts) -> None:
         self._session = session
-        self._user = user
+        self._prompts = prompts
 
     def choose(self, offer: pb.GetStorageTiersResponse, options: PurchaseOptions) -> pb.StorageTier:
         """Return the tier to buy, prompting for it if the options don't specify one.
@@ -106,21 +106,21 @@ class Checkout:
             options.check(offer)
         if options.tier_id is not None:
             return get_tier(offer, options.tier_id)
-        self._user.tell(
+        self._prompts.tell(
             f"You're using {format_size(offer.used_bytes)} of your {format_size(offer.quota_bytes)} of storage."
         )
         if offer.used_bytes > offer.quota_bytes:
-            self._user.tell(describe_suggestion(offer, offer.used_bytes - offer.quota_bytes))
-        self._user.tell("")
+            self._prompts.tell(describe_suggestion(offer, offer.used_bytes - offer.quota_bytes))
+        self._prompts.tell("")
         for number, tier in enumerate(offer.tiers, 1):
-            self._user.tell(f"{number:3}  {format_choice(tier)}")
+            self._prompts.tell(f"{number:3}  {format_choice(tier)}")
         while True:
             try:
                 return parse_tier_choice(
                     offer, self._ask("\nChoose a plan by number or ID, or press Enter to cancel: ")
                 )
             except TierUnknown as error:
-                self._user.tell(str(error))
+                self._prompts.tell(str(error))
 
     def begin(
         self, offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, options: PurchaseOptions
@@ -134,17 +134,17 @@ class Checkout:
             return self._order_transfer(offer, tier, payment_number, options)
         phone = self._get_phone(options.phone)
         provider = self._get_provider(options.provider, phone)
-        self._user.tell(_describe_order(offer, tier, options))
+        self._prompts.tell(_describe_order(offer, tier, options))
         if pricing_note := describe_pricing(offer):
-            self._user.tell(pricing_note)
+            self._prompts.tell(pricing_note)
         charged = (
             f"{format_money(tier.amount_xaf, tier.currency)} will be charged to {phone} ({network_name(provider)})."
         )
         if options.is_confirmed:
-            self._user.tell(charged)
+            self._prompts.tell(charged)
         elif not terminal.confirm(f"{charged} Continue?"):
             raise PurchaseCancelled
-        self._user.tell("Contacting Campay...")
+        self._prompts.tell("Contacting Campay...")
         return self._initiate(
             build_order(self._session, tier, provider, phone, options.quantity, is_gift=options.is_gift)
         )
@@ -172,7 +172,7 @@ class Checkout:
         self, offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, number: pb.PaymentPlace, options: PurchaseOptions
     ) -> pb.InitiatePaymentResponse:
         """Place an order to be paid by transfer. Nothing is charged, so no confirmation is needed."""
-        self._user.tell(_describe_order(offer, tier, options))
+        self._prompts.tell(_describe_order(offer, tier, options))
         request = build_order(
             self._session,
             tier,
@@ -186,7 +186,7 @@ class Checkout:
         request.expected_amount_xaf = tier.price_xaf
         response = self._initiate(request)
         if request.phone_number and not response.payment.payer:
-            self._user.tell("That phone number couldn't be used for this order, so submit the transaction ID.")
+            self._prompts.tell("That phone number couldn't be used for this order, so submit the transaction ID.")
         return response
 
     def _get_payer_number(self, offer: pb.GetStorageTiersResponse, options: PurchaseOptions) -> str:
@@ -197,7 +197,7 @@ class Checkout:
             try:
                 return normalise(typed, offer.country)
             except PhoneWrong as error:
-                self._user.tell(f"That {error.reason}. {error.advice}")
+                self._prompts.tell(f"That {error.reason}. {error.advice}")
         return ""
 
     def _get_phone(self, phone: str | None) -> str:
@@ -207,7 +207,7 @@ class Checkout:
             try:
                 return normalise(self._ask("Mobile number to charge (press Enter to cancel): "))
             except PhoneWrong as error:
-                self._user.tell(f"That {error.reason}. {error.advice}")
+                self._prompts.tell(f"That {error.reason}. {error.advice}")
 
     def _get_provider(self, provider: str | None, phone: str) -> str:
         if provider is not None:
@@ -240,7 +240,7 @@ class Checkout:
             try:
                 return self._session.call(service.InitiatePayment, request, BEGIN_TIMEOUT_S)
             except (GatewayUnreachable, CallTooSlow) as error:
-                self._user.tell(f"{error} Retrying. You won't be charged twice.")
+                self._prompts.tell(f"{error} Retrying. You won't be charged twice.")
             time.sleep(RETRY_PAUSE_S)
             reply = self._session.call(service.InitiatePayment, request, BEGIN_TIMEOUT_S)
         except (GatewayUnreachable, CallTooSlow) as error:

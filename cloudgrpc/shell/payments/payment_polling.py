@@ -90,10 +90,10 @@ def raise_unless_paid(payment: pb.PaymentRecord) -> None:
     if payment.status in {PaymentState.CANCELLED, PaymentState.REFUNDED}:
         raise PaymentEnded.with_message(f"Payment {short(payment)}: {payment.message}")
     if payment.status in OPEN:
-        raise PaymentUnclear(short=short(payment)) if payment.is_unclear else _pending_error(payment)
+        raise PaymentUnclear(short=short(payment)) if payment.is_unclear else _build_pending_error(payment)
 
 
-def _pending_error(payment: pb.PaymentRecord) -> PaymentPending:
+def _build_pending_error(payment: pb.PaymentRecord) -> PaymentPending:
     """Return the error for a pending payment, with a message that explains the next step."""
     short_id = short(payment)
     if payment.mode == TRANSFER and payment.status == PaymentState.PENDING:

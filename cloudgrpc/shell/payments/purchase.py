@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import PaymentClient, short, tiers
-from cloudgrpc.client.storage import storage_info, storage_usage
+from cloudgrpc.client.storage import get_storage_info, get_storage_usage
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.payments.phone import mask, normalise
@@ -28,9 +28,9 @@ if TYPE_CHECKING:
 
 
 class PurchaseFlow:
-    def __init__(self, session: Session, user: SignInPrompts) -> None:
+    def __init__(self, session: Session, prompts: SignInPrompts) -> None:
         self._session = session
-        self._user = user
+        self._prompts = prompts
         self._payments = PaymentClient(session)
 
     def run(self, options: PurchaseOptions, wait_s: float, *, is_json: bool) -> None:
@@ -43,13 +43,15 @@ class PurchaseFlow:
         try:
             started = self._start(options)
         except PurchaseCancelled:
-            self._user.tell("No purchase was made.")
+            self._prompts.tell("No purchase was made.")
             return
         is_transfer = started.mode == TRANSFER
         if is_transfer:
             started = self._continue_transfer(started, may_ask=not options.is_confirmed)
         elif started.status == PaymentState.PROCESSING:
-            self._user.tell(receipt.UNCLEAR_MESSAGE if started.is_unclear else receipt.confirmation_message(started))
+            self._prompts.tell(
+                receipt.UNCLEAR_MESSAGE if started.is_unclear else receipt.format_confirmation_message(started)
+            )
         # Don't wait for a transfer, because the admin may take hours to confirm it.
         reply = wait_for(self._payments, started, wait_s) if wait_s and not is_transfer else None
         payment = reply.payment if reply else started
@@ -69,11 +71,11 @@ class PurchaseFlow:
         `is_repeat` means that the gateway found an existing payment and didn't start a new one.
         """
         offer = tiers(self._session.gateway, self._session.token)
-        buying = Checkout(self._session, self._user)
-        tier = buying.choose(offer, options)
+        checkout = Checkout(self._session, self._prompts)
+        tier = checkout.choose(offer, options)
         pending = self._get_pending(tier.open_gift_payment_id if options.is_gift else tier.open_payment_id)
         if pending and pending.mode == TRANSFER:
-            self._user.tell(
+            self._prompts.tell(
                 f"Payment {short(pending)} for {pending.tier_name} is still pending. To cancel it, run: pay cancel"
             )
             return pending
@@ -83,7 +85,7 @@ class PurchaseFlow:
         if pending and (pending.quantity or 1) == options.quantity:
             self._report_existing(pending)
             return pending
-        reply = buying.begin(offer, tier, options)
+        reply = checkout.begin(offer, tier, options)
         if reply.is_repeat:
             self._report_existing(reply.payment)
         return reply.payment
@@ -93,17 +95,19 @@ class PurchaseFlow:
         if payment.status == PaymentState.PENDING:
             payment_numbers = tiers(self._session.gateway, self._session.token).places
             for line in transfers.format_instructions(payment, payment_numbers):
-                self._user.tell(line)
+                self._prompts.tell(line)
             if may_ask and terminal.can_ask():
-                payment = transfers.ask_for_claim(self._payments, payment, self._user.tell)
+                payment = transfers.ask_for_claim(self._payments, payment, self._prompts.tell)
         if payment.status == PaymentState.PROCESSING:
-            self._user.tell(payment.message)
+            self._prompts.tell(payment.message)
         return payment
 
     def _offer_cancel(self, payment: pb.PaymentRecord) -> pb.PaymentRecord | None:
         """Offer to cancel a pending payment. Return the payment to resume, or None if a new one can start."""
-        self._user.tell(f"Payment {short(payment)} for {payment.tier_name} is still pending on {payment.phone_number}.")
-        self._user.tell(
+        self._prompts.tell(
+            f"Payment {short(payment)} for {payment.tier_name} is still pending on {payment.phone_number}."
+        )
+        self._prompts.tell(
             "If you've already confirmed it on that phone, don't cancel it, or you'll pay twice and get the storage "
             "twice."
         )
@@ -115,7 +119,7 @@ class PurchaseFlow:
             # The payment finished while the user was deciding.
             finished = self._payments.check(payment.payment_id).payment
             return None if finished.status == PaymentState.FAILED else finished
-        self._user.tell(f"Payment {short(payment)} was cancelled. Don't confirm it on your phone.")
+        self._prompts.tell(f"Payment {short(payment)} was cancelled. Don't confirm it on your phone.")
         return None
 
     def _get_pending(self, payment_id: str) -> pb.PaymentRecord | None:
@@ -125,9 +129,9 @@ class PurchaseFlow:
 
     def _report_existing(self, payment: pb.PaymentRecord) -> None:
         message = f"Payment {short(payment)} for {payment.tier_name} was already started. You won't be charged again."
-        self._user.tell(message)
+        self._prompts.tell(message)
         if payment.status in OPEN and payment.mode != TRANSFER:
-            self._user.tell(
+            self._prompts.tell(
                 f"It's waiting for confirmation from {payment.phone_number}. To use a different number, first run: "
                 f"pay cancel --payment-id {short(payment)}"
             )
@@ -137,7 +141,7 @@ class PurchaseFlow:
             print(f"\n{verb}.\n")
             receipt.show(payment)
             print()
-            show_gift(self._payments.gift_voucher(payment.payment_id))
+            show_gift(self._payments.issue_gift_voucher(payment.payment_id))
             return
         if payment.days:
             print(
@@ -149,7 +153,7 @@ class PurchaseFlow:
             print(f"\n{verb}. {format_size(payment.storage_added)} of storage was added.\n")
         receipt.show(payment)
         print()
-        storage_bar.show_bar(storage_info(self._session), storage_usage(self._session))
+        storage_bar.show_bar(get_storage_info(self._session), get_storage_usage(self._session))
 
 
 def show_gift(voucher: pb.IssueGiftVoucherResponse) -> None:

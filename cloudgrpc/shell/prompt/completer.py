@@ -15,10 +15,10 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import SHARED
-from cloudgrpc.client.history import trash_pages
+from cloudgrpc.client.history import iter_trash_pages
 from cloudgrpc.client.payments import PaymentClient, tiers
 from cloudgrpc.client.places import PAGE, get_literal_prefix, natural_key
-from cloudgrpc.core.files.paths import loose_key, name_key
+from cloudgrpc.core.files.paths import make_loose_key, name_key
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.errors import CloudError
 from cloudgrpc.shell.prompt.completion_context import find_expected
@@ -163,14 +163,14 @@ class Completer:
         command = self._commands.get(words[0])
         if command is None:
             return []
-        wanted = find_expected(command.parser, words[1:], word)
-        if wanted.is_option_begun:
+        context = find_expected(command.parser, words[1:], word)
+        if context.is_option_begun:
             name, equals, value = word.partition("=")
-            option = next((action for action in wanted.options if equals and name in action.option_strings), None)
-            return self._complete_value(option, value) if option else _complete_option(wanted.options, word)
-        if wanted.argument is None:
-            return _complete_option(wanted.options, word)
-        return self._complete_value(wanted.argument, word, wanted.taken)
+            option = next((action for action in context.options if equals and name in action.option_strings), None)
+            return self._complete_value(option, value) if option else _complete_option(context.options, word)
+        if context.argument is None:
+            return _complete_option(context.options, word)
+        return self._complete_value(context.argument, word, context.taken)
 
     def _complete_command(self, word: str) -> Iterator[CompletionCandidate]:
         for name in sorted(self._commands):
@@ -195,8 +195,8 @@ class Completer:
         elif mark:
             yield from self._complete_by_kind(mark, word, taken)
 
-    def _complete_by_kind(self, mark: CompletionKind, word: str, taken: int) -> Iterable[CompletionCandidate]:
-        """Return the completions for the kind of value given by `mark`, such as a path or a tier.
+    def _complete_by_kind(self, kind: CompletionKind, word: str, taken: int) -> Iterable[CompletionCandidate]:
+        """Return the completions for the kind of value given by `kind`, such as a path or a tier.
 
         `taken` is the number of words already typed for the argument. The first argument to `upload` or `download` is a
         source, but a later one may be the target, so both local and remote paths are offered. SIDE is the source or
@@ -215,7 +215,7 @@ class Completer:
             CompletionKind.PAYMENT: self._complete_payment,
             CompletionKind.COMMAND: self._complete_command,
         }
-        return sources[mark](word)
+        return sources[kind](word)
 
     def _complete_any_path(self, word: str) -> Iterator[CompletionCandidate]:
         for side, complete in (("on this computer", _complete_local), ("in your drive", self._complete_remote)):
@@ -240,7 +240,7 @@ class Completer:
         """Complete trash items. Only the newest are offered, because users rarely restore old ones."""
         session = self._places().session
         prefix = name_key(word)
-        for entry in next(trash_pages(session, MAX_COMPLETIONS)):
+        for entry in next(iter_trash_pages(session, MAX_COMPLETIONS)):
             key = name_key(entry.name)
             if key.startswith(prefix):
                 yield CompletionCandidate(
@@ -287,7 +287,7 @@ class Completer:
             if number == MAX_COMPLETIONS:
                 yield TOO_MANY
                 return
-            yield _place_candidate(place, prefix)
+            yield _build_place_candidate(place, prefix)
 
 
 def _list_by_prefix(places: Places, folder: RemotePlace, start: str) -> Iterator[RemotePlace]:
@@ -302,12 +302,12 @@ def _list_by_prefix(places: Places, folder: RemotePlace, start: str) -> Iterator
     elif get_literal_prefix(start) != start:
         # Only request one page, because the user is waiting.
         similar = islice(places.children(folder, get_literal_prefix(start)), PAGE)
-        yield from (place for place in similar if loose_key(place.name).startswith(loose_key(start)))
+        yield from (place for place in similar if make_loose_key(place.name).startswith(make_loose_key(start)))
 
 
-def _place_candidate(place: RemotePlace, start: str) -> CompletionCandidate:
+def _build_place_candidate(place: RemotePlace, start: str) -> CompletionCandidate:
     # Compare names in the drive's Unicode form, which may change the length of the typed prefix.
-    key = name_key if name_key(place.name).startswith(name_key(start)) else loose_key
+    key = name_key if name_key(place.name).startswith(name_key(start)) else make_loose_key
     rest = key(place.name)[len(key(start)) :]
     mark = "/" if place.is_folder else ""
     return CompletionCandidate(rest + mark, render.printable(place.name) + mark, is_whole=not place.is_folder)

@@ -45,7 +45,7 @@ def find_expected(parser: argparse.ArgumentParser, words: Sequence[str], word: s
 
     `words` are the complete words after the command name, and `word` is the unfinished word at the cursor.
     """
-    state = _initial_state(parser)
+    state = _build_initial_state(parser)
     for index, typed_word in enumerate(words):
         subparser = _process_word(state, typed_word)
         if subparser:
@@ -59,7 +59,7 @@ def find_expected(parser: argparse.ArgumentParser, words: Sequence[str], word: s
     return CompletionContext(argument, tuple(unused.values()), word.startswith("-"), state.taken)
 
 
-def _initial_state(parser: argparse.ArgumentParser) -> _ParseState:
+def _build_initial_state(parser: argparse.ArgumentParser) -> _ParseState:
     """Return the initial state, in which all of the parser's documented arguments are still available."""
     state = _ParseState(arguments=deque(), options={})
     # argparse has no public list of a parser's arguments.

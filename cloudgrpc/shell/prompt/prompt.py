@@ -71,16 +71,16 @@ class ShellPrompt(cmd2.Cmd):
     for _name in ("do_help", "do_history", "do_quit"):
         delattr(cmd2.Cmd, _name)
 
-    def __init__(self, shell: Shell, past: CommandHistory) -> None:
+    def __init__(self, shell: Shell, history: CommandHistory) -> None:
         super().__init__(
             allow_cli_args=False,
             allow_clipboard=False,
             allow_redirection=False,
-            intro="\n".join(_greeting(shell)),
+            intro="\n".join(_format_greeting(shell)),
             shortcuts={},
         )
         self._shell = shell
-        self._past = past
+        self._history = history
         # In a packaged executable, the loader forwards signals, so they can arrive twice. `debounce_signal` drops the
         # duplicate.
         self.sigint_handler = debounce_signal(self.sigint_handler)  # type: ignore[method-assign]
@@ -89,13 +89,13 @@ class ShellPrompt(cmd2.Cmd):
         self.statement_parser = CommandLineParser()
         self._refresh_prompt_text()
         self._replace_commands()
-        for line in past.read():
+        for line in history.read():
             self.main_session.history.append_string(line)
 
     def default(self, statement: cmd2.Statement) -> bool | None:
         """Run a line. cmd2 calls this method for every line except Ctrl-D, even if the command does not exist."""
         if statement.command in self._shell.commands:
-            self._past.add(statement.raw.rstrip())
+            self._history.add(statement.raw.rstrip())
         should_exit = self._shell.run_line(statement.raw)
         self._refresh_prompt_text()
         return should_exit
@@ -146,7 +146,7 @@ class ShellPrompt(cmd2.Cmd):
             self.prompt = f"\x1b[32m{who}\x1b[0m \x1b[1;34m{where}\x1b[0m> " if where else f"{who}> "
 
 
-def _greeting(shell: Shell) -> Iterator[str]:
+def _format_greeting(shell: Shell) -> Iterator[str]:
     yield f"CloudGrpc {__version__} at {shell.gateway.address}."
     yield "Type help to list all commands, or exit to quit. Press Tab to autocomplete."
     if not shell.where:
@@ -159,9 +159,9 @@ def _make_handler(command: Command, run: Callable[[cmd2.Statement], bool | None]
     cmd2 reads the command's name from `__name__`, and its help text from `__doc__`.
     """
 
-    def do(statement: cmd2.Statement) -> bool | None:
+    def handle(statement: cmd2.Statement) -> bool | None:
         return run(statement)
 
-    do.__name__ = f"do_{command.name}"
-    do.__doc__ = command.summary
-    return do
+    handle.__name__ = f"do_{command.name}"
+    handle.__doc__ = command.summary
+    return handle

@@ -8,7 +8,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.disk_names import fold_name
-from cloudgrpc.core.files.paths import numbered_name
+from cloudgrpc.core.files.paths import make_numbered_name
 from cloudgrpc.shell.transfers.outcomes import print_note
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.terminal import ask, can_ask
@@ -34,12 +34,12 @@ ANSWERS = {
 
 
 class DownloadConflictResolver:
-    def __init__(self, choice: ExistingFilePolicy | None, planned: Iterable[Path] = ()) -> None:
-        """If `choice` is None, ask at a terminal and replace files in a script.
+    def __init__(self, policy: ExistingFilePolicy | None, planned: Iterable[Path] = ()) -> None:
+        """If `policy` is None, ask at a terminal and replace files in a script.
 
         `planned` contains every destination path of a multi-file download.
         """
-        self._choice = choice
+        self._policy = policy
         self._planned = set(map(_key, planned))
 
     def choose_path(self, path: Path, is_equal: Callable[[Path], bool] = lambda _: False) -> Path | None:
@@ -51,7 +51,7 @@ class DownloadConflictResolver:
         if not os.path.lexists(path) or not (path.is_symlink() or path.is_file()):
             # There's no need to ask if the path is unused. The download itself rejects folders and special files.
             return path
-        match self._choice or self._ask(path):
+        match self._policy or self._ask(path):
             case ExistingFilePolicy.REPLACE:
                 return path
             case ExistingFilePolicy.SKIP:
@@ -74,12 +74,12 @@ class DownloadConflictResolver:
         question = f"{path} already exists. Replace it? (k to keep both{for_all}) [y/N/k] "
         while True:
             answer = ask(render.printable(question)).lower()
-            if choice := ANSWERS.get(answer.removesuffix(" all")):
-                self._choice = choice if answer.endswith(" all") else None
-                return choice
+            if policy := ANSWERS.get(answer.removesuffix(" all")):
+                self._policy = policy if answer.endswith(" all") else None
+                return policy
 
     def _find_numbered_path(self, path: Path, is_equal: Callable[[Path], bool]) -> Path:
-        paths = (path.with_name(numbered_name(path.name, number)) for number in itertools.count(2))
+        paths = (path.with_name(make_numbered_name(path.name, number)) for number in itertools.count(2))
         unplanned = (other for other in paths if _key(other) not in self._planned)
         chosen = next(other for other in unplanned if not os.path.lexists(other) or is_equal(other))
         self._planned.add(_key(chosen))

@@ -15,13 +15,13 @@ from msgspec import Struct
 from cloudgrpc.client.transfers.attributes import (
     is_equal,
     is_transferable_link,
-    localised_attributes,
+    localise_attributes,
     restore,
 )
 from cloudgrpc.client.transfers.file_download import Extent
 from cloudgrpc.client.transfers.folder_download import RemoteTree, TreeDownload, tree_into
 from cloudgrpc.client.transfers.local_files import destination, local_fault
-from cloudgrpc.client.transfers.partial_file import aside, place_link
+from cloudgrpc.client.transfers.partial_file import aside, create_symlink
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.errors import InvalidField, Missing, UsageWrong
 from cloudgrpc.shell.transfers.download_conflicts import DownloadConflictResolver, ExistingFilePolicy
@@ -61,12 +61,14 @@ class DownloadOptions(Struct, frozen=True):
 
 
 class DownloadCommand:
-    def __init__(self, session: Session, places: Places, options: DownloadOptions, common: TransferOptions) -> None:
+    def __init__(
+        self, session: Session, places: Places, options: DownloadOptions, transfer_options: TransferOptions
+    ) -> None:
         self._places = places
         self._options = options
-        self._common = common
-        self._excludes = common.excludes()
-        self._transfers = common.transfers(session)
+        self._transfer_options = transfer_options
+        self._excludes = transfer_options.load_excludes()
+        self._transfers = transfer_options.transfers(session)
 
     def download(self, words: Sequence[str], output: str | None) -> None:
         """Download files and folders. If a file fails, continue with the rest.
@@ -146,7 +148,7 @@ class DownloadCommand:
         version = self._options.version
         is_known = place.file and place.file.checksum and not version
         file = place.file if place.file and is_known else self._transfers.reader(place.entry_id, version).info()
-        attributes = localised_attributes(file)
+        attributes = localise_attributes(file)
         is_foreign = attributes.is_foreign or place.permission != "own"
         # Reject a standalone symlink if someone else created it or it points outside its folder. It could point to a
         # private file that a later upload would send.
@@ -168,7 +170,7 @@ class DownloadCommand:
             return
         path = DownloadConflictResolver(self._options.existing).choose_path(wanted, partial(is_equal, file=file))
         if path and attributes.link_target:
-            place_link(path, attributes)
+            create_symlink(path, attributes)
             print(render.printable(f"Downloaded {path} (symlink to {attributes.link_target})"))
         elif path:
             self._receive(place, path, file.file_size)
@@ -203,7 +205,7 @@ class DownloadCommand:
             return
         started = time.monotonic()
         with show_progress(place.name, extent.length or 0) as meter, aside(path) as file:
-            restore(file.fileno(), FileAttributes(mode=localised_attributes(info).mode))
+            restore(file.fileno(), FileAttributes(mode=localise_attributes(info).mode))
             self._transfers.copy_out(reader, file, extent, meter)
         stats = render.speed_text(extent.length or 0, time.monotonic() - started)
         print(
@@ -274,23 +276,23 @@ class DownloadCommand:
 
     def _resolve_conflicts(self, tree: RemoteTree, files: Sequence[RemoteEntry]) -> list[RemoteEntry]:
         """Return the files to download with their destinations. All prompts come before any change is made."""
-        overwriting = DownloadConflictResolver(
+        resolver = DownloadConflictResolver(
             self._options.existing, (entry.path for entry in (*tree.folders, *tree.files))
         )
         blocked = tree.list_folders_behind_links()
-        wanted = []
+        requested = []
         for entry in files:
             if blocked and entry.path.parent in blocked:
                 # The download will reject this file's folder and count the file as missing.
-                wanted.append(entry)
+                requested.append(entry)
             elif problem := tree.link_fault(entry):
                 print_note(f"{entry.place.path} {problem}")
             elif entry.is_different:
                 # The file is in a new folder, so it can't overwrite anything.
-                wanted.append(entry)
-            elif path := overwriting.choose_path(entry.path, partial(is_equal, file=entry.file)):
-                wanted.append(replace(entry, path=path, is_different=path == entry.path))
-        return wanted
+                requested.append(entry)
+            elif path := resolver.choose_path(entry.path, partial(is_equal, file=entry.file)):
+                requested.append(replace(entry, path=path, is_different=path == entry.path))
+        return requested
 
     def _resume_command(self, words: Sequence[str], output: str | None) -> str:
         """Return the command line that resumes this download."""
@@ -298,7 +300,7 @@ class DownloadCommand:
         options += ["-o", output] if output is not None else []
         options += ["--version", str(self._options.version)] if self._options.version else []
         options += [self._options.existing] if self._options.existing else []
-        return format_command("download", options + self._common.words(), words)
+        return format_command("download", options + self._transfer_options.words(), words)
 
 
 def _make_folder(folder: Path) -> None:

@@ -26,7 +26,7 @@ class TransferOptions(Struct, frozen=True):
     def transfers(self, session: Session) -> Transfers:
         return Transfers(session, limit_bytes_s=self.limit_bytes_s, on_grown=warn_file_grew, flush=self.flush)
 
-    def excludes(self) -> ExcludePatterns:
+    def load_excludes(self) -> ExcludePatterns:
         """Load the exclude patterns. Raises: LocalFile, UsageWrong."""
         return ExcludePatterns(
             [*(line for file in self.pattern_files for line in read_patterns(Path(file))), *self.patterns]

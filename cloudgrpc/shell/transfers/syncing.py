@@ -73,7 +73,7 @@ class SyncCommand:
         self._places = places
         self._options = options
         self._transfer_options = transfer_options
-        self._excludes = transfer_options.excludes()
+        self._excludes = transfer_options.load_excludes()
         self._transfers = transfer_options.transfers(session)
 
     def sync(self, source: str, target: str) -> None:

@@ -55,9 +55,9 @@ class UnfinishedUploads:
         resumable_ids = [
             upload_id for upload_id, upload in known.items() if not (upload.sender_email or upload.is_single_stream)
         ]
-        attempts = BulkOperation()
+        operation = BulkOperation()
         for upload_id in resumable_ids if is_all else map(str.lower, upload_ids):
-            with attempts.attempt():
+            with operation.attempt():
                 if upload_id not in known:
                     raise UploadUnknown(upload_id=upload_id)
                 discard(self._session, upload_id)
@@ -69,7 +69,7 @@ class UnfinishedUploads:
                 f"Skipped uploads that are still in progress or from other people: {len(known) - len(resumable_ids)}. "
                 "To discard them, specify their IDs."
             )
-        attempts.finish("discarded")
+        operation.finish("discarded")
 
 
 def _upload_to_json(upload: pb.UploadStatus, folder: str | None) -> dict[str, object]:

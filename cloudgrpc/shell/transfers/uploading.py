@@ -13,7 +13,7 @@ from cloudgrpc.client.transfers.attributes import (
     supports_attributes,
     update_in_drive,
 )
-from cloudgrpc.client.transfers.file_source import LONG_BYTES, Source, pieces_of, source_of, spooled
+from cloudgrpc.client.transfers.file_source import LONG_BYTES, Source, read_pieces, source_of, spool_to_file
 from cloudgrpc.client.transfers.folder_upload import TreeUpload, existing_file
 from cloudgrpc.client.transfers.local_files import check_local_name
 from cloudgrpc.client.transfers.local_tree import left_out_words, plan
@@ -65,13 +65,15 @@ class UploadOptions:
 
 
 class UploadCommand:
-    def __init__(self, session: Session, places: Places, options: UploadOptions, common: TransferOptions) -> None:
+    def __init__(
+        self, session: Session, places: Places, options: UploadOptions, transfer_options: TransferOptions
+    ) -> None:
         self._session = session
         self._places = places
         self._options = options
-        self._common = common
-        self._excludes = common.excludes()
-        self._transfers = common.transfers(session)
+        self._transfer_options = transfer_options
+        self._excludes = transfer_options.load_excludes()
+        self._transfers = transfer_options.transfers(session)
 
     def upload(self, words: Sequence[str], to: str | None) -> None:
         """Upload files and folders. If a file fails, continue with the remaining files.
@@ -132,7 +134,7 @@ class UploadCommand:
             return
         name = STDIN_NAME if self._options.name is None else check_name(self._options.name, "--name")
         name = target.name if target.file else name
-        with spooled(Path(name), pieces_of(Path(name), sys.stdin.fileno())) as source:
+        with spool_to_file(Path(name), read_pieces(Path(name), sys.stdin.fileno())) as source:
             # Set the name directly, because a Windows path would drop part of a name such as "a:b".
             source.name = name
             yield source
@@ -290,5 +292,5 @@ class UploadCommand:
             options.append("--force")
         if self._options.is_json:
             options.append("--json")
-        options += self._common.words()
+        options += self._transfer_options.words()
         return format_command("upload", options, words)

@@ -279,10 +279,10 @@ def test_sign_out_or_account_switch_clears_account_data_from_browser(phone, user
 def test_service_worker_changes_when_static_files_change(tmp_path):
     files = StaticFiles(shutil.copytree(STATIC, tmp_path / "static"))
     request = Request({"type": "http", "method": "GET", "headers": []})
-    scripts = {files.service_worker(request).body}
+    scripts = {files.serve_service_worker(request).body}
     for name in ("later.js", "style.css", "later.css", "index.html"):
         (tmp_path / "static" / name).write_text("new")
-        scripts.add(files.service_worker(request).body)
+        scripts.add(files.serve_service_worker(request).body)
     assert len(scripts) == 5
 
 

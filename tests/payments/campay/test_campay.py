@@ -748,7 +748,7 @@ def occupy_threads(pool: module.RequestThreadPool) -> Iterator[None]:
 
 def test_collect_is_still_sent_after_caller_cancels(server: SandboxServer) -> None:
     async def leave(campay: CampayClient) -> None:
-        with occupy_threads(campay._collecting):
+        with occupy_threads(campay._collect_pool):
             task = asyncio.create_task(campay.collect("p-1", 10, PHONE, "Starter"))
             await asyncio.sleep(0)
             task.cancel()
@@ -783,7 +783,7 @@ def test_closing_client_aborts_running_requests() -> None:
 
 def test_request_that_times_out_in_queue_is_not_sent(server: SandboxServer) -> None:
     async def queue(campay: CampayClient) -> None:
-        with occupy_threads(campay._collecting):
+        with occupy_threads(campay._collect_pool):
             task = asyncio.create_task(campay.collect("p-1", 10, PHONE, "Starter"))
             await asyncio.sleep(SHORT_TIMEOUT_S)
         with pytest.raises(MobileMoneyDown, match=r"after 0\.1 s in the queue"):
@@ -795,7 +795,7 @@ def test_request_that_times_out_in_queue_is_not_sent(server: SandboxServer) -> N
 
 def test_collect_does_not_wait_behind_lookups(server: SandboxServer) -> None:
     async def buy(campay: CampayClient) -> str:
-        with occupy_threads(campay._looking):
+        with occupy_threads(campay._lookup_pool):
             lookups = [asyncio.create_task(campay.get_balance()) for _ in range(module.MAX_PENDING_REQUESTS)]
             await asyncio.sleep(0)
             reference = (await campay.collect("p-1", 10, PHONE, "Starter")).reference

@@ -14,15 +14,15 @@ from cloudgrpc.integrations.campay.responses import (
     extract_message,
     find_error_code,
     find_payment,
-    floor_xaf,
     parse_history,
     parse_record,
     parse_reference,
+    parse_rounded_down,
     parse_transactions,
     parse_whole_xaf,
     to_error,
 )
-from cloudgrpc.integrations.campay.sandbox_scenarios import SCENARIOS, get_scenario, table
+from cloudgrpc.integrations.campay.sandbox_scenarios import SCENARIOS, format_table, get_scenario
 from cloudgrpc.integrations.campay.webhook import is_signed, sign_claims
 
 pytestmark = pytest.mark.quick
@@ -64,8 +64,8 @@ def test_invalid_or_fractional_amount_parses_as_none(told: object) -> None:
 
 
 def test_fractional_balance_is_rounded_down() -> None:
-    assert [floor_xaf(value) for value in (1234.75, "1234.75", 1234, "-0.5")] == [1234, 1234, 1234, -1]
-    assert [floor_xaf(value) for value in ("much", None, "NaN", "1e999999999", "Infinity")] == [None] * 5
+    assert [parse_rounded_down(value) for value in (1234.75, "1234.75", 1234, "-0.5")] == [1234, 1234, 1234, -1]
+    assert [parse_rounded_down(value) for value in ("much", None, "NaN", "1e999999999", "Infinity")] == [None] * 5
 
 
 @pytest.mark.parametrize(
@@ -160,7 +160,7 @@ def test_payment_lookup_ignores_id_inside_longer_word(words: str) -> None:
 
 
 def test_sandbox_number_table_lists_every_scenario() -> None:
-    text = "\n".join(table())
+    text = "\n".join(format_table())
     assert all(scenario.words in text for scenario in SCENARIOS.values())
     assert sorted(SCENARIOS) == list(range(1, 24))
     assert get_scenario("237690000013") is SCENARIOS[13]

@@ -11,7 +11,7 @@ import pytest
 
 from cloudgrpc.config import Campay as Settings
 from cloudgrpc.integrations.campay.client import CampayClient, CollectOutcomeUnknown
-from cloudgrpc.integrations.campay.sandbox_scenarios import table
+from cloudgrpc.integrations.campay.sandbox_scenarios import format_table
 from support.processes.environment import clean_environment
 from support.program import ClusterProcess, free_port
 from support.waiting import wait_until
@@ -62,7 +62,7 @@ def test_sandbox_output_is_enough_to_collect_and_restart_keeps_transactions(
     with closing(CampayClient(sandbox_process.settings())) as campay:
         reference = asyncio.run(collect(campay))
     sandbox_process.wait_for_output(f"transaction {reference}: SUCCESSFUL")
-    assert all(line in sandbox_process.out.read_text() for line in table())
+    assert all(line in sandbox_process.out.read_text() for line in format_table())
     assert "collect 10 XAF from 23767*****01: succeeds immediately" in sandbox_process.out.read_text()
     second = SandboxProcess(tmp_path, int(sandbox_process.words[3]), "second")
     second.start()

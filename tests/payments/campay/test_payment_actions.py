@@ -510,9 +510,9 @@ def test_admin_payment_list_is_paginated_filtered_and_totalled(buying: SandboxCu
 
 def test_account_export_includes_payments(buying: SandboxCustomer) -> None:
     payment = buying.check(buying.buy(SUCCEEDS))
-    (row,), _ = buying.database.read(exports.payments, buying.alice, None, 10)
+    (row,), _ = buying.database.read(exports.list_payments, buying.alice, None, 10)
     assert (row["id"], row["status"], row["amount_xaf"]) == (payment.payment_id, "completed", 10)
-    assert exports.SECTIONS["payments"] is exports.payments
+    assert exports.SECTIONS["payments"] is exports.list_payments
 
 
 def test_purchases_are_rate_limited_and_retries_do_not_count(buying: SandboxCustomer) -> None:

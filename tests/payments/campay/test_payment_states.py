@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.payments.offers import DESCRIPTIONS, charged_xaf, describe_state
+from cloudgrpc.core.payments.offers import DESCRIPTIONS, compute_charge_xaf, describe_state
 from cloudgrpc.core.payments.payment_states import (
     CREDITABLE,
     GIVE_UP_US,
@@ -97,8 +97,8 @@ def test_open_and_creditable_states_exclude_completed_and_refunded() -> None:
 
 @pytest.mark.parametrize(("mode", "charged"), [("production", 500), ("demo", 10), ("sandbox", 10), ("", 500)])
 def test_demo_and_sandbox_charge_small_amount_and_production_charges_full_price(mode: str, charged: int) -> None:
-    assert charged_xaf(500, mode, 10) == charged
-    assert charged_xaf(5, mode, 10) == 5
+    assert compute_charge_xaf(500, mode, 10) == charged
+    assert compute_charge_xaf(5, mode, 10) == 5
 
 
 @pytest.mark.parametrize("is_unclear", [False, True])

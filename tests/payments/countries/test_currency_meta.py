@@ -29,7 +29,7 @@ def test_totals_leave_out_test_payments(database, alice, mode):
     database.sql(f"UPDATE payment SET mode = '{mode}', amount_xaf = 10")
     buy(database, alice)
     assert database.read(cluster_totals.count, 1).revenue == {"XAF": 500}
-    assert database.read(overview.overview).revenue_today == {"XAF": 500}
+    assert database.read(overview.get_overview).revenue_today == {"XAF": 500}
     assert [month["revenue_xaf"] for month in database.read(shop_report.build, 0).months.values()] == [500]
     totals = database.read(payment_lists.calculate_totals, payment_lists.PaymentListFilter(), "XAF")
     assert (totals.revenue_xaf, list(totals.days.values()), totals.by_state) == (500, [(500, 1)], {"completed": 2})
@@ -40,7 +40,7 @@ def test_test_sales_are_only_reported_in_test_mode(database, alice, campay_mode,
     buy(database, alice)
     database.sql("UPDATE payment SET mode = 'demo', amount_xaf = 10")
     buy(database, alice)
-    today = database.read(overview.overview, campay_mode)
+    today = database.read(overview.get_overview, campay_mode)
     assert (list(today.test_sales_today.values()), today.revenue_today) == (amounts, {"XAF": 500})
     months = database.read(shop_report.build, 0, campay_mode).test_months
     assert [month["revenue_xaf"] for month in months.values()] == amounts
@@ -53,7 +53,7 @@ def test_totals_keep_currencies_separate(database, alice):
     buy(database, alice, IN_SHILLINGS)
     both = {"XAF": 500, "KES": 100}
     assert database.read(cluster_totals.count, 1).revenue == both
-    assert database.read(overview.overview).revenue_today == both
+    assert database.read(overview.get_overview).revenue_today == both
     months = database.read(shop_report.build, 0).months
     assert {currency: sums["revenue_xaf"] for (_, currency), sums in months.items()} == both
     totals = database.read(payment_lists.calculate_totals, payment_lists.PaymentListFilter(), "KES")

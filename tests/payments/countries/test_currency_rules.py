@@ -10,7 +10,7 @@ import pytest
 from cloudgrpc import config
 from cloudgrpc.core.accounts import countries, notifications, terms
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.accounts.site import check_region, from_config, international_contacts
+from cloudgrpc.core.accounts.site import check_region, from_config, normalize_phone_numbers
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import phone
 from cloudgrpc.core.payments.money import check_client_currency
@@ -46,7 +46,7 @@ def test_country_name_or_code_suggests_currency_and_time_zone(typed, expected):
 
 
 def test_all_suggested_currencies_and_time_zones_are_valid():
-    for country in countries.by_code().values():
+    for country in countries.load_by_code().values():
         check_region({"country": country.code, "currency": country.currency})
         assert not country.time_zone or is_known_zone(country.time_zone)
 
@@ -84,22 +84,22 @@ def test_invalid_kenyan_number_is_rejected_with_kenyan_example(typed):
 
 def test_contact_numbers_are_rewritten_only_if_unusable_in_links():
     typed = {"contact_phone": "0712 345678", "contact_whatsapp": "0712 345678"}
-    assert international_contacts(typed, "KE") == {"contact_whatsapp": "+254 712 345678"}
-    assert international_contacts({"contact_phone": "(020) 2012345"}, "KE") == {"contact_phone": "+254 20 2012345"}
+    assert normalize_phone_numbers(typed, "KE") == {"contact_whatsapp": "+254 712 345678"}
+    assert normalize_phone_numbers({"contact_phone": "(020) 2012345"}, "KE") == {"contact_phone": "+254 20 2012345"}
 
 
 def test_default_prices_are_not_offered_in_other_currencies(load):
-    assert len(from_config(load()).overridden_by({}).tiers) == 4
-    assert not from_config(load(**KENYA)).overridden_by({}).tiers
-    assert not from_config(load()).overridden_by({"currency": "KES"}).tiers
+    assert len(from_config(load()).with_overrides({}).tiers) == 4
+    assert not from_config(load(**KENYA)).with_overrides({}).tiers
+    assert not from_config(load()).with_overrides({"currency": "KES"}).tiers
 
 
 def test_prices_stored_by_earlier_release_are_offered_only_in_xaf(load):
     own_prices = '[{"tier_id": "a", "name": "A", "storage_mb": 1, "price": 100}]'
     in_kenya = from_config(load(**KENYA, CLOUDGRPC_PAYMENTS_TIERS=own_prices))
-    assert [tier.price_xaf for tier in in_kenya.overridden_by({}).tiers] == [100]
-    assert not in_kenya.overridden_by({"tiers": [MONTH]}).tiers
-    assert from_config(load()).overridden_by({"tiers": [MONTH]}).tiers
+    assert [tier.price_xaf for tier in in_kenya.with_overrides({}).tiers] == [100]
+    assert not in_kenya.with_overrides({"tiers": [MONTH]}).tiers
+    assert from_config(load()).with_overrides({"tiers": [MONTH]}).tiers
 
 
 def test_tier_with_both_price_and_price_xaf_is_rejected(load):

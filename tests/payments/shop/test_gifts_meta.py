@@ -177,11 +177,11 @@ def test_gift_requires_available_storage_and_reserves_it(database, family):
     # rejected.
     with pytest.raises(SoldOut):
         begin(database, child, GIFT, NO_STORAGE_LEFT)
-    before = database.read(overcommit.promised_bytes)
+    before = database.read(overcommit.sum_quota_bytes)
     buy_gift(database, child)
-    assert database.read(overcommit.promised_bytes) == before + 1000
+    assert database.read(overcommit.sum_quota_bytes) == before + 1000
     redeem(database, parent, policy=NO_STORAGE_LEFT)
-    assert database.read(overcommit.promised_bytes) == before + 1000
+    assert database.read(overcommit.sum_quota_bytes) == before + 1000
 
 
 def test_refund_revokes_unused_gift_and_keeps_purchasers_quota(database, family):
@@ -190,7 +190,7 @@ def test_refund_revokes_unused_gift_and_keeps_purchasers_quota(database, family)
     with pytest.raises(VoucherUnknown):
         redeem(database, parent)
     assert quotas(database, child, parent) == [100, 100]
-    assert database.read(overcommit.promised_bytes) == 200
+    assert database.read(overcommit.sum_quota_bytes) == 200
 
 
 @pytest.mark.parametrize("offer", [GIFT, PERMANENT_GIFT], ids=["month", "for ever"])

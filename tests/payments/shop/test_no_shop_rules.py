@@ -58,7 +58,7 @@ def test_emails_and_sms_do_not_mention_buying(code, language):
     locale = Locale(language)
     subject, mail = notification_texts.build_email(code, [notice], locale, PAGE, "token", site=FAMILY)
     sms = notification_texts.build_sms(notice, locale, PAGE, FAMILY)
-    assert find_shop_words(f"{subject} {mail} {sms} {notice.summary_line(locale)}") == []
+    assert find_shop_words(f"{subject} {mail} {sms} {notice.format_summary(locale)}") == []
     if kind.is_costly:
         assert "Marie, +237 670 00 00 00" in mail
 

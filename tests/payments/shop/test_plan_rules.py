@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.accounts.mailboxes import mailbox_digest
+from cloudgrpc.core.accounts.mailboxes import hash_mailbox
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import voucher_codes
 from cloudgrpc.core.payments.plans import (
@@ -16,9 +16,9 @@ from cloudgrpc.core.payments.plans import (
     PlanExtension,
     PlanPurchase,
     build_timeline,
-    current_period,
+    find_current_period,
     find_extension,
-    reminder_times,
+    list_reminder_times,
 )
 
 pytestmark = pytest.mark.quick
@@ -59,7 +59,7 @@ def test_purchases_grant_storage_immediately_and_never_add_unpaid_time(purchases
     assert sum(one.until_at - one.from_at for one in result) <= sum(one.days * DAY_US for one in history)
     for one in history:
         for at in (one.granted_at, one.granted_at + DAY_US - 1):
-            assert current_period(result, at).storage_bytes >= one.storage_bytes
+            assert find_current_period(result, at).storage_bytes >= one.storage_bytes
 
 
 @given(st.lists(st.tuples(st.integers(0, 500), TIERS), max_size=6), TIERS, st.integers(1, 4))
@@ -88,14 +88,14 @@ def test_renewal_claimed_in_time_keeps_old_size_for_a_week(claim_day, day, is_ex
 @pytest.mark.parametrize(("days", "reminder_days"), [(30, [23, 29]), (14, [7, 13]), (13, [12]), (1, [])])
 def test_reminders_come_a_week_and_a_day_before_expiry_but_not_in_first_half(days, reminder_days):
     (period,) = build_timeline([PlanPurchase("plan", 10, days, 500, granted_at=0)])
-    assert reminder_times(period) == [day * DAY_US for day in reminder_days]
+    assert list_reminder_times(period) == [day * DAY_US for day in reminder_days]
 
 
 def test_voucher_code_ignores_case_separators_and_lookalikes():
-    assert voucher_codes.digest(" 1o1l abcd–EFGH-jkmn\n") == voucher_codes.digest("1011-ABCD-EFGH-JKMN")  # noqa: RUF001
+    assert voucher_codes.hash_code(" 1o1l abcd–EFGH-jkmn\n") == voucher_codes.hash_code("1011-ABCD-EFGH-JKMN")  # noqa: RUF001
 
 
 def test_email_variants_share_mailbox_only_if_provider_treats_them_as_equal():
-    assert len({*map(mailbox_digest, ["a.b+1@gmail.com", "ab@googlemail.com", "a.b.@gmail.com"])}) == 1
-    assert mailbox_digest("j.oe@example.org") != mailbox_digest("joe@example.org")
-    assert mailbox_digest("ab@example.org") != mailbox_digest("ab@example.com")
+    assert len({*map(hash_mailbox, ["a.b+1@gmail.com", "ab@googlemail.com", "a.b.@gmail.com"])}) == 1
+    assert hash_mailbox("j.oe@example.org") != hash_mailbox("joe@example.org")
+    assert hash_mailbox("ab@example.org") != hash_mailbox("ab@example.com")

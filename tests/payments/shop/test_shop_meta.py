@@ -9,7 +9,7 @@ from functools import partial
 
 import pytest
 
-from cloudgrpc.core.accounts.mailboxes import mailbox_digest
+from cloudgrpc.core.accounts.mailboxes import hash_mailbox
 from cloudgrpc.core.accounts.notifications import IDLE, OVER_QUOTA
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.clock import DAY_US
@@ -266,8 +266,8 @@ def test_gift_voucher_adds_storage_without_revenue_or_receipt(database):
 def test_free_storage_is_once_per_mailbox_and_empty_accounts_do_not_block_sales(database):
     database.add_node("pool")
     capacity, promised = (
-        database.read(overcommit.limit_bytes, OvercommitPolicy(0, 1, 1)),
-        database.read(overcommit.promised_bytes),
+        database.read(overcommit.compute_limit_bytes, OvercommitPolicy(0, 1, 1)),
+        database.read(overcommit.sum_quota_bytes),
     )
     policy = OvercommitPolicy(1000, 1, (promised + 2500) / capacity, sells=True)
     names = ["a.b@example.org", "a.b+2@example.org", "ab@example.org", "d@example.org"]
@@ -283,7 +283,7 @@ def test_free_storage_is_once_per_mailbox_and_empty_accounts_do_not_block_sales(
 def test_upgrade_fixes_mailbox_digest_stored_without_dots(database):
     database.add_node("pool")
     enroll(database, "j.oe@example.org", GENEROUS_POLICY)
-    database.sql(f"UPDATE mailbox SET digest = '{mailbox_digest('joe@example.org')}'")  # as 0.3.0 stored it
+    database.sql(f"UPDATE mailbox SET digest = '{hash_mailbox('joe@example.org')}'")  # as 0.3.0 stored it
     database.run(schema.fill_derived)
     assert not database.read(mailboxes.has_claimed_free_storage, "joe@example.org")
     assert database.read(mailboxes.has_claimed_free_storage, "j.oe+2@example.org")
@@ -416,8 +416,8 @@ def test_open_payment_is_not_reused_for_different_quantity(database):
 def test_large_unpaid_order_does_not_block_other_customers(database):
     mallory, alice = database.enroll(100), database.enroll(100)
     capacity, promised = (
-        database.read(overcommit.limit_bytes, OvercommitPolicy(0, 1, 1)),
-        database.read(overcommit.promised_bytes),
+        database.read(overcommit.compute_limit_bytes, OvercommitPolicy(0, 1, 1)),
+        database.read(overcommit.sum_quota_bytes),
     )
     policy = OvercommitPolicy(0, 1, (promised + 100_500) / capacity)
     begin(database, mallory, replace(MONTH, storage_bytes=100_000, quantity=100), policy)

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from cloudgrpc.actions.payments import statement_files
 from cloudgrpc.core.payments.incoming.matching import ClaimedPayment, MatchVerdict, reconcile
 from cloudgrpc.core.payments.statements.statement_parser import count_rounded_ids, read_statement
-from cloudgrpc.core.payments.transaction_ids import key
+from cloudgrpc.core.payments.transaction_ids import make_key
 from cloudgrpc.errors import StatementNotText, StatementTooLong
 
 pytestmark = pytest.mark.quick
@@ -102,7 +102,7 @@ Payment received for KES 1500.00 from JOHN. Reference: ID: 41000000009. Transact
 
 
 def verdicts(statement, ids, amount=1500, currency="KES"):
-    claims = [ClaimedPayment(key(claimed_id), amount, currency) for claimed_id in ids]
+    claims = [ClaimedPayment(make_key(claimed_id), amount, currency) for claimed_id in ids]
     findings = reconcile(read_statement(statement, currency, ["024 000 0001"]), claims)
     return {claimed_id: finding.verdict for claimed_id, finding in zip(ids, findings, strict=True)}
 
@@ -257,7 +257,7 @@ def test_non_text_or_oversized_statement_is_rejected(content, refusal):
     ("written", "expected"), [("500", MatchVerdict.AMBIGUOUS_AMOUNT), ("500 KES", MatchVerdict.MATCHED)]
 )
 def test_claim_in_former_currency_matches_only_row_naming_that_currency(written, expected):
-    claim = ClaimedPayment(key("TLA1000001"), 500, "KES", is_in_former_currency=True)
+    claim = ClaimedPayment(make_key("TLA1000001"), 500, "KES", is_in_former_currency=True)
     (finding,) = reconcile(read_statement(f"Transaction ID;Paid In\nTLA1000001;{written}\n", "KES"), [claim])
     assert finding.verdict == expected
 
@@ -269,7 +269,7 @@ def test_overlapping_statements_match_only_if_they_agree():
 
 
 def test_id_claimed_by_two_customers_matches_neither_and_shows_row():
-    claims = [ClaimedPayment(key("TLA1000001"), amount, "KES", has_rivals=True) for amount in (1500, 2000)]
+    claims = [ClaimedPayment(make_key("TLA1000001"), amount, "KES", has_rivals=True) for amount in (1500, 2000)]
     first, second = reconcile(read_statement(MPESA, "KES"), claims)
     assert (first.verdict, second.verdict) == (MatchVerdict.CONTESTED, MatchVerdict.OTHER_AMOUNT)
     assert first.entry.line_number == 5
@@ -278,7 +278,7 @@ def test_id_claimed_by_two_customers_matches_neither_and_shows_row():
 
 def test_ids_converted_to_numbers_by_spreadsheet_match_or_count_as_rounded():
     statement = 'ID,Amount\n="041000000001",1500\n41000000002.00,1500\n4.1E+10,1500'
-    claims = [ClaimedPayment(key(one), 1500, "GHS") for one in ("041000000001", "41000000002", "41000000000")]
+    claims = [ClaimedPayment(make_key(one), 1500, "GHS") for one in ("041000000001", "41000000002", "41000000000")]
     entries = read_statement(statement, "GHS")
     assert [one.verdict for one in reconcile(entries, claims)] == [
         MatchVerdict.MATCHED,

@@ -184,11 +184,11 @@ def test_claim_of_removed_account_does_not_use_up_id(database):
 
 def test_claims_are_limited_and_reserve_no_storage(database):
     alice = database.enroll(100)
-    promised_bytes = database.read(overcommit.promised_bytes)
+    promised_bytes = database.read(overcommit.sum_quota_bytes)
     orders = [order_transfer(database, alice, replace(MONTH, tier_id=f"t{n}")) for n in range(4)]
     for number, payment_id in enumerate(orders[: transfers.MAX_OPEN_CLAIMS]):
         claim(database, alice, payment_id, f"FALSE000{number}")
-    assert database.read(overcommit.promised_bytes) == promised_bytes
+    assert database.read(overcommit.sum_quota_bytes) == promised_bytes
     with pytest.raises(TransactionClaimed):
         claim(database, alice, orders[-1], "FALSE0000")
     with pytest.raises(TooManyClaims):
@@ -203,9 +203,9 @@ def test_order_expires_and_stays_claimable_for_only_a_month(database):
     alice, bob = database.enroll(100), database.enroll(100)
     late, too_late = order_transfer(database, alice), order_transfer(database, bob)
     advance_days(database, 6)
-    assert (order_transfer(database, alice), database.read(claims.stale_orders, "XAF", 10)) == (late, [])
+    assert (order_transfer(database, alice), database.read(claims.list_stale_orders, "XAF", 10)) == (late, [])
     advance_days(database, 2)
-    for payment_id in database.read(claims.stale_orders, "XAF", 10):
+    for payment_id in database.read(claims.list_stale_orders, "XAF", 10):
         database.run(claims.cancel_order, payment_id)
     assert database.rows("SELECT DISTINCT state FROM payment") == [("cancelled",)]
     confirm(database, claim(database, alice, late))
@@ -217,7 +217,7 @@ def test_order_expires_and_stays_claimable_for_only_a_month(database):
 def test_currency_change_expires_unclaimed_orders_and_keeps_claims(database):
     order_id = order_transfer(database, database.enroll(100))
     claim_id = order_and_claim(database, database.enroll(100))
-    assert database.read(claims.stale_orders, "KES", 10) == [order_id]
+    assert database.read(claims.list_stale_orders, "KES", 10) == [order_id]
     assert confirm(database, claim_id).currency == "XAF"
 
 

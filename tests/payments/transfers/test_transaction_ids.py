@@ -2,7 +2,7 @@
 
 import pytest
 
-from cloudgrpc.core.payments.transaction_ids import extract_all, key
+from cloudgrpc.core.payments.transaction_ids import extract_all, make_key
 from cloudgrpc.errors import TransactionIdUnclear
 
 pytestmark = pytest.mark.quick
@@ -52,4 +52,4 @@ def test_text_without_exactly_one_transaction_id_is_rejected(text):
 
 def test_transaction_id_variants_have_same_key():
     variants = ["S0H1K2LM9P", "s0h1 k2lm-9p", "SOHIK2LM9P", "00S0H1K2LM9P", "\uff330H1K2LM9P"]
-    assert {key(variant) for variant in variants} == {"S0H1K2LM9P"}
+    assert {make_key(variant) for variant in variants} == {"S0H1K2LM9P"}

@@ -13,8 +13,8 @@ from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.file_download import Extent
 from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
-from cloudgrpc.core.transfers.content import ids_digest
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
+from cloudgrpc.core.transfers.content import hash_chunk_ids
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import DirectServiceStub
 from support.clients.grpc_user import CALL_S
@@ -102,7 +102,7 @@ def upload_with_checksum(user: GrpcUser, name: str, data: bytes, checksum: str, 
     """Upload a large file directly to the nodes, claim that it has this checksum, and return its ID."""
     wait_for_direct_nodes(user)
     upload_id = user.begin(name, len(data), folder)
-    tickets = call(user, "GetUploadTickets", upload_id=upload_id, count=chunk_count(len(data)))
+    tickets = call(user, "GetUploadTickets", upload_id=upload_id, count=count_chunks(len(data)))
     receipts = []
     for chunk in tickets.chunks:
         part = data[chunk.position * CHUNK_BYTES :][:CHUNK_BYTES]
@@ -110,7 +110,7 @@ def upload_with_checksum(user: GrpcUser, name: str, data: bytes, checksum: str, 
         ContentCipher(tickets.data_key).close(chunk.chunk_id, chunk.position, [part], memoryview(sealed))
         receipts.append(send_to_one_node(chunk, bytes(sealed)))
     call(user, "RecordReceipts", upload_id=upload_id, chunks=receipts)
-    covered = ids_digest(chunk.chunk_id for chunk in tickets.chunks)
+    covered = hash_chunk_ids(chunk.chunk_id for chunk in tickets.chunks)
     finish = pb.FinishUploadRequest(
         session_token=user.token, upload_id=upload_id, checksum=checksum, chunk_ids_digest=covered
     )

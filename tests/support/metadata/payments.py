@@ -90,11 +90,11 @@ class PaymentHarness:
         self,
         database: Database,
         campay: CampaySettings,
-        promise: OvercommitPolicy = GENEROUS_POLICY,
+        overcommit_policy: OvercommitPolicy = GENEROUS_POLICY,
         per_hour: int = PER_HOUR,
         more_tiers: tuple[Tier, ...] = (),
     ) -> None:
-        self._database, self._promise = database, promise
+        self._database, self._overcommit_policy = database, overcommit_policy
         selling = PaymentSettings(tiers=(*PaymentSettings().tiers, *more_tiers))
         self._config = Config(campay=campay, payments=selling, limits=Limits(payments_per_hour=per_hour))
         self.fuse = CrashInjector()
@@ -107,9 +107,11 @@ class PaymentHarness:
         client: Any = CrashingWrapper(self.client, self.fuse, "collect")
         self.settling = PaymentReconciler(database, client, site=from_config(self._config))
         self.payments = CustomerPayments(
-            database, client, self.settling, self._config, self._promise, digest_key="a key"
+            database, client, self.settling, self._config, self._overcommit_policy, digest_key="a key"
         )
-        self.actions = ShopActions(database, self.payments, self._config, self._promise, save=partial(asyncio.sleep, 0))
+        self.actions = ShopActions(
+            database, self.payments, self._config, self._overcommit_policy, save=partial(asyncio.sleep, 0)
+        )
         self.desk = PaymentAdmin(database, client, self.settling)
 
     def run(self, work: Coroutine[Any, Any, Any], visitor: PeerInfo = ANONYMOUS_VISITOR) -> Any:

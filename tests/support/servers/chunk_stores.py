@@ -97,10 +97,10 @@ async def tunnel_to(port: int, node_id: str = "node1", route: Callable[[int], in
         unused,
         tunnels=tunnels,
         gateways=unused,
-        names=unused,
+        hostname_changes=unused,
         restore_mode=unused,
         upgrades=unused,
-        kits=unused,
+        kit_delivery=unused,
         cluster_choice=unused,
         log_shipper=unused,
     )  # type: ignore[abstract]
@@ -109,7 +109,7 @@ async def tunnel_to(port: int, node_id: str = "node1", route: Callable[[int], in
     await server.start()
     dialing = asyncio.create_task(TunnelDialer(folder, (HOST, port), gateway, CLUSTER_SECRET, None).run())
     try:
-        yield tunnels.local_address(folder)[1]
+        yield tunnels.ensure_local_address(folder)[1]
     finally:
         dialing.cancel()
         await asyncio.gather(dialing, return_exceptions=True)

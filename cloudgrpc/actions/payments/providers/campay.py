@@ -22,7 +22,7 @@ from cloudgrpc.errors import CloudError, PaymentsOff
 from cloudgrpc.integrations.campay.client import CollectOutcomeUnknown
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.payments import payments
-from cloudgrpc.system.shielding import shielded
+from cloudgrpc.system.shielding import run_shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
@@ -93,7 +93,7 @@ class CampayProvider:
         task = asyncio.create_task(self._collect(self._campay, payment, phones.normalise(choice.phone)))
         self._collection_tasks.add(task)
         task.add_done_callback(self._on_collection_done)
-        await shielded(task)
+        await run_shielded(task)
 
     async def refresh(self, payment: Payment) -> None:
         try:

@@ -34,17 +34,21 @@ class TransferProvider:
 
     async def terms(self, choice: PaymentChoice) -> Terms:
         """Look up the chosen payment number, and check the payer's if given. Raises: PlaceUnknown, PhoneWrong."""
-        places = await self._db.read(payment_numbers.get_current)
-        place = next((place for place in places if place.place_id == choice.place_id), None)
-        if place is None:
+        numbers = await self._db.read(payment_numbers.get_current)
+        payment_number = next(
+            (payment_number for payment_number in numbers if payment_number.place_id == choice.place_id), None
+        )
+        if payment_number is None:
             raise PlaceUnknown
         try:
             number = phone.normalise(choice.phone, choice.country)
         except PhoneWrong:
             if choice.check_phone and choice.phone.strip():
                 raise
-            return Terms(place=place)
-        return Terms(phone.mask(number), encrypt_text(self._key, choice.account_id, number), place, payer=number)
+            return Terms(place=payment_number)
+        return Terms(
+            phone.mask(number), encrypt_text(self._key, choice.account_id, number), payment_number, payer=number
+        )
 
     async def start(self, payment: Payment, choice: PaymentChoice) -> None:
         """Leave the payment pending, because the customer sends the money themselves."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services.access_keys import key_info, parse_key_options
+from cloudgrpc.api.grpc.services.access_keys import parse_key_options, serialize_key_info
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -17,13 +17,15 @@ if TYPE_CHECKING:
 class AdminAccessKeys:
     access_keys: AccessKeys
 
-    async def AddUserKey(self, request: pb.AddUserKeyRequest, operator: AdminIdentity) -> pb.AddUserKeyResponse:
-        key, listed = await self.access_keys.add(request.user, parse_key_options(request.options), operator.name)
-        return pb.AddUserKeyResponse(success=True, key=key, info=key_info(listed))
+    async def AddUserKey(self, request: pb.AddUserKeyRequest, admin: AdminIdentity) -> pb.AddUserKeyResponse:
+        key, listed = await self.access_keys.add(request.user, parse_key_options(request.options), admin.name)
+        return pb.AddUserKeyResponse(success=True, key=key, info=serialize_key_info(listed))
 
     async def ListUserKeys(self, request: pb.ListUserKeysRequest, _admin: AdminIdentity) -> pb.ListUserKeysResponse:
-        return pb.ListUserKeysResponse(success=True, keys=map(key_info, await self.access_keys.list(request.user)))
+        return pb.ListUserKeysResponse(
+            success=True, keys=map(serialize_key_info, await self.access_keys.list(request.user))
+        )
 
-    async def EndUserKey(self, request: pb.EndUserKeyRequest, operator: AdminIdentity) -> pb.EndUserKeyResponse:
-        await self.access_keys.end(request.user, request.key_id, operator.name)
+    async def EndUserKey(self, request: pb.EndUserKeyRequest, admin: AdminIdentity) -> pb.EndUserKeyResponse:
+        await self.access_keys.end(request.user, request.key_id, admin.name)
         return pb.EndUserKeyResponse(success=True)

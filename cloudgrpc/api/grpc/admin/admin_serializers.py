@@ -8,7 +8,7 @@ from cloudgrpc import __version__
 from cloudgrpc.api.grpc.admin import event_serializers
 from cloudgrpc.api.grpc.services import payment_serializers, serializers
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.deployment import SERVER_ROLES, SETUP_ROLES, detect_installation
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -23,86 +23,86 @@ if TYPE_CHECKING:
 UNMEASURED = -1.0
 
 
-def status(overview: ClusterStatus, speeds: SpeedMonitor, started_at: int) -> pb.SystemStatusResponse:
+def serialize_status(status: ClusterStatus, speeds: SpeedMonitor, started_at: int) -> pb.SystemStatusResponse:
     """Serialise the cluster's status. `started_at` is when this gateway started, in microseconds since 1970.
 
     `promised_bytes` is the sum of all quotas, including payments in progress, and `promisable_bytes` is the limit on
     that sum. `zone_safe_bytes` is how much file data fits with each copy in a different zone.
     """
-    figures = overview.figures
-    revenue_today = figures.revenue_today.get(overview.currency, 0)
-    now = speeds.now
+    cluster_overview = status.figures
+    revenue_today = cluster_overview.revenue_today.get(status.currency, 0)
+    speed = speeds.now
     installation = detect_installation()
     return pb.SystemStatusResponse(
         success=True,
         installation=installation.kind,
         command_prefixes={role: installation.format_command(role) for role in (*SERVER_ROLES, *SETUP_ROLES)},
-        global_capacity_bytes=figures.capacity_bytes,
-        global_allocated_bytes=figures.allocated_bytes,
-        global_used_bytes=figures.used_bytes,
-        total_users=figures.users,
-        total_nodes=len(overview.nodes),
-        online_nodes=sum(node.record.state.is_online for node in overview.nodes),
-        total_files=overview.count.files,
-        total_chunks=overview.count.chunks,
-        system_health=overview.health,
+        global_capacity_bytes=cluster_overview.capacity_bytes,
+        global_allocated_bytes=cluster_overview.allocated_bytes,
+        global_used_bytes=cluster_overview.used_bytes,
+        total_users=cluster_overview.users,
+        total_nodes=len(status.nodes),
+        online_nodes=sum(node.record.state.is_online for node in status.nodes),
+        total_files=status.count.files,
+        total_chunks=status.count.chunks,
+        system_health=status.health,
         version=__version__,
-        started_at=rfc3339(started_at),
-        mode=overview.mode,
-        sessions=figures.sessions,
-        uploads=figures.uploads,
-        disabled_users=figures.disabled_users,
-        chunks=_chunk_counts(overview),
-        up_bytes_s=now.up,
-        down_bytes_s=now.down,
-        speeds=map(_speed_sample, speeds.spans),
-        payments_today=figures.payments_today,
-        currency=overview.currency,
-        has_no_sales=overview.has_no_sales,
+        started_at=format_rfc3339(started_at),
+        mode=status.mode,
+        sessions=cluster_overview.sessions,
+        uploads=cluster_overview.uploads,
+        disabled_users=cluster_overview.disabled_users,
+        chunks=_serialize_chunk_counts(status),
+        up_bytes_s=speed.up,
+        down_bytes_s=speed.down,
+        speeds=map(_serialize_speed_sample, speeds.spans),
+        payments_today=cluster_overview.payments_today,
+        currency=status.currency,
+        has_no_sales=status.has_no_sales,
         revenue_today=revenue_today,
         revenue_today_xaf=revenue_today,
-        test_sales_today=figures.test_sales_today.get(overview.currency, 0),
-        payments_attention=figures.payments_attention,
-        warnings=[warning.message for warning in overview.warnings],
-        concerns=map(_warning_message, overview.warnings),
-        task_errors=map(_task_errors_message, overview.task_errors),
+        test_sales_today=cluster_overview.test_sales_today.get(status.currency, 0),
+        payments_attention=cluster_overview.payments_attention,
+        warnings=[warning.message for warning in status.warnings],
+        concerns=map(_serialize_warning, status.warnings),
+        task_errors=map(_serialize_task_errors, status.task_errors),
         day=[
-            pb.TrafficSpan(began_at=rfc3339(start_s * 1_000_000), up_bytes=up, down_bytes=down)
+            pb.TrafficSpan(began_at=format_rfc3339(start_s * 1_000_000), up_bytes=up, down_bytes=down)
             for start_s, (up, down) in speeds.day.items()
         ],
-        can_write=overview.can_write,
-        encrypts=overview.encrypts,
-        promised_bytes=figures.promised_bytes,
-        promisable_bytes=overview.promisable_bytes,
-        has_shared_space=overview.has_shared_space,
-        zone_safe_bytes=overview.zone_safe_bytes,
-        accepted_risk=overview.accepted_risk or "",
-        asked_at=rfc3339(figures.asked_at),
-        last_event_id=figures.last_event_id,
-        clock_unconfirmed=not figures.clock.is_confirmed,
-        clock_finding=figures.clock.finding,
-        database=overview.database,
-        backup_made_at=rfc3339(figures.backups.made_at or None),
-        backup_lag_s=figures.backups.lag_us / 1e6,
-        is_backup_elsewhere=figures.backups.is_elsewhere,
-        disk=pb.DiskSpace(used_bytes=overview.disk_used_bytes, saved_bytes=overview.count.saved_bytes, **overview.disk),
+        can_write=status.can_write,
+        encrypts=status.encrypts,
+        promised_bytes=cluster_overview.promised_bytes,
+        promisable_bytes=status.promisable_bytes,
+        has_shared_space=status.has_shared_space,
+        zone_safe_bytes=status.zone_safe_bytes,
+        accepted_risk=status.accepted_risk or "",
+        asked_at=format_rfc3339(cluster_overview.asked_at),
+        last_event_id=cluster_overview.last_event_id,
+        clock_unconfirmed=not cluster_overview.clock.is_confirmed,
+        clock_finding=cluster_overview.clock.finding,
+        database=status.database,
+        backup_made_at=format_rfc3339(cluster_overview.backups.made_at or None),
+        backup_lag_s=cluster_overview.backups.lag_us / 1e6,
+        is_backup_elsewhere=cluster_overview.backups.is_elsewhere,
+        disk=pb.DiskSpace(used_bytes=status.disk_used_bytes, saved_bytes=status.count.saved_bytes, **status.disk),
     )
 
 
-def _task_errors_message(record: TaskErrors) -> pb.TaskErrors:
+def _serialize_task_errors(record: TaskErrors) -> pb.TaskErrors:
     return pb.TaskErrors(
         task=record.task,
         gateway=record.gateway,
         error_count=record.error_count,
         consecutive_errors=record.consecutive_errors,
-        failing_since=rfc3339(record.failing_since if record.consecutive_errors else None),
+        failing_since=format_rfc3339(record.failing_since if record.consecutive_errors else None),
         last_error=record.last_error.message,
         last_error_code=record.last_error.code,
-        last_error_at=rfc3339(record.last_error_at),
+        last_error_at=format_rfc3339(record.last_error_at),
     )
 
 
-def _warning_message(warning: AdminWarning) -> pb.Concern:
+def _serialize_warning(warning: AdminWarning) -> pb.Concern:
     symptom = warning.symptom
     return pb.Concern(
         kind=symptom.kind,
@@ -112,11 +112,11 @@ def _warning_message(warning: AdminWarning) -> pb.Concern:
         diagnosis=None if symptom is warning else pb.Coded(**warning.serialize()),
         gravity=warning.gravity,
         title=str(warning).rstrip(".:"),
-        advice=warning.full_advice(Locale()),
+        advice=warning.format_advice(Locale()),
     )
 
 
-def node_info(node: NodeView) -> pb.NodeInfo:
+def serialize_node_info(node: NodeView) -> pb.NodeInfo:
     """Serialise a node for admins.
 
     `copies_left` counts the copies still to be moved off a draining node, and `copies_stuck` counts how many of them
@@ -133,8 +133,8 @@ def node_info(node: NodeView) -> pb.NodeInfo:
         storage_capacity=row.capacity_bytes,
         storage_used=row.used_bytes,
         status=node.status,
-        last_heartbeat=rfc3339(node.record.state.last_heartbeat_at),
-        last_answer=rfc3339(node.record.state.answered_at or None),
+        last_heartbeat=format_rfc3339(node.record.state.last_heartbeat_at),
+        last_answer=format_rfc3339(node.record.state.answered_at or None),
         chunk_count=row.chunk_count,
         health_score=health.score,
         zone=row.zone,
@@ -143,19 +143,19 @@ def node_info(node: NodeView) -> pb.NodeInfo:
         latency_ms=UNMEASURED if health.latency_s is None else health.latency_s * 1000,
         error_rate=health.error_rate,
         heartbeat_age_s=health.heartbeat_age_s,
-        registered_at=rfc3339(row.registered_at),
-        offline_since=rfc3339(row.offline_since_at),
+        registered_at=format_rfc3339(row.registered_at),
+        offline_since=format_rfc3339(row.offline_since_at),
         cpu_cores=row.cpu_cores,
-        draining_since=rfc3339(row.draining_at),
+        draining_since=format_rfc3339(row.draining_at),
         copies_left=node.copies_left,
         copies_stuck=node.record.copies_stuck if node.copies_left else 0,
         drain_seconds_left=node.drain_seconds_left,
-        scrubbed_at=rfc3339(row.scrubbed_at),
+        scrubbed_at=format_rfc3339(row.scrubbed_at),
         scrub_progress=node.scrub_progress,
         scrub_bad=row.scrub_bad,
         collecting=row.is_collecting,
         metrics_address=row.metrics_address,
-        inventory_at=rfc3339(row.inventory_at),
+        inventory_at=format_rfc3339(row.inventory_at),
         instance_id=row.instance_id,
         way=node.way,
         unreachable=health.is_unreachable,
@@ -165,14 +165,14 @@ def node_info(node: NodeView) -> pb.NodeInfo:
         offered_bytes=row.offered_bytes,
         limit_bytes=row.limit_bytes,
         earned=node.earned,
-        distrusted_since=rfc3339(row.distrusted_at),
+        distrusted_since=format_rfc3339(row.distrusted_at),
         version=row.version,
         upgrade=row.upgrade,
         upgrade_reason=row.upgrade_reason,
     )
 
 
-def user_info(user: UserSummary) -> pb.UserInfo:
+def serialize_user_info(user: UserSummary) -> pb.UserInfo:
     account = user.account
     return pb.UserInfo(
         user_id=account.account_id,
@@ -180,33 +180,33 @@ def user_info(user: UserSummary) -> pb.UserInfo:
         name=account.full_name,
         storage_allocated=account.quota_bytes,
         storage_used=account.used_bytes,
-        created_at=rfc3339(account.created_at),
-        last_login=rfc3339(account.last_login_at),
+        created_at=format_rfc3339(account.created_at),
+        last_login=format_rfc3339(account.last_login_at),
         file_count=user.files,
-        disabled_at=rfc3339(account.disabled_at),
+        disabled_at=format_rfc3339(account.disabled_at),
         disabled_reason=account.disabled_reason,
-        closes_at=rfc3339(account.closes_at),
+        closes_at=format_rfc3339(account.closes_at),
         reserved_bytes=account.reserved_bytes,
         sessions=user.sessions,
         change_token=user.change_token,
     )
 
 
-def user_details(details: UserDetails) -> pb.UserDetailsResponse:
+def serialize_user_details(details: UserDetails) -> pb.UserDetailsResponse:
     return pb.UserDetailsResponse(
         success=True,
-        user=user_info(details.user),
-        files=map(serializers.file_entry, details.files),
-        sessions=map(_session_info, details.sessions),
-        payments=map(payment_serializers.admin_record, details.payments),
-        events=map(event_serializers.event, details.events),
+        user=serialize_user_info(details.user),
+        files=map(serializers.serialize_file_entry, details.files),
+        sessions=map(_serialize_session_info, details.sessions),
+        payments=map(payment_serializers.serialize_admin_record, details.payments),
+        events=map(event_serializers.serialize_event, details.events),
         trash_bytes=details.usage.trash_bytes,
         version_bytes=details.usage.version_bytes,
         folder_count=details.usage.total_folders,
     )
 
 
-def _chunk_counts(overview: ClusterStatus) -> pb.ChunkCounts:
+def _serialize_chunk_counts(status: ClusterStatus) -> pb.ChunkCounts:
     """Return the number of chunks in each replication state.
 
     `whole` chunks have all their copies, `missing` chunks have too few, and `lost` chunks have no good copy.
@@ -214,35 +214,35 @@ def _chunk_counts(overview: ClusterStatus) -> pb.ChunkCounts:
     unencrypted. `copies_promised` is the number of copies in a healthy cluster; it exceeds `copies_wanted` while there
     are too few nodes.
     """
-    count = overview.count
+    totals = status.count
     return pb.ChunkCounts(
-        whole=count.whole,
-        missing=count.missing,
-        unreachable=count.unreachable,
-        lost=count.lost,
-        copies_missing=count.copies_missing,
-        bytes_missing=count.bytes_missing,
-        repair_seconds_left=overview.repair_seconds_left,
-        repair_bytes_s=overview.repair_bytes_s,
-        counted_at=rfc3339(count.counted_at),
-        copies_wanted=count.copies_wanted,
-        copies_promised=overview.copies_promised,
-        write_quorum=overview.quorum,
-        unsealed=count.unsealed,
-        bytes_unsealed=count.bytes_unsealed,
+        whole=totals.whole,
+        missing=totals.missing,
+        unreachable=totals.unreachable,
+        lost=totals.lost,
+        copies_missing=totals.copies_missing,
+        bytes_missing=totals.bytes_missing,
+        repair_seconds_left=status.repair_seconds_left,
+        repair_bytes_s=status.repair_bytes_s,
+        counted_at=format_rfc3339(totals.counted_at),
+        copies_wanted=totals.copies_wanted,
+        copies_promised=status.copies_promised,
+        write_quorum=status.quorum,
+        unsealed=totals.unsealed,
+        bytes_unsealed=totals.bytes_unsealed,
     )
 
 
-def _speed_sample(speed: TransferSpeed) -> pb.SpeedSample:
+def _serialize_speed_sample(speed: TransferSpeed) -> pb.SpeedSample:
     return pb.SpeedSample(up_bytes_s=speed.up, down_bytes_s=speed.down, span_s=speed.span_s)
 
 
-def _session_info(session: ActiveSession) -> pb.SessionInfo:
+def _serialize_session_info(session: ActiveSession) -> pb.SessionInfo:
     return pb.SessionInfo(
         session_id=session.session_id,
-        created_at=rfc3339(session.created_at),
-        last_used_at=rfc3339(session.last_used_at),
-        expires_at=rfc3339(session.expires_at),
+        created_at=format_rfc3339(session.created_at),
+        last_used_at=format_rfc3339(session.last_used_at),
+        expires_at=format_rfc3339(session.expires_at),
         peer=session.host,
         client=session.client,
     )

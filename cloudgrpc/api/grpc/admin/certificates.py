@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.units import format_minute, rfc3339
+from cloudgrpc.core.units import format_minute, format_rfc3339
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -24,8 +24,8 @@ class AdminCertificates:
     joining: NodeCertificates
     upgrades: NodeUpgrades
 
-    async def InviteNode(self, request: pb.InviteNodeRequest, operator: AdminIdentity) -> pb.InviteNodeResponse:
-        invitation = await self.joining.invite(operator.name, request.node_id, request.address, request.limit_bytes)
+    async def InviteNode(self, request: pb.InviteNodeRequest, admin: AdminIdentity) -> pb.InviteNodeResponse:
+        invitation = await self.joining.invite(admin.name, request.node_id, request.address, request.limit_bytes)
         return pb.InviteNodeResponse(
             success=True,
             message=(
@@ -35,11 +35,11 @@ class AdminCertificates:
             code=invitation.code,
             line=(await self.upgrades.offer()).install_command(invitation.code),
             address=rpc.address(invitation.host, invitation.port),
-            expires_at=rfc3339(invitation.expires_at),
+            expires_at=format_rfc3339(invitation.expires_at),
         )
 
-    async def RevokeNode(self, request: pb.RevokeNodeRequest, operator: AdminIdentity) -> pb.RevokeNodeResponse:
-        serials, invites = await self.joining.revoke(operator.name, request.node_id)
+    async def RevokeNode(self, request: pb.RevokeNodeRequest, admin: AdminIdentity) -> pb.RevokeNodeResponse:
+        serials, invites = await self.joining.revoke(admin.name, request.node_id)
         return pb.RevokeNodeResponse(
             success=True,
             message=f"{request.node_id} can't connect until you invite it again.",
@@ -51,24 +51,26 @@ class AdminCertificates:
         self, _request: pb.ListCertificatesRequest, _admin: AdminIdentity
     ) -> pb.ListCertificatesResponse:
         overview = await self.joining.get_overview()
-        records = overview.found
+        listing = overview.found
         return pb.ListCertificatesResponse(
             success=True,
-            certificates=[_certificate_info(item, is_good=records.is_valid(item)) for item in records.certificates],
-            invites=[_invite_info(item) for item in records.invites],
-            authorities=[_authority_info(item) for item in overview.authorities],
+            certificates=[
+                _serialize_certificate_info(item, is_good=listing.is_valid(item)) for item in listing.certificates
+            ],
+            invites=[_invite_info(item) for item in listing.invites],
+            authorities=[_serialize_authority_info(item) for item in overview.authorities],
             nodes_behind=overview.behind,
         )
 
 
-def _certificate_info(certificate: Certificate, *, is_good: bool) -> pb.CertificateInfo:
+def _serialize_certificate_info(certificate: Certificate, *, is_good: bool) -> pb.CertificateInfo:
     return pb.CertificateInfo(
         serial=certificate.serial,
         node_id=certificate.node_id,
         authority_id=certificate.authority,
-        issued_at=rfc3339(certificate.issued_at),
-        expires_at=rfc3339(certificate.expires_at),
-        revoked_at=rfc3339(certificate.revoked_at),
+        issued_at=format_rfc3339(certificate.issued_at),
+        expires_at=format_rfc3339(certificate.expires_at),
+        revoked_at=format_rfc3339(certificate.revoked_at),
         is_good=is_good,
     )
 
@@ -76,15 +78,15 @@ def _certificate_info(certificate: Certificate, *, is_good: bool) -> pb.Certific
 def _invite_info(invite: Invite) -> pb.InviteInfo:
     return pb.InviteInfo(
         node_id=invite.node_id,
-        created_at=rfc3339(invite.created_at),
+        created_at=format_rfc3339(invite.created_at),
         created_by=invite.created_by,
-        expires_at=rfc3339(invite.expires_at),
+        expires_at=format_rfc3339(invite.expires_at),
     )
 
 
-def _authority_info(authority: TrustedCa) -> pb.AuthorityInfo:
+def _serialize_authority_info(ca: TrustedCa) -> pb.AuthorityInfo:
     return pb.AuthorityInfo(
-        authority_id=authority.authority_id,
-        expires_at=rfc3339(authority.expires_at * MICROS_PER_SECOND),
-        signs=authority.signs,
+        authority_id=ca.authority_id,
+        expires_at=format_rfc3339(ca.expires_at * MICROS_PER_SECOND),
+        signs=ca.signs,
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.admin.incoming_transactions import transaction_message
+from cloudgrpc.api.grpc.admin.incoming_transactions import serialize_transaction
 from cloudgrpc.api.grpc.services import payment_serializers as views
 from cloudgrpc.core.payments.incoming import matching
 from cloudgrpc.core.payments.payment_numbers import PaymentNumber
@@ -32,38 +32,36 @@ class AdminClaims:
         )
 
     async def ConfirmPayment(
-        self, request: pb.ConfirmPaymentRequest, operator: AdminIdentity
+        self, request: pb.ConfirmPaymentRequest, admin: AdminIdentity
     ) -> pb.ConfirmPaymentResponse:
         payment_id = views.parse_payment_id(request.payment_id)
         claimed_id = request.claimed_id if request.attach else None
         confirmation = ClaimConfirmation(
             payment_id, request.transaction_id, request.received_amount, request.difference, claimed_id
         )
-        payment = await self.claims.confirm(operator, confirmation)
-        return pb.ConfirmPaymentResponse(success=True, payment=views.admin_record(payment))
+        payment = await self.claims.confirm(admin, confirmation)
+        return pb.ConfirmPaymentResponse(success=True, payment=views.serialize_admin_record(payment))
 
-    async def RefusePayment(
-        self, request: pb.RefusePaymentRequest, operator: AdminIdentity
-    ) -> pb.RefusePaymentResponse:
+    async def RefusePayment(self, request: pb.RefusePaymentRequest, admin: AdminIdentity) -> pb.RefusePaymentResponse:
         payment_id = views.parse_payment_id(request.payment_id)
         payment = await self.claims.reject(
-            operator, payment_id, request.reason, request.returned_amount, request.transaction_id
+            admin, payment_id, request.reason, request.returned_amount, request.transaction_id
         )
-        return pb.RefusePaymentResponse(success=True, payment=views.admin_record(payment))
+        return pb.RefusePaymentResponse(success=True, payment=views.serialize_admin_record(payment))
 
     async def GetPaymentPlaces(
         self, request: pb.GetPaymentPlacesRequest, _admin: AdminIdentity
     ) -> pb.GetPaymentPlacesResponse:
-        numbers = map(views.payment_number, await self.claims.places())
+        numbers = map(views.serialize_payment_number, await self.claims.list_payment_numbers())
         looks_mistyped = await self.claims.looks_mistyped(request.check_number)
         return pb.GetPaymentPlacesResponse(
             success=True, places=numbers, has_alerts=self.has_alerts, looks_mistyped=looks_mistyped
         )
 
     async def SetPaymentPlaces(
-        self, request: pb.SetPaymentPlacesRequest, operator: AdminIdentity
+        self, request: pb.SetPaymentPlacesRequest, admin: AdminIdentity
     ) -> pb.SetPaymentPlacesResponse:
-        await self.claims.set_payment_numbers(operator, [_parse_payment_number(message) for message in request.places])
+        await self.claims.set_payment_numbers(admin, [_parse_payment_number(message) for message in request.places])
         return pb.SetPaymentPlacesResponse(success=True)
 
 
@@ -72,11 +70,11 @@ def claim_message(claim: OpenClaim) -> pb.PaymentClaim:
     transaction = None
     if claim.transaction:
         earlier_use = matching.find_earlier_use(claim.transaction, unlisted, claim.claimed)
-        transaction = transaction_message(
+        transaction = serialize_transaction(
             claim.transaction, balance_gap=claim.balance_gap, first_keys=claim.first_keys, earlier_use=earlier_use
         )
     return pb.PaymentClaim(
-        payment=views.admin_record(claim.payment),
+        payment=views.serialize_admin_record(claim.payment),
         full_name=claim.claimed.full_name,
         rival_payment_ids=claim.rival_ids,
         was_refused=claim.was_refused,
@@ -84,7 +82,7 @@ def claim_message(claim: OpenClaim) -> pb.PaymentClaim:
         verdict=claim.verdict,
         transaction=transaction,
         proposals=[
-            transaction_message(
+            serialize_transaction(
                 item, first_keys=claim.first_keys, earlier_use=matching.find_earlier_use(item, unlisted)
             )
             for item in claim.proposals

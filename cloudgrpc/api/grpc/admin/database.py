@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.clock import SECOND_US
-from cloudgrpc.core.units import format_minute, rfc3339
+from cloudgrpc.core.units import format_minute, format_rfc3339
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import BackupUnreadable, InvalidField
 from cloudgrpc.meta.backups.restored_access import AccessSelection
@@ -52,21 +52,21 @@ class AdminDatabase:
     exports: Exports
     checking: ConsistencyCheck
     restore_mode: RestoreMode
-    moving: ServerMove
+    server_move: ServerMove
 
     async def CheckCluster(
         self, _request: pb.CheckClusterRequest, _admin: AdminIdentity, _context: Context
     ) -> AsyncIterator[pb.CheckClusterResponse]:
         async for finding in self.checking.run():
-            yield _finding_message(finding)
+            yield _serialize_finding(finding)
 
     async def BackupMetadata(
-        self, request: pb.BackupMetadataRequest, operator: AdminIdentity, _context: Context
+        self, request: pb.BackupMetadataRequest, admin: AdminIdentity, _context: Context
     ) -> AsyncIterator[pb.BackupMetadataResponse]:
         if request.restore_point:
             pieces = self.exports.read_restore_point(request.proof, request.restore_point)
         else:
-            pieces = self.backups.create(operator, is_temporary=request.is_temporary)
+            pieces = self.backups.create(admin, is_temporary=request.is_temporary)
         async for piece in pieces:
             yield pb.BackupMetadataResponse(data=piece)
 
@@ -80,50 +80,50 @@ class AdminDatabase:
         decrypt.
         """
         created_name = await self.node_backups.create() if request.make_first else ""
-        inventory = await self.node_backups.find()
-        listed = inventory.backups
-        if created := inventory.by_name.get(created_name):
+        listing = await self.node_backups.find()
+        listed = listing.backups
+        if created := listing.by_name.get(created_name):
             # Scripts assume that the first entry is the backup they just made. On a busy server, the change log may
             # already contain newer restore points, so leave those out.
             listed = [backup for backup in listed if backup.is_abandoned or backup.position <= created.position]
-        intact_names = await self.node_backups.list_intact(inventory)
-        reports = await self.other_timelines.report(inventory) if request.compare_files else []
-        undecided = await self.timelines.get_undecided(inventory)
-        expiries = await self.timelines.get_expiries(inventory)
+        intact_names = await self.node_backups.list_intact(listing)
+        reports = await self.other_timelines.report(listing) if request.compare_files else []
+        undecided = await self.timelines.get_undecided(listing)
+        expiries = await self.timelines.get_expiries(listing)
         backups = [
             pb.NodeBackupInfo(
                 name=backup.name,
-                made_at=rfc3339(backup.moment),
+                made_at=format_rfc3339(backup.moment),
                 size_bytes=backup.size_bytes,
                 node_ids=backup.node_ids,
                 is_whole=backup.name in intact_names,
-                gap_until=rfc3339(backup.after_gap[-1].manifest.made_at) if backup.after_gap else "",
+                gap_until=format_rfc3339(backup.after_gap[-1].manifest.made_at) if backup.after_gap else "",
                 is_abandoned=(backup.is_abandoned and undecided is None) or backup.name in expiries,
                 is_undecided=backup.name in (undecided or ()) and backup.name not in expiries,
-                expires_at=rfc3339(expiries.get(backup.name)),
+                expires_at=format_rfc3339(expiries.get(backup.name)),
             )
             for backup in listed
         ]
         return pb.ListNodeBackupsResponse(
             success=True,
             backups=backups,
-            nodes_missing=inventory.missing,
-            unreadable=len(inventory.unreadable),
-            nodes_suspect=inventory.suspects,
-            timelines=map(_timeline_message, reports),
+            nodes_missing=listing.missing,
+            unreadable=len(listing.unreadable),
+            nodes_suspect=listing.suspects,
+            timelines=map(_serialize_timeline, reports),
         )
 
     async def RecoverFiles(
-        self, request: pb.RecoverFilesRequest, operator: AdminIdentity, _context: Context
+        self, request: pb.RecoverFilesRequest, admin: AdminIdentity, _context: Context
     ) -> AsyncIterator[pb.RecoverFilesResponse]:
-        async with aclosing(self.file_recovery.recover(request.timeline, operator.name)) as progress:
+        async with aclosing(self.file_recovery.recover(request.timeline, admin.name)) as progress:
             async for drives in progress:
-                yield pb.RecoverFilesResponse(drives=map(_drive_message, drives))
+                yield pb.RecoverFilesResponse(drives=map(_serialize_drive, drives))
 
     async def RestoreMetadata(
         self,
         first: pb.RestoreMetadataRequest,
-        operator: AdminIdentity,
+        admin: AdminIdentity,
         messages: AsyncIterator[pb.RestoreMetadataRequest],
     ) -> pb.RestoreMetadataResponse:
         """Restore the database from a backup on the nodes or in the request stream. The server becomes read-only.
@@ -132,30 +132,30 @@ class AdminDatabase:
         and any links, shares and accounts that are inactive in that backup are deactivated here too.
         """
         if first.is_later:
-            header, deactivated = await self.backups.apply_later(operator, _stream_data(first, messages))
+            header, deactivated = await self.backups.apply_later(admin, _stream_data(first, messages))
             return pb.RestoreMetadataResponse(
                 success=True,
                 message=(
                     f"Links, shares and accounts that were no longer active at {format_minute(header.made_at)} have "
                     "been deactivated."
                 ),
-                made_at=rfc3339(header.made_at),
+                made_at=format_rfc3339(header.made_at),
                 cluster_id=header.cluster_id,
                 ended=pb.AccessCounts(**asdict(deactivated)),
             )
         if first.node_backup:
-            restored = await self.recovery.restore(operator, first.node_backup, lost_ids=first.lost_node_ids)
+            restored = await self.recovery.restore(admin, first.node_backup, lost_ids=first.lost_node_ids)
         else:
-            restored = await self.recovery.restore_file(operator, _stream_data(first, messages))
+            restored = await self.recovery.restore_file(admin, _stream_data(first, messages))
         return _restore_response(restored)
 
     async def RestoreNewerState(
-        self, request: pb.RestoreNewerStateRequest, operator: AdminIdentity
+        self, request: pb.RestoreNewerStateRequest, admin: AdminIdentity
     ) -> pb.RestoreNewerStateResponse:
-        restored = await self.recovery.restore_newer_state(operator, request.lost_node_ids)
+        restored = await self.recovery.restore_newer_state(admin, request.lost_node_ids)
         return pb.RestoreNewerStateResponse(restored=_restore_response(restored))
 
-    async def MoveDrive(self, request: pb.MoveDriveRequest, operator: AdminIdentity) -> pb.MoveDriveResponse:
+    async def MoveDrive(self, request: pb.MoveDriveRequest, admin: AdminIdentity) -> pb.MoveDriveResponse:
         """Run one step of moving the cluster to another server.
 
         On the old server, "stop" makes the cluster read-only and saves a final backup to the nodes, and "cancel" undoes
@@ -163,12 +163,12 @@ class AdminDatabase:
         """
         name = ""
         if request.action == "stop":
-            name = await self.moving.stop(operator)
+            name = await self.server_move.stop(admin)
             message = (
                 f"This server is now read-only. On the new server, run: {format_command('admin move --from', name)}"
             )
         elif request.action == "cancel":
-            former_state = await self.moving.cancel(operator, force=request.force)
+            former_state = await self.server_move.cancel(admin, force=request.force)
             message = {
                 "open": "No move is in progress.",
                 "moving": "The move was cancelled, and this server is accepting changes again.",
@@ -178,7 +178,7 @@ class AdminDatabase:
                 ),
             }[former_state]
         elif request.action == "take_over":
-            await self.recovery.restore(operator, request.backup, is_move=True)
+            await self.recovery.restore(admin, request.backup, is_move=True)
             message = (
                 "The cluster has moved to this server. It will stay read-only until you run: "
                 f"{format_command('admin reconcile --open')}"
@@ -188,14 +188,14 @@ class AdminDatabase:
         return pb.MoveDriveResponse(success=True, message=message, backup=name)
 
     async def ReviewRestoredAccess(
-        self, request: pb.ReviewRestoredAccessRequest, operator: AdminIdentity
+        self, request: pb.ReviewRestoredAccessRequest, admin: AdminIdentity
     ) -> pb.ReviewRestoredAccessResponse:
         """List the links, shares and accounts that a restore brought back, and apply the admin's action to them."""
         selection = AccessSelection(request.user, request.with_accounts)
-        review = await self.backups.review(operator, selection, request.action, request.page_size, request.page_token)
+        review = await self.backups.review(admin, selection, request.action, request.page_size, request.page_token)
         return pb.ReviewRestoredAccessResponse(
             success=True,
-            backup_made_at=rfc3339(review.backup_made_at),
+            backup_made_at=format_rfc3339(review.backup_made_at),
             changed=pb.AccessCounts(**asdict(review.changed)),
             working=pb.AccessCounts(**asdict(review.working)),
             suspended=pb.AccessCounts(**asdict(review.suspended)),
@@ -205,7 +205,7 @@ class AdminDatabase:
         )
 
     async def ReconcileCluster(
-        self, request: pb.ReconcileClusterRequest, operator: AdminIdentity
+        self, request: pb.ReconcileClusterRequest, admin: AdminIdentity
     ) -> pb.ReconcileClusterResponse:
         """Report progress on checking nodes and payments after a restore. With `open`, also allow writes again.
 
@@ -216,16 +216,16 @@ class AdminDatabase:
         # server for writes without `force`.
         with suppress(*[] if request.open and not request.force else [BackupUnreadable]):
             await self.recovery.replay()
-        result = await self.restore_mode.reconcile(operator, is_opening=request.open, force=request.force)
+        result = await self.restore_mode.reconcile(admin, is_opening=request.open, force=request.force)
         # Each server stores its generation number on the nodes, so that it can detect a takeover by another server.
         # Read the latest generation from them, and store the new one once this server is writable.
-        await self.moving.check_marks()
+        await self.server_move.check_marks()
         return pb.ReconcileClusterResponse(
             success=True,
-            message=_state_message(result, is_open=request.open),
+            message=_format_state_message(result, is_open=request.open),
             is_open=request.open,
-            restored_at=rfc3339(result.restored_at),
-            backup_made_at=rfc3339(result.backup_made_at),
+            restored_at=format_rfc3339(result.restored_at),
+            backup_made_at=format_rfc3339(result.backup_made_at),
             nodes_waiting=result.nodes_waiting,
             chunks_lost=result.lost.chunks,
             files_lost=result.lost.files,
@@ -235,7 +235,7 @@ class AdminDatabase:
             payments_unknown=result.payments_unknown,
             payments_attention=result.payments_attention,
             are_payments_unchecked=not result.is_compared,
-            newer_state_at=rfc3339(result.newer_state_at),
+            newer_state_at=format_rfc3339(result.newer_state_at),
             grace_s=self.restore_mode.grace_us // SECOND_US,
         )
 
@@ -252,25 +252,25 @@ def _restore_response(restored: BackupRestoreResult) -> pb.RestoreMetadataRespon
     return pb.RestoreMetadataResponse(
         success=True,
         message=f"The server was restored to {format_minute(restored.made_at)} and is now read-only. {RESTORE_CAVEATS}",
-        made_at=rfc3339(restored.made_at),
+        made_at=format_rfc3339(restored.made_at),
         cluster_id=restored.cluster_id,
         rows=restored.rows,
         keys_revoked=not restored.has_keys,
     )
 
 
-def _drive_message(drive: DriveRecovery) -> pb.RecoveredDrive:
+def _serialize_drive(drive: DriveRecovery) -> pb.RecoveredDrive:
     return pb.RecoveredDrive(
         email=drive.email, files_recovered=drive.files_recovered, files_left=drive.files_left, error=drive.error
     )
 
 
-def _timeline_message(report: TimelineReport) -> pb.TimelineInfo:
+def _serialize_timeline(report: TimelineReport) -> pb.TimelineInfo:
     difference = report.difference
     return pb.TimelineInfo(
         name=difference.name,
-        made_at=rfc3339(difference.made_at),
-        expires_at=rfc3339(report.expires_at),
+        made_at=format_rfc3339(difference.made_at),
+        expires_at=format_rfc3339(report.expires_at),
         files_only_there=sum(difference.files_by_owner.values()),
         files_only_here=difference.files_only_here,
         files_by_owner=difference.files_by_owner,
@@ -281,14 +281,14 @@ def _timeline_message(report: TimelineReport) -> pb.TimelineInfo:
     )
 
 
-def _finding_message(finding: ConsistencyFinding) -> pb.CheckClusterResponse:
+def _serialize_finding(finding: ConsistencyFinding) -> pb.CheckClusterResponse:
     message = pb.CheckClusterResponse(level=finding.level, subject=finding.subject, message=finding.message)
     if finding.summary is not None:
         message.summary.CopyFrom(pb.CheckSummary(**asdict(finding.summary)))
     return message
 
 
-def _state_message(result: Reconciliation, *, is_open: bool) -> str:
+def _format_state_message(result: Reconciliation, *, is_open: bool) -> str:
     unknown_files = ""
     if result.files_unknown and not result.newer_state_at:
         unknown_files = f" {result.files_unknown} files on the nodes are newer than the backup:"

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.events.event_lists import EventRecord
 
 
-def event(record: EventRecord) -> pb.SystemEvent:
+def serialize_event(record: EventRecord) -> pb.SystemEvent:
     facts = json.dumps(json.loads(record.details) | {"node_id": record.node_id})
     return pb.SystemEvent(
         event_id=record.number,

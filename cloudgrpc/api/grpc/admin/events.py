@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.events.event_feed import FeedRequest
 from cloudgrpc.api.grpc.admin import event_serializers as views
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -31,7 +31,7 @@ class AdminEvents:
     feed: EventFeed
 
     async def StreamSystemEvents(
-        self, request: pb.StreamEventsRequest, operator: AdminIdentity, context: Context
+        self, request: pb.StreamEventsRequest, admin: AdminIdentity, context: Context
     ) -> AsyncIterator[pb.SystemEvent]:
         feed_request = FeedRequest(
             after_id=request.after_id if request.HasField("after_id") else None,
@@ -40,14 +40,14 @@ class AdminEvents:
             user=request.user,
             stop_at_end=request.stop_at_end,
         )
-        async with self.feed.follow(feed_request, partial(self.admins.check_still_valid, operator)) as subscription:
+        async with self.feed.follow(feed_request, partial(self.admins.check_still_valid, admin)) as subscription:
             # Tell the client that the stream has started, and where to resume if it breaks before the first event.
             await context.send_initial_metadata(((rpc.EVENT_KEY, str(subscription.after)),))
             async for event in subscription.events():
-                yield views.event(event)
+                yield views.serialize_event(event)
 
-    async def AddAdminKey(self, request: pb.AddAdminKeyRequest, operator: AdminIdentity) -> pb.AddAdminKeyResponse:
-        key = await self.admins.add(operator, request.name, request.role)
+    async def AddAdminKey(self, request: pb.AddAdminKeyRequest, admin: AdminIdentity) -> pb.AddAdminKeyResponse:
+        key = await self.admins.add(admin, request.name, request.role)
         return pb.AddAdminKeyResponse(
             success=True,
             message=f"Admin key {request.name} was created with the {request.role} role. It won't be shown again.",
@@ -58,9 +58,9 @@ class AdminEvents:
         return pb.ListAdminKeysResponse(success=True, keys=map(_key, await self.admins.keys()))
 
     async def RevokeAdminKey(
-        self, request: pb.RevokeAdminKeyRequest, operator: AdminIdentity
+        self, request: pb.RevokeAdminKeyRequest, admin: AdminIdentity
     ) -> pb.RevokeAdminKeyResponse:
-        await self.admins.revoke(operator, request.name)
+        await self.admins.revoke(admin, request.name)
         return pb.RevokeAdminKeyResponse(success=True, message=f"Admin key {request.name} was revoked.")
 
 
@@ -68,8 +68,8 @@ def _key(key: AdminKey) -> pb.AdminKeyInfo:
     return pb.AdminKeyInfo(
         name=key.name,
         role=key.role,
-        created_at=rfc3339(key.created_at),
+        created_at=format_rfc3339(key.created_at),
         created_by=key.created_by,
-        last_used_at=rfc3339(key.last_used_at),
-        revoked_at=rfc3339(key.revoked_at),
+        last_used_at=format_rfc3339(key.last_used_at),
+        revoked_at=format_rfc3339(key.revoked_at),
     )

@@ -20,9 +20,9 @@ class AdminExports:
     exports: Exports
 
     async def AnnounceExport(
-        self, request: pb.AnnounceExportRequest, operator: AdminIdentity
+        self, request: pb.AnnounceExportRequest, admin: AdminIdentity
     ) -> pb.AnnounceExportResponse:
-        await self.exports.announce(operator, request.proof, request.user_ids)
+        await self.exports.announce(admin, request.proof, request.user_ids)
         return pb.AnnounceExportResponse(success=True)
 
     async def ExportChunks(

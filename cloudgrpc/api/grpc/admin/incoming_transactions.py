@@ -10,7 +10,7 @@ from cloudgrpc.core.accounts.admin_roles import AdminRole
 from cloudgrpc.core.payments.incoming import matching
 from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules
 from cloudgrpc.core.payments.statements import statement_parser
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -43,16 +43,16 @@ class AdminTransactions:
         return await self._compare_entries(await self.incoming.read(request.statement, request.password))
 
     async def ImportTransactions(
-        self, request: pb.ImportTransactionsRequest, operator: AdminIdentity
+        self, request: pb.ImportTransactionsRequest, admin: AdminIdentity
     ) -> pb.ImportTransactionsResponse:
         entries = await self.incoming.read(request.statement, request.password)
-        added = await self.incoming.import_entries(operator, entries)
+        added = await self.incoming.import_entries(admin, entries)
         return pb.ImportTransactionsResponse(success=True, added=added, comparison=await self._compare_entries(entries))
 
     async def _compare_entries(self, entries: list[Entry]) -> pb.MatchStatementResponse:
         return pb.MatchStatementResponse(
             success=True,
-            findings=[_finding_message(claim, finding) for claim, finding in await self.incoming.compare(entries)],
+            findings=[_serialize_finding(claim, match) for claim, match in await self.incoming.compare(entries)],
             transactions=sum(bool(entry.transaction_id) for entry in entries),
             rounded_ids=statement_parser.count_rounded_ids(entries),
         )
@@ -65,7 +65,7 @@ class AdminTransactions:
         return pb.ListTransactionsResponse(
             success=True,
             transactions=[
-                transaction_message(
+                serialize_transaction(
                     item,
                     balance_gap=listing.balance_gaps.get(item.transaction_key),
                     first_keys=listing.first_keys,
@@ -75,34 +75,34 @@ class AdminTransactions:
             ],
             has_more=len(listing.unused) > MAX_LISTED,
             alarms=[
-                transaction_message(item, payment, disputed_by=listing.disputing_emails.get(item.transaction_key, ""))
+                serialize_transaction(item, payment, disputed_by=listing.disputing_emails.get(item.transaction_key, ""))
                 for item, payment in listing.alarms[:MAX_LISTED]
             ],
-            unchecked=[transaction_message(*used) for used in listing.unchecked[-MAX_LISTED:]],
+            unchecked=[serialize_transaction(*used) for used in listing.unchecked[-MAX_LISTED:]],
             unchecked_count=len(listing.unchecked),
-            unconfirmed_balances=[_balance_message(sender, debit, listing.currency) for sender, debit in debits],
+            unconfirmed_balances=[_serialize_balance(sender, debit, listing.currency) for sender, debit in debits],
         )
 
     async def ConfirmBalance(
-        self, request: pb.ConfirmBalanceRequest, operator: AdminIdentity
+        self, request: pb.ConfirmBalanceRequest, admin: AdminIdentity
     ) -> pb.ConfirmBalanceResponse:
-        await self.incoming.confirm_balance(operator, request.sms_id)
+        await self.incoming.confirm_balance(admin, request.sms_id)
         return pb.ConfirmBalanceResponse(success=True)
 
-    async def KeepPayment(self, request: pb.KeepPaymentRequest, operator: AdminIdentity) -> pb.KeepPaymentResponse:
-        await self.incoming.dismiss_alarm(operator, views.parse_payment_id(request.payment_id))
+    async def KeepPayment(self, request: pb.KeepPaymentRequest, admin: AdminIdentity) -> pb.KeepPaymentResponse:
+        await self.incoming.dismiss_alarm(admin, views.parse_payment_id(request.payment_id))
         return pb.KeepPaymentResponse(success=True)
 
     async def ExcludeTransaction(
-        self, request: pb.ExcludeTransactionRequest, operator: AdminIdentity
+        self, request: pb.ExcludeTransactionRequest, admin: AdminIdentity
     ) -> pb.ExcludeTransactionResponse:
-        await self.incoming.exclude(operator, request.transaction_id)
+        await self.incoming.exclude(admin, request.transaction_id)
         return pb.ExcludeTransactionResponse(success=True)
 
     async def RemoveSmsLayout(
-        self, request: pb.RemoveSmsLayoutRequest, operator: AdminIdentity
+        self, request: pb.RemoveSmsLayoutRequest, admin: AdminIdentity
     ) -> pb.RemoveSmsLayoutResponse:
-        await self.incoming.remove_layout(operator, request.layout_id)
+        await self.incoming.remove_layout(admin, request.layout_id)
         return pb.RemoveSmsLayoutResponse(success=True)
 
     async def GetForwarder(self, _request: pb.GetForwarderRequest, _admin: AdminIdentity) -> pb.GetForwarderResponse:
@@ -123,15 +123,15 @@ class AdminTransactions:
                 layout_id=layout.layout_id,
                 sender=layout.sender,
                 pattern=layout.pattern,
-                learned_at=rfc3339(layout.learned_at),
+                learned_at=format_rfc3339(layout.learned_at),
             )
         for delivery in state.deliveries:
             forwarder.deliveries.add(
-                outcome=delivery.outcome, delivered_at=rfc3339(delivery.delivered_at), sender=delivery.sender
+                outcome=delivery.outcome, delivered_at=format_rfc3339(delivery.delivered_at), sender=delivery.sender
             )
         return pb.GetForwarderResponse(success=True, forwarder=forwarder)
 
-    async def SetForwarder(self, request: pb.SetForwarderRequest, operator: AdminIdentity) -> pb.SetForwarderResponse:
+    async def SetForwarder(self, request: pb.SetForwarderRequest, admin: AdminIdentity) -> pb.SetForwarderResponse:
         senders = tuple(sender.strip() for sender in request.senders)
         rules = ForwarderRules(
             senders,
@@ -141,17 +141,17 @@ class AdminTransactions:
             max_overpayment=request.max_overpayment,
             is_storage_only=request.is_storage_only,
         )
-        url = await self.incoming.set_forwarder(operator, rules, new_key=request.new_key)
+        url = await self.incoming.set_forwarder(admin, rules, new_key=request.new_key)
         return pb.SetForwarderResponse(success=True, url=url)
 
     async def DisconnectForwarder(
-        self, _request: pb.DisconnectForwarderRequest, operator: AdminIdentity
+        self, _request: pb.DisconnectForwarderRequest, admin: AdminIdentity
     ) -> pb.DisconnectForwarderResponse:
-        await self.incoming.disconnect_forwarder(operator)
+        await self.incoming.disconnect_forwarder(admin)
         return pb.DisconnectForwarderResponse(success=True)
 
 
-def transaction_message(
+def serialize_transaction(
     transaction: ReportedTransaction,
     payment: Payment | None = None,
     balance_gap: Decimal | None = None,
@@ -165,7 +165,7 @@ def transaction_message(
         amount=_format_decimal(transaction.amount),
         currency=transaction.currency,
         payer=f"{transaction.payer_name} {transaction.payer_number}".strip(),
-        occurred_at=rfc3339(transaction.moment),
+        occurred_at=format_rfc3339(transaction.moment),
         source=transaction.source,
         sender=transaction.sender,
         hold=transaction.hold,
@@ -181,11 +181,11 @@ def transaction_message(
     )
 
 
-def _balance_message(sender: str, debit: BalanceChange, currency: str) -> pb.UnconfirmedBalance:
+def _serialize_balance(sender: str, debit: BalanceChange, currency: str) -> pb.UnconfirmedBalance:
     return pb.UnconfirmedBalance(
         sms_id=debit.sms_id,
         sender=sender,
-        sent_at=rfc3339(debit.sent_at),
+        sent_at=format_rfc3339(debit.sent_at),
         amount=_format_decimal(debit.spent),
         fee=_format_decimal(debit.unnamed_fee),
         balance=_format_decimal(debit.after),
@@ -197,9 +197,9 @@ def _format_decimal(number: Decimal | None) -> str:
     return "" if number is None else f"{number.normalize():f}"
 
 
-def _finding_message(claim: OpenClaim, finding: ClaimMatch) -> pb.StatementFinding:
-    message = pb.StatementFinding(payment=views.admin_record(claim.payment), verdict=finding.verdict)
-    if finding.entry:
-        message.line_number = finding.entry.line_number
-        message.row = finding.entry.text[:MAX_ROW_LENGTH]
+def _serialize_finding(claim: OpenClaim, match: ClaimMatch) -> pb.StatementFinding:
+    message = pb.StatementFinding(payment=views.serialize_admin_record(claim.payment), verdict=match.verdict)
+    if match.entry:
+        message.line_number = match.entry.line_number
+        message.row = match.entry.text[:MAX_ROW_LENGTH]
     return message

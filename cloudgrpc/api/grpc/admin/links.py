@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services.links import link_info
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.api.grpc.services.links import serialize_link_info
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.meta.links.reports import ListedReport, ModerationDecision
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -24,28 +24,28 @@ class AdminLinks:
 
     async def ListAllLinks(self, request: pb.ListAllLinksRequest, _admin: AdminIdentity) -> pb.ListAllLinksResponse:
         links, token = await self.links.list_all(request.user, request.link, request.page_size, request.page_token)
-        return pb.ListAllLinksResponse(success=True, links=map(link_info, links), next_page_token=token)
+        return pb.ListAllLinksResponse(success=True, links=map(serialize_link_info, links), next_page_token=token)
 
-    async def EndLinks(self, request: pb.EndLinksRequest, operator: AdminIdentity) -> pb.EndLinksResponse:
-        disabled = await self.links.disable_as_admin(request.user, request.link, operator.name)
+    async def EndLinks(self, request: pb.EndLinksRequest, admin: AdminIdentity) -> pb.EndLinksResponse:
+        disabled = await self.links.disable_as_admin(request.user, request.link, admin.name)
         return pb.EndLinksResponse(success=True, ended=disabled)
 
     async def ListReports(self, request: pb.ListReportsRequest, _admin: AdminIdentity) -> pb.ListReportsResponse:
         reports, busiest = await self.links.list_reports(request.user)
         return pb.ListReportsResponse(
             success=True,
-            reports=map(_link_report, reports),
+            reports=map(_serialize_link_report, reports),
             busiest=[pb.LinkTraffic(**asdict(traffic)) for traffic in busiest],
         )
 
-    async def HandleReport(self, request: pb.HandleReportRequest, operator: AdminIdentity) -> pb.HandleReportResponse:
+    async def HandleReport(self, request: pb.HandleReportRequest, admin: AdminIdentity) -> pb.HandleReportResponse:
         decision = ModerationDecision(action=request.action, reason=request.reason, paths=list(request.paths))
-        handled = await self.links.handle_report(request.link, decision, operator.name)
-        url = self.links.get_review_url(handled.link_id) if request.action == "review" else ""
-        return pb.HandleReportResponse(success=True, url=url, blocked_count=handled.blocked_count)
+        result = await self.links.handle_report(request.link, decision, admin.name)
+        url = self.links.get_review_url(result.link_id) if request.action == "review" else ""
+        return pb.HandleReportResponse(success=True, url=url, blocked_count=result.blocked_count)
 
 
-def _link_report(listed: ListedReport) -> pb.LinkReport:
+def _serialize_link_report(listed: ListedReport) -> pb.LinkReport:
     report = listed.report
     return pb.LinkReport(
         link_id=report.link_id,
@@ -54,7 +54,7 @@ def _link_report(listed: ListedReport) -> pb.LinkReport:
         notes=report.notes.splitlines(),
         paths=listed.paths[:MAX_PATHS],
         count=report.count,
-        reported_at=rfc3339(report.reported_at),
+        reported_at=format_rfc3339(report.reported_at),
         is_open=report.is_open,
         is_taken_down=report.is_taken_down,
         are_links_suspended=report.account.are_links_suspended,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.units import parse_timestamp_us, rfc3339
+from cloudgrpc.core.units import format_rfc3339, parse_timestamp_us
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -23,11 +23,11 @@ class AdminMaintenance:
     previews: PreviewScheduler
     search_indexer: SearchIndexer
 
-    async def ConfirmClock(self, request: pb.ConfirmClockRequest, operator: AdminIdentity) -> pb.ConfirmClockResponse:
-        await self.clock.confirm(operator, parse_timestamp_us(request.time, "time"))
+    async def ConfirmClock(self, request: pb.ConfirmClockRequest, admin: AdminIdentity) -> pb.ConfirmClockResponse:
+        await self.clock.confirm(admin, parse_timestamp_us(request.time, "time"))
         return pb.ConfirmClockResponse(success=True)
 
-    async def ReclaimSpace(self, request: pb.ReclaimSpaceRequest, operator: AdminIdentity) -> pb.ReclaimSpaceResponse:
+    async def ReclaimSpace(self, request: pb.ReclaimSpaceRequest, admin: AdminIdentity) -> pb.ReclaimSpaceResponse:
         """Delete unused chunks before their grace period ends, or with `dry_run` only report the effect.
 
         The response shows the space freed and the content that recent backups lose. `until_us` comes from a dry run, so
@@ -35,30 +35,28 @@ class AdminMaintenance:
         delete it when they reconnect.
         """
         estimate = await self.reclaiming.estimate(request.until_us if request.HasField("until_us") else None)
-        waiting = 0 if request.dry_run else await self.reclaiming.reclaim(operator, estimate.until_at)
+        waiting = 0 if request.dry_run else await self.reclaiming.reclaim(admin, estimate.until_at)
         return pb.ReclaimSpaceResponse(
             success=True,
             disk_bytes=estimate.disk_bytes,
             unconfirmed_bytes=estimate.unconfirmed_bytes,
             waiting_bytes=waiting,
-            backups=[pb.BackupLoss(made_at=rfc3339(at), lost_bytes=size) for at, size in estimate.backups],
+            backups=[pb.BackupLoss(made_at=format_rfc3339(at), lost_bytes=size) for at, size in estimate.backups],
             until_us=estimate.until_at,
         )
 
-    async def RetryPreviews(
-        self, request: pb.RetryPreviewsRequest, operator: AdminIdentity
-    ) -> pb.RetryPreviewsResponse:
+    async def RetryPreviews(self, request: pb.RetryPreviewsRequest, admin: AdminIdentity) -> pb.RetryPreviewsResponse:
         return pb.RetryPreviewsResponse(success=True, count=await self.previews.retry())
 
     async def GetSearchIndex(
-        self, request: pb.GetSearchIndexRequest, operator: AdminIdentity
+        self, request: pb.GetSearchIndexRequest, admin: AdminIdentity
     ) -> pb.GetSearchIndexResponse:
         if request.only_waiting:
             return pb.GetSearchIndexResponse(success=True, waiting_bytes=await self.search_indexer.get_waiting_bytes())
         return pb.GetSearchIndexResponse(success=True, **asdict(await self.search_indexer.measure_progress()))
 
     async def StartSearchDownloads(
-        self, request: pb.StartSearchDownloadsRequest, operator: AdminIdentity
+        self, request: pb.StartSearchDownloadsRequest, admin: AdminIdentity
     ) -> pb.StartSearchDownloadsResponse:
-        await self.search_indexer.allow_downloads(operator.name)
+        await self.search_indexer.allow_downloads(admin.name)
         return pb.StartSearchDownloadsResponse(success=True)

@@ -18,45 +18,47 @@ if TYPE_CHECKING:
 @dataclass(kw_only=True)
 class AdminNodes:
     node_admin: NodeAdmin
-    overviews: StatusCollector
+    collector: StatusCollector
 
-    async def DrainNode(self, request: pb.DrainNodeRequest, operator: AdminIdentity) -> pb.DrainNodeResponse:
-        draining = await self.node_admin.drain(operator, request.node_id, should_undrain=request.undrain)
-        node = await self.overviews.node(request.node_id)
+    async def DrainNode(self, request: pb.DrainNodeRequest, admin: AdminIdentity) -> pb.DrainNodeResponse:
+        draining = await self.node_admin.drain(admin, request.node_id, should_undrain=request.undrain)
+        node = await self.collector.node(request.node_id)
         return pb.DrainNodeResponse(
             success=True,
             message=_drain_message(request.node_id, draining, should_undrain=request.undrain),
-            node=views.node_info(node) if node else None,
+            node=views.serialize_node_info(node) if node else None,
             copies_wanted=draining.copies_wanted,
             copies_before=draining.copies_before,
         )
 
-    async def ChangeNode(self, request: pb.ChangeNodeRequest, operator: AdminIdentity) -> pb.ChangeNodeResponse:
+    async def ChangeNode(self, request: pb.ChangeNodeRequest, admin: AdminIdentity) -> pb.ChangeNodeResponse:
         limit_bytes = request.limit_bytes if request.HasField("limit_bytes") else None
         upgrade = request.upgrade if request.HasField("upgrade") else None
-        await self.node_admin.change(operator, request.node_id, limit_bytes, trusts=request.trust, upgrade=upgrade)
-        node = await self.overviews.node(request.node_id)
+        await self.node_admin.change(admin, request.node_id, limit_bytes, trusts=request.trust, upgrade=upgrade)
+        node = await self.collector.node(request.node_id)
         return pb.ChangeNodeResponse(
-            success=True, message=f"{request.node_id} was updated.", node=views.node_info(node) if node else None
+            success=True,
+            message=f"{request.node_id} was updated.",
+            node=views.serialize_node_info(node) if node else None,
         )
 
-    async def RemoveNode(self, request: pb.RemoveNodeRequest, operator: AdminIdentity) -> pb.RemoveNodeResponse:
+    async def RemoveNode(self, request: pb.RemoveNodeRequest, admin: AdminIdentity) -> pb.RemoveNodeResponse:
         """Remove a node, or with `dry_run` only report what would be lost. `lost` allows a non-empty node."""
         if request.dry_run:
             loss = await self.node_admin.calculate_loss(request.node_id, is_lost=request.lost)
         else:
-            loss = await self.node_admin.remove(operator, request.node_id, is_lost=request.lost)
+            loss = await self.node_admin.remove(admin, request.node_id, is_lost=request.lost)
         return pb.RemoveNodeResponse(
             success=True,
-            message=_loss_message(request.node_id, loss, is_dry=request.dry_run),
+            message=_format_loss_message(request.node_id, loss, is_dry=request.dry_run),
             copies=loss.copies,
             chunks_lost=loss.chunks,
             files_lost=loss.files,
             files=loss.names,
         )
 
-    async def StartRepair(self, request: pb.StartRepairRequest, operator: AdminIdentity) -> pb.StartRepairResponse:
-        missing, lost = await self.node_admin.repair(operator, is_immediate=request.now)
+    async def StartRepair(self, request: pb.StartRepairRequest, admin: AdminIdentity) -> pb.StartRepairResponse:
+        missing, lost = await self.node_admin.repair(admin, is_immediate=request.now)
         return pb.StartRepairResponse(
             success=True,
             message=f"Chunks with too few copies: {missing}. Chunks with no intact copy: {lost}.",
@@ -64,8 +66,8 @@ class AdminNodes:
             chunks_lost=lost,
         )
 
-    async def StartScrub(self, request: pb.StartScrubRequest, operator: AdminIdentity) -> pb.StartScrubResponse:
-        node_ids = await self.node_admin.scrub(operator, request.node_id)
+    async def StartScrub(self, request: pb.StartScrubRequest, admin: AdminIdentity) -> pb.StartScrubResponse:
+        node_ids = await self.node_admin.scrub(admin, request.node_id)
         return pb.StartScrubResponse(
             success=True, message=f"Scrub requested for {', '.join(node_ids) or 'no nodes'}.", node_ids=node_ids
         )
@@ -83,7 +85,7 @@ def _drain_message(node_id: str, draining: DrainResult, *, should_undrain: bool)
     return message
 
 
-def _loss_message(node_id: str, loss: NodeRemovalLoss, *, is_dry: bool) -> str:
+def _format_loss_message(node_id: str, loss: NodeRemovalLoss, *, is_dry: bool) -> str:
     outcome = f"{node_id} would be removed" if is_dry else f"{node_id} was removed"
     if not loss.copies:
         return f"{outcome}. It contains no data."

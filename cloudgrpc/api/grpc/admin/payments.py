@@ -45,7 +45,9 @@ class AdminPayments:
         )
         payment_filter = with_reference(payment_filter, request.reference)
         payments, token = await self.payment_admin.list(payment_filter, request.page_size, request.page_token)
-        return pb.ListPaymentsResponse(success=True, payments=map(views.admin_record, payments), next_page_token=token)
+        return pb.ListPaymentsResponse(
+            success=True, payments=map(views.serialize_admin_record, payments), next_page_token=token
+        )
 
     async def GetPaymentTotals(
         self, request: pb.PaymentTotalsRequest, _admin: AdminIdentity
@@ -56,8 +58,8 @@ class AdminPayments:
         # Campay only handles XAF, so its mode and balance don't apply to totals in other currencies.
         is_campay_currency = currency == DEFAULT_CURRENCY
         mode = self.mode if is_campay_currency else ""
-        reply = _totals_response(await self.payment_admin.get_totals(payment_filter, currency, mode), mode)
-        reply.has_places = bool(await self.claims.places())
+        reply = _serialize_totals(await self.payment_admin.get_totals(payment_filter, currency, mode), mode)
+        reply.has_places = bool(await self.claims.list_payment_numbers())
         balance = await self.payment_admin.get_balance() if is_campay_currency else None
         if balance is not None:
             reply.balance_xaf = balance
@@ -87,44 +89,44 @@ class AdminPayments:
         payments, _ = await self.payment_admin.list(
             parse_filter(request.status, "", "", ""), min(request.limit, MAX_PAGE_SIZE), ""
         )
-        return pb.GetAllPaymentsResponse(success=True, payments=map(views.admin_record, payments))
+        return pb.GetAllPaymentsResponse(success=True, payments=map(views.serialize_admin_record, payments))
 
     async def ReconcilePayment(
-        self, request: pb.ReconcilePaymentRequest, operator: AdminIdentity
+        self, request: pb.ReconcilePaymentRequest, admin: AdminIdentity
     ) -> pb.ReconcilePaymentResponse:
-        payment = await self.payment_admin.reconcile(operator, views.parse_payment_id(request.payment_id))
+        payment = await self.payment_admin.reconcile(admin, views.parse_payment_id(request.payment_id))
         return pb.ReconcilePaymentResponse(
-            success=True, message=views.words(payment), payment=views.admin_record(payment)
+            success=True, message=views.words(payment), payment=views.serialize_admin_record(payment)
         )
 
     async def SetPaymentReference(
-        self, request: pb.SetPaymentReferenceRequest, operator: AdminIdentity
+        self, request: pb.SetPaymentReferenceRequest, admin: AdminIdentity
     ) -> pb.SetPaymentReferenceResponse:
         payment = await self.payment_admin.set_reference(
-            operator, views.parse_payment_id(request.payment_id), request.transaction_ref
+            admin, views.parse_payment_id(request.payment_id), request.transaction_ref
         )
         return pb.SetPaymentReferenceResponse(
-            success=True, message=views.words(payment), payment=views.admin_record(payment)
+            success=True, message=views.words(payment), payment=views.serialize_admin_record(payment)
         )
 
-    async def RefundPayment(
-        self, request: pb.RefundPaymentRequest, operator: AdminIdentity
-    ) -> pb.RefundPaymentResponse:
+    async def RefundPayment(self, request: pb.RefundPaymentRequest, admin: AdminIdentity) -> pb.RefundPaymentResponse:
         payment, quota, used = await self.payment_admin.refund(
-            operator, views.parse_payment_id(request.payment_id), request.reason
+            admin, views.parse_payment_id(request.payment_id), request.reason
         )
         removed = f"Payment marked as refunded. The quota was reduced by {format_size(payment.storage_bytes)}."
         return pb.RefundPaymentResponse(
             success=True,
             message=views.words(payment) if payment.is_gift else removed,
-            payment=views.admin_record(payment),
+            payment=views.serialize_admin_record(payment),
             quota_bytes=quota,
             used_bytes=used,
         )
 
-    async def ClosePayment(self, request: pb.ClosePaymentRequest, operator: AdminIdentity) -> pb.ClosePaymentResponse:
-        payment = await self.payment_admin.close(operator, views.parse_payment_id(request.payment_id), request.reason)
-        return pb.ClosePaymentResponse(success=True, message=views.words(payment), payment=views.admin_record(payment))
+    async def ClosePayment(self, request: pb.ClosePaymentRequest, admin: AdminIdentity) -> pb.ClosePaymentResponse:
+        payment = await self.payment_admin.close(admin, views.parse_payment_id(request.payment_id), request.reason)
+        return pb.ClosePaymentResponse(
+            success=True, message=views.words(payment), payment=views.serialize_admin_record(payment)
+        )
 
 
 def _parse_currency(code: str) -> str:
@@ -134,7 +136,7 @@ def _parse_currency(code: str) -> str:
     return code.upper()
 
 
-def _totals_response(totals: PaymentTotals, mode: str) -> pb.PaymentTotalsResponse:
+def _serialize_totals(totals: PaymentTotals, mode: str) -> pb.PaymentTotalsResponse:
     """Serialise the payment totals. `mode` is the mode of the current Campay account, such as "production".
 
     `collected_xaf` is the amount added to the Campay balance in this mode, after fees. `unclear` counts payments where
@@ -161,14 +163,14 @@ def _totals_response(totals: PaymentTotals, mode: str) -> pb.PaymentTotalsRespon
         refunded_xaf=totals.refunded_xaf,
         bytes_sold=totals.sold_bytes,
         success_rate=totals.by_state.get(PaymentState.COMPLETED, 0) / finished if finished else 0.0,
-        days=_day_messages(totals.days),
+        days=_serialize_days(totals.days),
         test_sales=sum(amount for amount, _ in totals.test_days.values()),
-        test_days=_day_messages(totals.test_days),
+        test_days=_serialize_days(totals.test_days),
         mode=mode,
     )
 
 
-def _day_messages(days: dict[int, tuple[int, int]]) -> list[pb.RevenueDay]:
+def _serialize_days(days: dict[int, tuple[int, int]]) -> list[pb.RevenueDay]:
     return [
         pb.RevenueDay(day=format_day(first), amount=amount, amount_xaf=amount, payments=count)
         for first, (amount, count) in days.items()

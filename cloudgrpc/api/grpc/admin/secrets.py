@@ -21,7 +21,7 @@ class AdminSecrets:
     async def ListMasterKeys(
         self, _request: pb.ListMasterKeysRequest, _admin: AdminIdentity
     ) -> pb.ListMasterKeysResponse:
-        keys = [pb.MasterKeyInfo(**asdict(use)) for use in await self.master_keys.list_usage()]
+        keys = [pb.MasterKeyInfo(**asdict(usage)) for usage in await self.master_keys.list_usage()]
         return pb.ListMasterKeysResponse(success=True, keys=keys)
 
     async def CreateRecoveryCode(

@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.payments.voucher_codes import ID_LENGTH
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -22,33 +22,34 @@ class AdminShop:
     shop: Shop
 
     async def CreateVouchers(
-        self, request: pb.CreateVouchersRequest, operator: AdminIdentity
+        self, request: pb.CreateVouchersRequest, admin: AdminIdentity
     ) -> pb.CreateVouchersResponse:
         created = await self.shop.create_vouchers(
-            operator, request.tier_id, request.count, request.note, is_gift=request.is_gift
+            admin, request.tier_id, request.count, request.note, is_gift=request.is_gift
         )
         return pb.CreateVouchersResponse(
-            success=True, vouchers=[_voucher_info(voucher, code) for voucher, code in created]
+            success=True, vouchers=[_serialize_voucher_info(voucher, code) for voucher, code in created]
         )
 
     async def ListVouchers(self, request: pb.ListVouchersRequest, _admin: AdminIdentity) -> pb.ListVouchersResponse:
         vouchers, token = await self.shop.list_vouchers(request.page_token)
-        return pb.ListVouchersResponse(success=True, vouchers=map(_voucher_info, vouchers), next_page_token=token)
+        return pb.ListVouchersResponse(
+            success=True, vouchers=map(_serialize_voucher_info, vouchers), next_page_token=token
+        )
 
-    async def RevokeVoucher(
-        self, request: pb.RevokeVoucherRequest, operator: AdminIdentity
-    ) -> pb.RevokeVoucherResponse:
-        await self.shop.revoke_voucher(operator, request.voucher_id)
+    async def RevokeVoucher(self, request: pb.RevokeVoucherRequest, admin: AdminIdentity) -> pb.RevokeVoucherResponse:
+        await self.shop.revoke_voucher(admin, request.voucher_id)
         return pb.RevokeVoucherResponse(success=True)
 
     async def GetShopReport(self, _request: pb.ShopReportRequest, _admin: AdminIdentity) -> pb.ShopReportResponse:
         report = await self.shop.report()
         return pb.ShopReportResponse(
             success=True,
-            months=_month_messages(report.months),
-            test_months=_month_messages(report.test_months),
+            months=_serialize_months(report.months),
+            test_months=_serialize_months(report.test_months),
             ending=[
-                pb.EndingPlan(email=email, storage_bytes=size, until=rfc3339(at)) for email, size, at in report.ending
+                pb.EndingPlan(email=email, storage_bytes=size, until=format_rfc3339(at))
+                for email, size, at in report.ending
             ],
             periods_ended=report.ended,
             periods_renewed=report.renewed,
@@ -57,7 +58,7 @@ class AdminShop:
         )
 
 
-def _month_messages(months: dict[tuple[str, str], Counter[str]]) -> list[pb.ShopMonth]:
+def _serialize_months(months: dict[tuple[str, str], Counter[str]]) -> list[pb.ShopMonth]:
     return [
         pb.ShopMonth(
             month=month,
@@ -74,12 +75,12 @@ def _month_messages(months: dict[tuple[str, str], Counter[str]]) -> list[pb.Shop
     ]
 
 
-def _voucher_info(voucher: Voucher, code: str = "") -> pb.VoucherInfo:
+def _serialize_voucher_info(voucher: Voucher, code: str = "") -> pb.VoucherInfo:
     names = ("tier_id", "tier_name", "storage_bytes", "days", "amount_xaf", "currency", "note", "payment_id")
     return pb.VoucherInfo(
         voucher_id=voucher.digest[:ID_LENGTH],
         code=code,
         amount=voucher.amount_xaf,
-        created_at=rfc3339(voucher.created_at),
+        created_at=format_rfc3339(voucher.created_at),
         **{name: getattr(voucher, name) for name in names},
     )

@@ -19,7 +19,7 @@ from cloudgrpc.core.accounts.site import (
     SELLER_FIELDS,
 )
 from cloudgrpc.core.sharing import email_lists
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.text.invisible_characters import clean_text
 
@@ -35,31 +35,31 @@ class AdminSite:
     site: SiteAdmin
 
     async def GetSite(self, request: pb.GetSiteRequest, _admin: AdminIdentity) -> pb.SiteResponse:
-        reply = await self._site_response(request.language)
+        reply = await self._build_site_response(request.language)
         if request.with_countries:
-            for country in countries.by_code().values():
+            for country in countries.load_by_code().values():
                 reply.countries.add(country=country.code, currency=country.currency, time_zone=country.time_zone)
         return reply
 
-    async def SetSite(self, request: pb.SetSiteRequest, operator: AdminIdentity) -> pb.SetSiteResponse:
+    async def SetSite(self, request: pb.SetSiteRequest, admin: AdminIdentity) -> pb.SetSiteResponse:
         before, _ = await self.site.read()
         previous_tiers = {tier.tier_id: tier for tier in before.tiers}
         for tier in request.settings.tiers:
             _complete_tier(tier, previous_tiers.get(tier.tier_id))
-        await self.site.change(_parse_settings(request.settings), list(request.change), list(request.reset), operator)
-        return pb.SetSiteResponse(success=True, site=await self._site_response())
+        await self.site.change(_parse_settings(request.settings), list(request.change), list(request.reset), admin)
+        return pb.SetSiteResponse(success=True, site=await self._build_site_response())
 
-    async def Announce(self, request: pb.AnnounceRequest, operator: AdminIdentity) -> pb.AnnounceResponse:
+    async def Announce(self, request: pb.AnnounceRequest, admin: AdminIdentity) -> pb.AnnounceResponse:
         count = await self.site.announce(
             _clean_text(request.english),
             _clean_text(request.french),
             _clean_translations(request.translations),
-            operator,
+            admin,
             is_essential=request.essential,
         )
         return pb.AnnounceResponse(success=True, accounts=count)
 
-    async def InviteUsers(self, request: pb.InviteUsersRequest, operator: AdminIdentity) -> pb.InviteUsersResponse:
+    async def InviteUsers(self, request: pb.InviteUsersRequest, admin: AdminIdentity) -> pb.InviteUsersResponse:
         emails = list(request.emails)
         unrecognised = []
         if request.addresses:
@@ -68,7 +68,7 @@ class AdminSite:
             unrecognised = parsed.unclear
         if unrecognised and not emails:
             return pb.InviteUsersResponse(success=True, not_understood=unrecognised)
-        invited, enrolled = await self.site.invite(emails, operator, notify=request.notify)
+        invited, enrolled = await self.site.invite(emails, admin, notify=request.notify)
         return pb.InviteUsersResponse(success=True, invited=invited, enrolled=enrolled, not_understood=unrecognised)
 
     async def ListInvitations(
@@ -76,18 +76,18 @@ class AdminSite:
     ) -> pb.ListInvitationsResponse:
         invitations, token = await self.site.list_invitations(request.page_token)
         listed = [
-            pb.InvitationInfo(email=item.email, created_at=rfc3339(item.created_at), created_by=item.created_by)
+            pb.InvitationInfo(email=item.email, created_at=format_rfc3339(item.created_at), created_by=item.created_by)
             for item in invitations
         ]
         return pb.ListInvitationsResponse(success=True, invitations=listed, next_page_token=token)
 
     async def RevokeInvitation(
-        self, request: pb.RevokeInvitationRequest, operator: AdminIdentity
+        self, request: pb.RevokeInvitationRequest, admin: AdminIdentity
     ) -> pb.RevokeInvitationResponse:
-        await self.site.revoke_invitation(request.email, operator)
+        await self.site.revoke_invitation(request.email, admin)
         return pb.RevokeInvitationResponse(success=True)
 
-    async def _site_response(self, language: str = "") -> pb.SiteResponse:
+    async def _build_site_response(self, language: str = "") -> pb.SiteResponse:
         site, overridden = await self.site.read()
         values = msgspec.to_builtins(site) | {"logo": b""}
         settings = pb.SiteSettings(**{name: values[name] for name in FIELDS})

@@ -17,17 +17,17 @@ if TYPE_CHECKING:
 
 @dataclass(kw_only=True)
 class AdminStatus:
-    overviews: StatusCollector
+    collector: StatusCollector
     speeds: SpeedMonitor
     upgrades: NodeUpgrades
 
     async def GetSystemStatus(self, _request: pb.SystemStatusRequest, _admin: AdminIdentity) -> pb.SystemStatusResponse:
-        return views.status(await self.overviews.status(), self.speeds, self.overviews.started_at)
+        return views.serialize_status(await self.collector.status(), self.speeds, self.collector.started_at)
 
     async def ListAllNodes(self, request: pb.ListNodesRequest, _admin: AdminIdentity) -> pb.ListNodesResponse:
         if request.probe:
-            self.overviews.probe_nodes_soon()
-        nodes = map(views.node_info, await self.overviews.nodes())
+            self.collector.probe_nodes_soon()
+        nodes = map(views.serialize_node_info, await self.collector.nodes())
         offer = await self.upgrades.offer()
         return pb.ListNodesResponse(
             success=True, nodes=nodes, offered_version=offer.version, upgrade_line=offer.install_command()

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.admin import admin_serializers as views
-from cloudgrpc.api.grpc.services.folder_transfers import dependent_folder, folder_offer
-from cloudgrpc.core.units import format_size, rfc3339
+from cloudgrpc.api.grpc.services.folder_transfers import serialize_dependent_folder, serialize_folder_offer
+from cloudgrpc.core.units import format_rfc3339, format_size
 from cloudgrpc.errors import ListTooLong
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 @dataclass(kw_only=True)
 class AdminUsers:
-    overviews: StatusCollector
+    collector: StatusCollector
     user_admin: UserAdmin
     folder_transfers: FolderTransfers
     imports: ImportSessions
@@ -31,23 +31,23 @@ class AdminUsers:
 
     async def ListAllUsers(self, request: pb.ListUsersRequest, _admin: AdminIdentity) -> pb.ListUsersResponse:
         users, token = await self.user_admin.list(request.search, request.page_size, request.page_token)
-        reply = pb.ListUsersResponse(success=True, users=map(views.user_info, users), next_page_token=token)
+        reply = pb.ListUsersResponse(success=True, users=map(views.serialize_user_info, users), next_page_token=token)
         if reply.ByteSize() > rpc.MESSAGE_BYTES:
             raise ListTooLong
         return reply
 
     async def GetUserDetails(self, request: pb.UserDetailsRequest, _admin: AdminIdentity) -> pb.UserDetailsResponse:
-        reply = views.user_details(await self.user_admin.get_details(request.user_id))
+        reply = views.serialize_user_details(await self.user_admin.get_details(request.user_id))
         dependent = await self.folder_transfers.list_dependent_folders(reply.user.user_id)
-        reply.dependent_folders.extend(map(dependent_folder, dependent.folders))
+        reply.dependent_folders.extend(map(serialize_dependent_folder, dependent.folders))
         reply.dependent_folder_count = dependent.count
         return reply
 
-    async def SetQuota(self, request: pb.SetQuotaRequest, operator: AdminIdentity) -> pb.SetQuotaResponse:
+    async def SetQuota(self, request: pb.SetQuotaRequest, admin: AdminIdentity) -> pb.SetQuotaResponse:
         expected = request.expected_bytes if request.HasField("expected_bytes") else None
         quota_bytes = None if request.follows_disks else request.quota_bytes
-        changed = await self.user_admin.set_quota(request.user, quota_bytes, expected, operator)
-        user = views.user_info(changed.user)
+        changed = await self.user_admin.set_quota(request.user, quota_bytes, expected, admin)
+        user = views.serialize_user_info(changed.user)
         return pb.SetQuotaResponse(
             success=True,
             message=f"The quota for {user.email} is now {format_size(user.storage_allocated)}.",
@@ -58,54 +58,54 @@ class AdminUsers:
         )
 
     async def SetUserDisabled(
-        self, request: pb.SetUserDisabledRequest, operator: AdminIdentity
+        self, request: pb.SetUserDisabledRequest, admin: AdminIdentity
     ) -> pb.SetUserDisabledResponse:
         if request.disabled:
-            user = views.user_info(await self.user_admin.disable(request.user, request.reason, operator))
+            user = views.serialize_user_info(await self.user_admin.disable(request.user, request.reason, admin))
             message = f"{user.email} has been signed out everywhere and can no longer sign in."
         else:
-            user = views.user_info(await self.user_admin.enable(request.user, operator))
+            user = views.serialize_user_info(await self.user_admin.enable(request.user, admin))
             message = f"{user.email} can now sign in."
         return pb.SetUserDisabledResponse(success=True, message=message, user=user)
 
-    async def CreateUser(self, request: pb.CreateUserRequest, operator: AdminIdentity) -> pb.CreateUserResponse:
+    async def CreateUser(self, request: pb.CreateUserRequest, admin: AdminIdentity) -> pb.CreateUserResponse:
         quota = request.quota_bytes if request.HasField("quota_bytes") else None
-        user = await self.user_admin.create(request.email, request.full_name, quota, operator, notify=request.notify)
-        return pb.CreateUserResponse(success=True, user=views.user_info(user))
+        user = await self.user_admin.create(request.email, request.full_name, quota, admin, notify=request.notify)
+        return pb.CreateUserResponse(success=True, user=views.serialize_user_info(user))
 
-    async def BeginImport(self, request: pb.BeginImportRequest, operator: AdminIdentity) -> pb.BeginImportResponse:
-        token = await self.imports.begin(request.user, request.folder_name, request.server_proof, operator.name)
+    async def BeginImport(self, request: pb.BeginImportRequest, admin: AdminIdentity) -> pb.BeginImportResponse:
+        token = await self.imports.begin(request.user, request.folder_name, request.server_proof, admin.name)
         return pb.BeginImportResponse(success=True, session_token=token)
 
     async def MakeSignInLink(
-        self, request: pb.MakeSignInLinkRequest, operator: AdminIdentity
+        self, request: pb.MakeSignInLinkRequest, admin: AdminIdentity
     ) -> pb.MakeSignInLinkResponse:
-        link = await self.sign_in_links.create(request.email, request.full_name, operator)
+        link = await self.sign_in_links.create(request.email, request.full_name, admin)
         return pb.MakeSignInLinkResponse(
             success=True,
             email=link.email,
             url=link.urls[0] if link.urls else "",
             other_urls=link.urls[1:],
             code=link.code,
-            expires_at=rfc3339(link.expires_at),
+            expires_at=format_rfc3339(link.expires_at),
             is_new_account=link.is_new_account,
         )
 
-    async def RenameUser(self, request: pb.RenameUserRequest, operator: AdminIdentity) -> pb.RenameUserResponse:
-        user = await self.user_admin.rename(request.user, request.full_name, request.new_email, operator)
-        return pb.RenameUserResponse(success=True, user=views.user_info(user))
+    async def RenameUser(self, request: pb.RenameUserRequest, admin: AdminIdentity) -> pb.RenameUserResponse:
+        user = await self.user_admin.rename(request.user, request.full_name, request.new_email, admin)
+        return pb.RenameUserResponse(success=True, user=views.serialize_user_info(user))
 
-    async def RemoveUser(self, request: pb.RemoveUserRequest, operator: AdminIdentity) -> pb.RemoveUserResponse:
-        await self.user_admin.remove(request.user, request.confirmation, operator, request.if_match)
+    async def RemoveUser(self, request: pb.RemoveUserRequest, admin: AdminIdentity) -> pb.RemoveUserResponse:
+        await self.user_admin.remove(request.user, request.confirmation, admin, request.if_match)
         return pb.RemoveUserResponse(success=True)
 
     async def OfferUserFolder(
-        self, request: pb.OfferUserFolderRequest, operator: AdminIdentity
+        self, request: pb.OfferUserFolderRequest, admin: AdminIdentity
     ) -> pb.OfferUserFolderResponse:
         if request.withdraw:
-            offer = await self.folder_transfers.withdraw_as_admin(request.user, request.folder, operator.name)
+            offer = await self.folder_transfers.withdraw_as_admin(request.user, request.folder, admin.name)
         else:
             offer = await self.folder_transfers.offer_as_admin(
-                request.user, request.folder, request.recipient_email, operator.name
+                request.user, request.folder, request.recipient_email, admin.name
             )
-        return pb.OfferUserFolderResponse(success=True, offer=folder_offer(offer))
+        return pb.OfferUserFolderResponse(success=True, offer=serialize_folder_offer(offer))

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions, check_key_name
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.nodes.peers import VISITOR
-from cloudgrpc.core.units import parse_timestamp_us, rfc3339
+from cloudgrpc.core.units import format_rfc3339, parse_timestamp_us
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -28,12 +28,14 @@ class AccessKeyRpcs:
 
     async def AddAccessKey(self, request: pb.AddAccessKeyRequest, caller: Caller) -> pb.AddAccessKeyResponse:
         key, listed = await self._access_keys.add_own(caller, parse_key_options(request.options))
-        return pb.AddAccessKeyResponse(success=True, key=key, info=key_info(listed))
+        return pb.AddAccessKeyResponse(success=True, key=key, info=serialize_key_info(listed))
 
     async def ListAccessKeys(self, _request: pb.ListAccessKeysRequest, caller: Caller) -> pb.ListAccessKeysResponse:
         keys = await self._access_keys.list(caller.account_id)
         backups = await self._access_keys.get_backups(caller.account_id)
-        return pb.ListAccessKeysResponse(success=True, keys=(key_info(key, backups.get(key.key_id)) for key in keys))
+        return pb.ListAccessKeysResponse(
+            success=True, keys=(serialize_key_info(key, backups.get(key.key_id)) for key in keys)
+        )
 
     async def EndAccessKey(self, request: pb.EndAccessKeyRequest, caller: Caller) -> pb.EndAccessKeyResponse:
         await self._access_keys.end(caller.account_id, request.key_id, with_links=request.with_links)
@@ -47,7 +49,7 @@ class AccessKeyRpcs:
             success=True,
             name=device_request.name,
             peer=device_request.peer,
-            asked_at=rfc3339(device_request.asked_at),
+            asked_at=format_rfc3339(device_request.asked_at),
             is_same_peer=device_request.peer == VISITOR.get().host,
         )
 
@@ -74,17 +76,17 @@ def parse_key_options(options: pb.AccessKeyOptions) -> AccessKeyOptions:
     )
 
 
-def _device_backup(backup: DeviceBackupStatus) -> pb.DeviceBackup:
+def _serialize_device_backup(backup: DeviceBackupStatus) -> pb.DeviceBackup:
     return pb.DeviceBackup(
         last_photo=backup.last_photo,
-        last_photo_at=rfc3339(backup.last_photo_at),
+        last_photo_at=format_rfc3339(backup.last_photo_at),
         missing_files=len(backup.missing),
         missing_bytes=sum(file.size_bytes for file in backup.missing),
         missing=(
             pb.MissingFile(
                 name=file.name,
                 size_bytes=file.size_bytes,
-                refused_at=rfc3339(file.refused_at),
+                refused_at=format_rfc3339(file.refused_at),
                 lacks_storage=file.lacks_storage,
             )
             for file in backup.missing[:MAX_MISSING_FILES_SHOWN]
@@ -92,7 +94,7 @@ def _device_backup(backup: DeviceBackupStatus) -> pb.DeviceBackup:
     )
 
 
-def key_info(key: ListedKey, backup: DeviceBackupStatus | None = None) -> pb.AccessKeyInfo:
+def serialize_key_info(key: ListedKey, backup: DeviceBackupStatus | None = None) -> pb.AccessKeyInfo:
     return pb.AccessKeyInfo(
         key_id=key.key_id,
         name=key.name,
@@ -100,13 +102,13 @@ def key_info(key: ListedKey, backup: DeviceBackupStatus | None = None) -> pb.Acc
         read_only=key.is_read_only,
         for_backups=key.is_for_backups,
         for_device=key.is_for_device,
-        until=rfc3339(key.until_at),
+        until=format_rfc3339(key.until_at),
         state=key.state,
-        created_at=rfc3339(key.created_at),
-        last_used_at=rfc3339(key.last_used_at),
+        created_at=format_rfc3339(key.created_at),
+        last_used_at=format_rfc3339(key.last_used_at),
         peer=key.peer,
         client=key.client,
         by_operator=key.is_by_operator,
         link_count=key.link_count,
-        backup=_device_backup(backup) if backup else None,
+        backup=_serialize_device_backup(backup) if backup else None,
     )

@@ -19,42 +19,42 @@ class AudienceRpcs:
     _sharing: ShareManager
 
     async def GetAudience(self, request: pb.GetAudienceRequest, caller: Caller) -> pb.GetAudienceResponse:
-        entry_ids = list(map(serializers.file_id, request.file_ids))
+        entry_ids = list(map(serializers.parse_file_id, request.file_ids))
         report = await self._sharing.report_access(caller, entry_ids, request.album_id)
         return pb.GetAudienceResponse(
             success=True,
-            audience=listed_audience(report.audience),
-            inside=listed_audience(report.inside),
+            audience=serialize_audience(report.audience),
+            inside=serialize_audience(report.inside),
             has_file_request=report.has_file_request,
         )
 
     async def PreviewAccessChange(
         self, request: pb.PreviewAccessChangeRequest, caller: Caller
     ) -> pb.PreviewAccessChangeResponse:
-        entry_ids = list(map(serializers.file_id, request.file_ids))
-        folder_id = serializers.folder_id(request.target_folder_id)
+        entry_ids = list(map(serializers.parse_file_id, request.file_ids))
+        folder_id = serializers.parse_folder_id(request.target_folder_id)
         change = await self._sharing.preview_access_change(caller, request.action, entry_ids, folder_id)
         return pb.PreviewAccessChangeResponse(
             success=True,
-            gained=listed_audience(change.gained),
-            lost=listed_audience(change.lost),
+            gained=serialize_audience(change.gained),
+            lost=serialize_audience(change.lost),
             has_file_request=change.has_file_request,
             changes_owner=change.changes_owner,
             leaves_albums=change.leaves_albums,
         )
 
 
-def counted_audience(counts: ReaderCounts) -> pb.Audience:
+def serialize_audience_counts(counts: ReaderCounts) -> pb.Audience:
     return pb.Audience(people=counts.people, public_links=counts.public_links, invitation_links=counts.invitation_links)
 
 
-def listed_audience(audience: Audience) -> pb.Audience:
-    message = counted_audience(audience.counts)
-    message.grants.extend(map(access_grant, audience.listed))
+def serialize_audience(audience: Audience) -> pb.Audience:
+    message = serialize_audience_counts(audience.counts)
+    message.grants.extend(map(serialize_access_grant, audience.listed))
     return message
 
 
-def access_grant(named: NamedGrant) -> pb.AccessGrant:
+def serialize_access_grant(named: NamedGrant) -> pb.AccessGrant:
     grant = named.grant
     is_person = grant.kind in PEOPLE
     return pb.AccessGrant(

@@ -8,7 +8,7 @@ from cloudgrpc import languages
 from cloudgrpc.api.grpc.services.access_keys import AccessKeyRpcs
 from cloudgrpc.api.grpc.services.oidc import OidcRpcs
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.units import format_day, parse_timestamp_us, rfc3339
+from cloudgrpc.core.units import format_day, format_rfc3339, parse_timestamp_us
 from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -129,8 +129,8 @@ class AuthService(AccessKeyRpcs, OidcRpcs):
                 passkey_id=row.passkey_id,
                 host=row.host,
                 client=row.client,
-                created_at=rfc3339(row.created_at),
-                last_used_at=rfc3339(row.last_used_at),
+                created_at=format_rfc3339(row.created_at),
+                last_used_at=format_rfc3339(row.last_used_at),
             )
             for row in rows
         )
@@ -154,11 +154,11 @@ class AuthService(AccessKeyRpcs, OidcRpcs):
             user_id=caller.account_id,
             email=caller.email,
             full_name=caller.full_name,
-            created_at=rfc3339(caller.created_at),
-            session_expires_at=rfc3339(caller.session_expires_at),
-            closes_at=rfc3339(caller.closes_at),
+            created_at=format_rfc3339(caller.created_at),
+            session_expires_at=format_rfc3339(caller.session_expires_at),
+            closes_at=format_rfc3339(caller.closes_at),
             # The time of this call according to the server's clock.
-            asked_at=rfc3339(caller.read_at),
+            asked_at=format_rfc3339(caller.read_at),
             key_name=caller.key.name if caller.key else "",
             key_read_only=caller.key is not None and caller.key.is_read_only,
             key_for_backups=caller.key is not None and caller.key.is_for_backups,
@@ -178,9 +178,9 @@ class AuthService(AccessKeyRpcs, OidcRpcs):
         sessions = [
             pb.SessionInfo(
                 session_id=session.session_id,
-                created_at=rfc3339(session.created_at),
-                last_used_at=rfc3339(session.last_used_at),
-                expires_at=rfc3339(session.expires_at),
+                created_at=format_rfc3339(session.created_at),
+                last_used_at=format_rfc3339(session.last_used_at),
+                expires_at=format_rfc3339(session.expires_at),
                 peer=session.host,
                 client=session.client,
                 is_current=session.session_id == caller.session_id,
@@ -196,7 +196,7 @@ class AuthService(AccessKeyRpcs, OidcRpcs):
 
     async def MakePairingCode(self, _request: pb.MakePairingCodeRequest, caller: Caller) -> pb.MakePairingCodeResponse:
         code, expires_at = await self._accounts.make_pairing_code(caller)
-        return pb.MakePairingCodeResponse(success=True, code=code, expires_at=rfc3339(expires_at))
+        return pb.MakePairingCodeResponse(success=True, code=code, expires_at=format_rfc3339(expires_at))
 
     async def ListHousehold(self, _request: pb.ListHouseholdRequest, caller: Caller) -> pb.ListHouseholdResponse:
         names = await self._household.get_members()
@@ -226,11 +226,11 @@ class AuthService(AccessKeyRpcs, OidcRpcs):
                 yield pb.ExportAccountResponse(data=data[start : start + PIECE_BYTES])
 
     async def CloseAccount(self, request: pb.CloseAccountRequest, caller: Caller) -> pb.CloseAccountResponse:
-        closes_at = await self._own_account.close(caller, self._accounts.proof_digest(request.verification_token))
+        closes_at = await self._own_account.close(caller, self._accounts.hash_proof(request.verification_token))
         message = (
             f"Your account has been closed. You can reopen it until your files are deleted on {format_day(closes_at)}."
         )
-        return pb.CloseAccountResponse(success=True, message=message, closes_at=rfc3339(closes_at))
+        return pb.CloseAccountResponse(success=True, message=message, closes_at=format_rfc3339(closes_at))
 
     async def ReopenAccount(self, _request: pb.ReopenAccountRequest, caller: Caller) -> pb.ReopenAccountResponse:
         was_closed = await self._own_account.reopen(caller)

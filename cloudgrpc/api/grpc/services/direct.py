@@ -40,19 +40,19 @@ class DirectService:
         nodes: DirectNodes,
         *,
         reading: DirectDownloads,
-        writing: DirectUploads,
+        uploads: DirectUploads,
         tls: Callable[[], Tls] | None,
     ) -> None:
         self._downloads = downloads
         self._nodes = nodes
         self._reading = reading
-        self._writing = writing
+        self._uploads = uploads
         self._tls = tls
 
     async def ListDirectNodes(self, _request: pb.ListDirectNodesRequest, _caller: Caller) -> pb.ListDirectNodesResponse:
         return pb.ListDirectNodesResponse(
             success=True,
-            nodes=[_direct_node(*item) for item in (await self._nodes.current()).items()],
+            nodes=[_serialize_direct_node(*item) for item in (await self._nodes.current()).items()],
             authorities=self._tls().roots if self._tls else b"",
             online_nodes=len(await self._nodes.online()),
         )
@@ -65,7 +65,7 @@ class DirectService:
         If `doubted_node_id` is set, no tickets are returned. Instead, that node is asked to verify its copy of the
         chunk at `offset`.
         """
-        file_id = serializers.file_id(request.file_id)
+        file_id = serializers.parse_file_id(request.file_id)
         opened = await self._downloads.open(caller, file_id, request.version, request.offset, request.length)
         if request.doubted_node_id:
             await self._reading.verify_copy(opened, request.doubted_node_id)
@@ -79,7 +79,7 @@ class DirectService:
         avoided = set(request.avoided_node_ids[:MAX_NODES])
         return _build_tickets_response(
             pb.GetUploadTicketsResponse,
-            await self._writing.issue_tickets(caller, parse_upload_id(request.upload_id), positions, avoided),
+            await self._uploads.issue_tickets(caller, parse_upload_id(request.upload_id), positions, avoided),
         )
 
     async def RecordReceipts(self, request: pb.RecordReceiptsRequest, caller: Caller) -> pb.RecordReceiptsResponse:
@@ -88,7 +88,7 @@ class DirectService:
             raise InvalidField(field="chunks", reason=f"must contain at most {PAGE_CHUNKS} items per request")
         upload_id = parse_upload_id(request.upload_id)
         deliveries = [_parse_delivery(chunk) for chunk in request.chunks]
-        failed = await self._writing.record(caller, upload_id, deliveries, request.avoided_node_ids[:MAX_NODES])
+        failed = await self._uploads.record(caller, upload_id, deliveries, request.avoided_node_ids[:MAX_NODES])
         return pb.RecordReceiptsResponse(success=True, failed_chunk_ids=failed)
 
 
@@ -97,7 +97,7 @@ def _parse_delivery(chunk: pb.ChunkReceipts) -> DeliveredChunk:
     return DeliveredChunk(check_id(chunk.chunk_id), check_id(chunk.checksum, "checksum"), receipts)
 
 
-def _direct_node(node_id: str, access: DirectAccess) -> pb.DirectNode:
+def _serialize_direct_node(node_id: str, access: DirectAccess) -> pb.DirectNode:
     name = node_identity(node_id).host
     return pb.DirectNode(node_id=node_id, host=access.host, port=access.port, certificate_name=name)
 
@@ -107,6 +107,6 @@ def _build_tickets_response(kind: type[Tickets], page: TicketPage) -> Tickets:
     for chunk in page.chunks:
         tickets = response.chunks.add(position=chunk.position, chunk_id=chunk.chunk_id).tickets
         for ticket in chunk.tickets:
-            node = _direct_node(ticket.node_id, ticket.access)
+            node = _serialize_direct_node(ticket.node_id, ticket.access)
             tickets.add(node=node, ticket=ticket.ticket, is_spare=ticket.is_spare, onward=ticket.onward)
     return response

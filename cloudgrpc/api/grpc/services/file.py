@@ -8,7 +8,7 @@ import grpc
 
 from cloudgrpc.actions.files.file_search import SearchTerms
 from cloudgrpc.api.grpc.services import serializers, small_files, upload_stream
-from cloudgrpc.api.grpc.services.audiences import counted_audience
+from cloudgrpc.api.grpc.services.audiences import serialize_audience_counts
 from cloudgrpc.api.grpc.services.hidden_photos import HiddenPhotoRpcs
 from cloudgrpc.api.grpc.services.on_this_day import OnThisDayRpcs
 from cloudgrpc.core.photos.captions import Caption
@@ -54,7 +54,7 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
         sharing: ShareManager,
         searching: FileSearch,
         on_this_day: OnThisDayPhotos,
-        hiding: HiddenPhotos,
+        hidden_photos: HiddenPhotos,
         adapt_advice: AdaptAdvice,
     ) -> None:
         self._adapt_advice = adapt_advice
@@ -66,7 +66,7 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
         self._sharing = sharing
         self._searching = searching
         self._on_this_day = on_this_day
-        self._hiding = hiding
+        self._hidden_photos = hidden_photos
 
     async def UploadFile(
         self, metadata: pb.FileMetadata, caller: Caller, messages: MessageStream
@@ -88,14 +88,14 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
         for outcome in outcomes:
             if isinstance(outcome, CloudError):
                 await self._adapt_advice(outcome)
-        return pb.UploadFilesResponse(success=True, outcomes=map(small_files.upload_outcome, outcomes))
+        return pb.UploadFilesResponse(success=True, outcomes=map(small_files.serialize_upload_outcome, outcomes))
 
     async def DownloadFile(self, request: pb.DownloadFileRequest, caller: Caller, context: Context) -> None:
         """Stream a file. This writes to the context instead of yielding, so it can detect a stalled reader."""
         length = request.length if request.HasField("length") else None
-        file_id = serializers.file_id(request.file_id)
+        file_id = serializers.parse_file_id(request.file_id)
         opened = await self._downloads.open(caller, file_id, request.version, request.offset, length)
-        info = serializers.file_info(opened.file, opened.offset, opened.length)
+        info = serializers.serialize_file_info(opened.file, opened.offset, opened.length)
         info.suits_direct = opened.can_download_directly
         await context.write(pb.DownloadFileResponse(file_info=info).SerializeToString())
         # For a large encrypted range, a client that prefers direct downloads gets no content here and fetches it from
@@ -105,7 +105,9 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
 
     async def DownloadFiles(self, request: pb.DownloadFilesRequest, caller: Caller) -> pb.DownloadFilesResponse:
         downloads = await self._small_downloads.download(caller, small_files.file_ids(request))
-        return pb.DownloadFilesResponse(success=True, files=[small_files.downloaded_file(*item) for item in downloads])
+        return pb.DownloadFilesResponse(
+            success=True, files=[small_files.serialize_downloaded_file(*item) for item in downloads]
+        )
 
     async def ListFiles(self, request: pb.ListFilesRequest, caller: Caller) -> pb.ListFilesResponse:
         """Return a page of a folder's entries, or just its change token if that matches `known_stamp`.
@@ -113,7 +115,7 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
         `is_brief` requests a faster listing with fewer fields. If `rename_count` differs between two pages, a renamed
         entry may have been missed. For the root folder, `with_shares` adds the newest shares from other people.
         """
-        folder_id = serializers.folder_id(request.folder_id)
+        folder_id = serializers.parse_folder_id(request.folder_id)
         # Read the change token before the listing. If the folder changes in between, the next token will differ.
         change_token = (
             await self._files.get_change_token(caller, folder_id) if request.with_stamp or request.known_stamp else ""
@@ -125,7 +127,7 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             brief, token = await self._files.list_brief(
                 caller, folder_id, request.page_size, request.page_token, is_natural=request.natural_order
             )
-            return _check_size(serializers.brief_list(brief, token, change_token))
+            return _check_size(serializers.build_brief_list(brief, token, change_token))
         page, token = await self._files.list(
             caller,
             folder_id,
@@ -139,8 +141,10 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
         )
         response = pb.ListFilesResponse(
             success=True,
-            files=[serializers.file_entry(file, with_author=request.with_authors) for file in page.files],
-            folders=[serializers.folder_entry(folder, with_stamp=bool(change_token)) for folder in page.folders],
+            files=[serializers.serialize_file_entry(file, with_author=request.with_authors) for file in page.files],
+            folders=[
+                serializers.serialize_folder_entry(folder, with_stamp=bool(change_token)) for folder in page.folders
+            ],
             next_page_token=token,
             stamp=change_token,
             rename_count=page.rename_count,
@@ -151,41 +155,46 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             response.has_waiting_shares = bool(
                 (await self._sharing.list_received(caller, MAX_NEWEST_SHARES, "", "waiting"))[0]
             )
-            response.newest_shares.extend(map(serializers.shared_file, shares))
+            response.newest_shares.extend(map(serializers.serialize_shared_file, shares))
         return _check_size(response)
 
     async def GetFileMetadata(self, request: pb.FileMetadataRequest, caller: Caller) -> pb.FileMetadataResponse:
-        file = await self._files.find(caller, serializers.file_id(request.file_id))
+        file = await self._files.find(caller, serializers.parse_file_id(request.file_id))
         return pb.FileMetadataResponse(
-            success=True, file=serializers.file_entry(file), chunk_count=file.chunk_count, checksum=file.digest
+            success=True,
+            file=serializers.serialize_file_entry(file),
+            chunk_count=file.chunk_count,
+            checksum=file.digest,
         )
 
     async def CreateFolder(self, request: pb.CreateFolderRequest, caller: Caller) -> pb.CreateFolderResponse:
         folder = await self._files.make_folder(
             caller,
-            serializers.folder_id(request.parent_folder_id),
+            serializers.parse_folder_id(request.parent_folder_id),
             request.folder_name,
             serializers.parse_attributes(request),
         )
         return pb.CreateFolderResponse(success=True, message=f"{folder.name} was created.", folder_id=folder.folder_id)
 
     async def DeleteFile(self, request: pb.DeleteFileRequest, caller: Caller) -> pb.DeleteFileResponse:
-        removal = DeleteConditions(expected_version=serializers.expected_version(request), if_match=request.if_match)
-        file_id = serializers.file_id(request.file_id)
-        is_trashed = await self._files.delete(caller, file_id, removal, permanent=request.permanent)
+        conditions = DeleteConditions(expected_version=serializers.expected_version(request), if_match=request.if_match)
+        file_id = serializers.parse_file_id(request.file_id)
+        is_trashed = await self._files.delete(caller, file_id, conditions, permanent=request.permanent)
         return pb.DeleteFileResponse(success=True, message=_deletion_message(is_trashed), permanent=not is_trashed)
 
     async def DeleteFolder(self, request: pb.DeleteFolderRequest, caller: Caller) -> pb.DeleteFolderResponse:
-        removal = DeleteConditions(is_of_folder=True, only_empty=not request.recursive, if_match=request.if_match)
-        folder_id = serializers.file_id(request.folder_id, removal.kind_label)
-        is_trashed = await self._files.delete(caller, folder_id, removal, permanent=request.permanent)
+        conditions = DeleteConditions(is_of_folder=True, only_empty=not request.recursive, if_match=request.if_match)
+        folder_id = serializers.parse_file_id(request.folder_id, conditions.kind_label)
+        is_trashed = await self._files.delete(caller, folder_id, conditions, permanent=request.permanent)
         return pb.DeleteFolderResponse(success=True, message=_deletion_message(is_trashed), permanent=not is_trashed)
 
     async def MoveFile(self, request: pb.MoveFileRequest, caller: Caller) -> pb.MoveFileResponse:
         target = MoveTarget(
-            serializers.folder_id(request.target_folder_id), request.new_name, serializers.expected_version(request)
+            serializers.parse_folder_id(request.target_folder_id),
+            request.new_name,
+            serializers.expected_version(request),
         )
-        entry_id = serializers.file_id(request.file_id)
+        entry_id = serializers.parse_file_id(request.file_id)
         if request.between_drives:
             copy_id, path = await self._files.move_between_drives(caller, entry_id, target)
         else:
@@ -194,25 +203,25 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
 
     async def RenameFile(self, request: pb.RenameFileRequest, caller: Caller) -> pb.RenameFileResponse:
         target = MoveTarget(None, request.new_name, serializers.expected_version(request))
-        path = await self._files.move(caller, serializers.file_id(request.file_id), target)
+        path = await self._files.move(caller, serializers.parse_file_id(request.file_id), target)
         return pb.RenameFileResponse(success=True, message=f"Renamed to {path}.")
 
     async def SetAttributes(self, request: pb.SetAttributesRequest, caller: Caller) -> pb.SetAttributesResponse:
-        entry_id = serializers.file_id(request.file_id)
+        entry_id = serializers.parse_file_id(request.file_id)
         attributes = serializers.parse_attributes(request)
         await self._files.set_attributes(caller, entry_id, attributes, serializers.expected_version(request))
         return pb.SetAttributesResponse(success=True, message="Attributes saved.")
 
     async def CopyFile(self, request: pb.CopyFileRequest, caller: Caller) -> pb.CopyFileResponse:
         target = CopyTarget(
-            serializers.folder_id(request.target_folder_id),
+            serializers.parse_folder_id(request.target_folder_id),
             request.new_name,
             replace=request.replace,
             expected_version=serializers.expected_version(request),
             is_for_sharing=request.for_sharing,
-            earlier_copy_id=serializers.file_id(request.earlier_copy_id) if request.earlier_copy_id else "",
+            earlier_copy_id=serializers.parse_file_id(request.earlier_copy_id) if request.earlier_copy_id else "",
         )
-        copied = await self._files.copy(caller, serializers.file_id(request.file_id), target)
+        copied = await self._files.copy(caller, serializers.parse_file_id(request.file_id), target)
         return pb.CopyFileResponse(
             success=True,
             message=f"Copied {copied.files} files and {copied.folders} folders.",
@@ -225,7 +234,7 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
     async def ResolvePath(self, request: pb.ResolvePathRequest, caller: Caller) -> pb.ResolvePathResponse:
         # With `loosely`, names also match if they differ only in the type of space or in text direction marks.
         resolved = await self._files.resolve(
-            caller, serializers.folder_id(request.folder_id), request.path, loosely=request.loosely
+            caller, serializers.parse_folder_id(request.folder_id), request.path, loosely=request.loosely
         )
         response = pb.ResolvePathResponse(
             success=True,
@@ -241,7 +250,7 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             others = await self._sharing.count_other_readers(caller, resolved.reached)
             response.has_members = others.people > 0
             if others.people or others.public_links or others.invitation_links:
-                response.audience.CopyFrom(counted_audience(others))
+                response.audience.CopyFrom(serialize_audience_counts(others))
         if request.HasField("listing") and response.HasField("folder"):
             request.listing.folder_id = response.folder.folder_id
             response.listing.CopyFrom(await self.ListFiles(request.listing, caller))
@@ -264,11 +273,11 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             only_hidden=request.only_hidden,
         )
         page, token = await self._searching.search_with_counts(
-            caller, serializers.folder_id(request.folder_id), query, request.page_size, request.page_token
+            caller, serializers.parse_folder_id(request.folder_id), query, request.page_size, request.page_token
         )
         return pb.SearchFilesResponse(
             success=True,
-            found=map(serializers.found_entry, page.hits),
+            found=map(serializers.serialize_found_entry, page.hits),
             next_page_token=token,
             supports_words=True,
             supports_contents=await self._searching.can_search_contents(),
@@ -279,26 +288,26 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
 
     async def ListPhotoMonths(self, request: pb.ListPhotoMonthsRequest, caller: Caller) -> pb.ListPhotoMonthsResponse:
         photo_filter = PhotoFilter(
-            serializers.folder_id(request.folder_id),
+            serializers.parse_folder_id(request.folder_id),
             request.only_favourites,
             joins_live_photos=request.join_live_photos,
             search=_parse_photo_search(request.search),
         )
         # As in ListFiles, read the change token first so that it's never newer than the listing.
         change_token = await self._files.get_change_token(caller, photo_filter.folder_id)
-        months, status, token = await self._searching.list_photo_months(caller, photo_filter, request.page_token)
+        months, page, token = await self._searching.list_photo_months(caller, photo_filter, request.page_token)
         return pb.ListPhotoMonthsResponse(
             success=True,
             stamp=change_token,
             months=[pb.PhotoMonth(month=month, count=count) for month, count in months],
             next_page_token=token,
-            unread_count=status.unread_count,
-            is_waiting_for_admin=status.is_waiting_for_admin,
+            unread_count=page.unread_count,
+            is_waiting_for_admin=page.is_waiting_for_admin,
         )
 
     async def ListPhotos(self, request: pb.ListPhotosRequest, caller: Caller) -> pb.ListPhotosResponse:
         photo_filter = PhotoFilter(
-            serializers.folder_id(request.folder_id),
+            serializers.parse_folder_id(request.folder_id),
             request.only_favourites,
             since=parse_timestamp_us(request.since, "since") if request.since else None,
             before=parse_timestamp_us(request.before, "before") if request.before else None,
@@ -309,20 +318,20 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             caller, photo_filter, request.page_size, request.page_token
         )
         return pb.ListPhotosResponse(
-            **_page_fields(page.hits, token),
+            **_build_page_fields(page.hits, token),
             unread_count=page.unread_count,
             is_waiting_for_admin=page.is_waiting_for_admin,
         )
 
     async def GetPhotoDetails(self, request: pb.GetPhotoDetailsRequest, caller: Caller) -> pb.GetPhotoDetailsResponse:
-        details = await self._searching.get_photo_details(caller, serializers.file_id(request.file_id))
+        details = await self._searching.get_photo_details(caller, serializers.parse_file_id(request.file_id))
         caption = pb.PhotoCaption(file_id=request.file_id, text=details.caption.text, people=details.caption.people)
-        motions = map(serializers.file_entry, details.motions)
+        motions = map(serializers.serialize_file_entry, details.motions)
         return pb.GetPhotoDetailsResponse(success=True, caption=caption, motions=motions)
 
     async def SetCaptions(self, request: pb.SetCaptionsRequest, caller: Caller) -> pb.SetCaptionsResponse:
         captions = {
-            serializers.file_id(item.file_id): Caption(item.text, tuple(item.people)) for item in request.captions
+            serializers.parse_file_id(item.file_id): Caption(item.text, tuple(item.people)) for item in request.captions
         }
         skipped_ids, withheld_ids = await self._searching.set_captions(
             caller, captions, request.import_folder, keeps_existing=request.keeps_existing
@@ -331,13 +340,13 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
 
     async def SetPhotoDate(self, request: pb.SetPhotoDateRequest, caller: Caller) -> pb.SetPhotoDateResponse:
         taken_at = parse_timestamp_us(request.taken_at, "taken_at") if request.taken_at else None
-        file_id = serializers.file_id(request.file_id)
+        file_id = serializers.parse_file_id(request.file_id)
         await self._searching.set_photo_date(caller, file_id, taken_at, keeps_correction=request.keeps_correction)
         return pb.SetPhotoDateResponse(success=True)
 
     async def ListRecentFiles(self, request: pb.ListRecentFilesRequest, caller: Caller) -> pb.ListRecentFilesResponse:
         return pb.ListRecentFilesResponse(
-            **_page_fields(
+            **_build_page_fields(
                 *await self._searching.list_recent(
                     caller, request.page_size, request.page_token, with_shares=request.with_shares
                 )
@@ -346,18 +355,18 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
 
     async def ListFavourites(self, request: pb.ListFavouritesRequest, caller: Caller) -> pb.ListFavouritesResponse:
         return pb.ListFavouritesResponse(
-            **_page_fields(*await self._searching.list_favourites(caller, request.page_size, request.page_token))
+            **_build_page_fields(*await self._searching.list_favourites(caller, request.page_size, request.page_token))
         )
 
     async def SetFavourite(self, request: pb.SetFavouriteRequest, caller: Caller) -> pb.SetFavouriteResponse:
-        entry_id = serializers.file_id(request.file_id)
+        entry_id = serializers.parse_file_id(request.file_id)
         await self._searching.set_favourite(caller, entry_id, is_favourite=request.is_favourite)
         return pb.SetFavouriteResponse(success=True)
 
     async def ShareFile(self, request: pb.ShareFileRequest, caller: Caller) -> pb.ShareFileResponse:
         token = await self._sharing.share(
             caller,
-            serializers.file_id(request.file_id),
+            serializers.parse_file_id(request.file_id),
             request.share_with_email,
             request.permission,
             request.until,
@@ -371,7 +380,7 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
         )
         return _check_size(
             pb.GetSharedFilesResponse(
-                success=True, shared_files=map(serializers.shared_file, shares), next_page_token=token
+                success=True, shared_files=map(serializers.serialize_shared_file, shares), next_page_token=token
             )
         )
 
@@ -380,8 +389,8 @@ def _parse_photo_search(search: pb.PhotoSearch) -> PhotoSearch:
     return PhotoSearch(search.words, search.kind, search.year, search.month, search.day, search.in_contents).check()
 
 
-def _page_fields(entries: list[SearchHit], token: str) -> dict[str, Any]:
-    return {"success": True, "found": map(serializers.found_entry, entries), "next_page_token": token}
+def _build_page_fields(entries: list[SearchHit], token: str) -> dict[str, Any]:
+    return {"success": True, "found": map(serializers.serialize_found_entry, entries), "next_page_token": token}
 
 
 def _deletion_message(is_trashed: bool) -> str:

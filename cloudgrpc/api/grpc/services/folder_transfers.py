@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services import serializers
-from cloudgrpc.api.grpc.services.audiences import access_grant
+from cloudgrpc.api.grpc.services.audiences import serialize_access_grant
 from cloudgrpc.core.sharing.audience import GrantKind
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.meta.sharing.access_reports import MAX_LISTED, NamedGrant
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -27,14 +27,14 @@ class FolderTransferRpcs:
     async def PreviewFolderTransfer(
         self, request: pb.PreviewFolderTransferRequest, caller: Caller
     ) -> pb.PreviewFolderTransferResponse:
-        folder_id = serializers.folder_id(request.folder_id)
+        folder_id = serializers.parse_folder_id(request.folder_id)
         preview = await self._folder_transfers.preview(caller, folder_id, request.recipient_email)
         reply = pb.PreviewFolderTransferResponse(
             success=True,
-            offer=folder_offer(preview.proposal, caller.account_id),
+            offer=serialize_folder_offer(preview.proposal, caller.account_id),
             item_count=preview.item_count,
-            kept=[_previewed_grant(item, preview.full_names) for item in preview.kept],
-            ended=[_previewed_grant(item, preview.full_names) for item in preview.ended[:MAX_LISTED]],
+            kept=[_serialize_previewed_grant(item, preview.full_names) for item in preview.kept],
+            ended=[_serialize_previewed_grant(item, preview.full_names) for item in preview.ended[:MAX_LISTED]],
             ended_count=len(preview.ended),
             change_token=preview.change_token,
         )
@@ -45,19 +45,19 @@ class FolderTransferRpcs:
         return reply
 
     async def OfferFolder(self, request: pb.OfferFolderRequest, caller: Caller) -> pb.OfferFolderResponse:
-        folder_id = serializers.folder_id(request.folder_id)
+        folder_id = serializers.parse_folder_id(request.folder_id)
         offered = await self._folder_transfers.offer(caller, folder_id, request.recipient_email, request.if_match)
-        return pb.OfferFolderResponse(success=True, offer=folder_offer(offered, caller.account_id))
+        return pb.OfferFolderResponse(success=True, offer=serialize_folder_offer(offered, caller.account_id))
 
     async def ListFolderOffers(
         self, request: pb.ListFolderOffersRequest, caller: Caller
     ) -> pb.ListFolderOffersResponse:
         pending = await self._folder_transfers.list_offers(caller)
-        offers = [folder_offer(proposal, caller.account_id) for proposal in pending]
+        offers = [serialize_folder_offer(proposal, caller.account_id) for proposal in pending]
         reply = pb.ListFolderOffersResponse(success=True, offers=offers)
         if request.with_dependent_folders:
             dependent = await self._folder_transfers.list_dependent_folders(caller.account_id)
-            reply.dependent_folders.extend(map(dependent_folder, dependent.folders))
+            reply.dependent_folders.extend(map(serialize_dependent_folder, dependent.folders))
             reply.dependent_folder_count = dependent.count
         return reply
 
@@ -70,7 +70,7 @@ class FolderTransferRpcs:
         return pb.AnswerFolderOfferResponse(success=True, folder_id=folder.entry_id, path=folder.path)
 
 
-def folder_offer(proposal: ProposedTransfer, viewer_id: str = "") -> pb.FolderOffer:
+def serialize_folder_offer(proposal: ProposedTransfer, viewer_id: str = "") -> pb.FolderOffer:
     message = pb.FolderOffer(
         folder_id=proposal.folder.entry_id,
         folder_name=proposal.folder.name,
@@ -84,13 +84,13 @@ def folder_offer(proposal: ProposedTransfer, viewer_id: str = "") -> pb.FolderOf
     )
     if offer := proposal.offer:
         message.offer_id = offer.offer_id
-        message.offered_at = rfc3339(offer.created_at)
-        message.expires_at = rfc3339(offer.until_at)
+        message.offered_at = format_rfc3339(offer.created_at)
+        message.expires_at = format_rfc3339(offer.until_at)
         message.is_from_admin = offer.is_by_operator
     return message
 
 
-def dependent_folder(folder: DependentFolder) -> pb.DependentFolder:
+def serialize_dependent_folder(folder: DependentFolder) -> pb.DependentFolder:
     return pb.DependentFolder(
         folder_id=folder.folder_id,
         path=folder.path,
@@ -101,11 +101,11 @@ def dependent_folder(folder: DependentFolder) -> pb.DependentFolder:
     )
 
 
-def _previewed_grant(item: PreviewedGrant, full_names: Mapping[str, str]) -> pb.AccessGrant:
+def _serialize_previewed_grant(item: PreviewedGrant, full_names: Mapping[str, str]) -> pb.AccessGrant:
     full_name = full_names.get(item.grant.reader, "") if item.grant.kind is GrantKind.MEMBER else ""
-    message = access_grant(NamedGrant(item.grant, item.entry_name, full_name))
+    message = serialize_access_grant(NamedGrant(item.grant, item.entry_name, full_name))
     message.path = item.path
-    message.until = rfc3339(item.until_at)
+    message.until = format_rfc3339(item.until_at)
     message.has_password = item.has_password
     message.is_inherited = item.is_inherited
     return message

@@ -15,12 +15,12 @@ if TYPE_CHECKING:
 
 
 class HiddenPhotoRpcs:
-    _hiding: HiddenPhotos
+    _hidden_photos: HiddenPhotos
 
     async def SetHidden(self, request: pb.SetHiddenRequest, caller: Caller) -> pb.SetHiddenResponse:
-        entry_ids = [serializers.file_id(file_id) for file_id in request.file_ids]
+        entry_ids = [serializers.parse_file_id(file_id) for file_id in request.file_ids]
         is_hidden = None if request.removes_mark else request.is_hidden
-        covered_ids = await self._hiding.set_hidden(
+        covered_ids = await self._hidden_photos.set_hidden(
             caller, entry_ids, is_hidden=is_hidden, keeps_choice=request.keeps_choice
         )
         return pb.SetHiddenResponse(success=True, in_hidden_folder_ids=covered_ids)
@@ -28,14 +28,14 @@ class HiddenPhotoRpcs:
     async def SetScreenshotsHidden(
         self, request: pb.SetScreenshotsHiddenRequest, caller: Caller
     ) -> pb.SetScreenshotsHiddenResponse:
-        await self._hiding.set_screenshots_hidden(caller, is_hidden=request.is_hidden)
+        await self._hidden_photos.set_screenshots_hidden(caller, is_hidden=request.is_hidden)
         return pb.SetScreenshotsHiddenResponse(success=True)
 
     async def ListHidden(self, request: pb.ListHiddenRequest, caller: Caller) -> pb.ListHiddenResponse:
-        page, token = await self._hiding.page(caller, request.page_size, request.page_token)
+        page, token = await self._hidden_photos.page(caller, request.page_size, request.page_token)
         return pb.ListHiddenResponse(
             success=True,
-            found=map(serializers.found_entry, page.found),
+            found=map(serializers.serialize_found_entry, page.found),
             next_page_token=token,
             hides_screenshots=page.hides_screenshots,
         )
@@ -43,13 +43,13 @@ class HiddenPhotoRpcs:
     async def ImportPhotoMarks(
         self, request: pb.ImportPhotoMarksRequest, caller: Caller
     ) -> pb.ImportPhotoMarksResponse:
-        applied = await self._hiding.import_marks(caller, [_parse_marks(photo) for photo in request.photos])
+        applied = await self._hidden_photos.import_marks(caller, [_parse_marks(photo) for photo in request.photos])
         return pb.ImportPhotoMarksResponse(success=True, skipped_ids=applied.missing_ids, hidden_ids=applied.hidden_ids)
 
 
 def _parse_marks(photo: pb.PhotoMarks) -> ImportedMetadata:
     return ImportedMetadata(
-        file_id=serializers.file_id(photo.file_id),
+        file_id=serializers.parse_file_id(photo.file_id),
         taken_at=parse_timestamp_us(photo.taken_at, "taken_at") if photo.taken_at else None,
         is_hidden=photo.is_hidden,
         is_favourite=photo.is_favourite,

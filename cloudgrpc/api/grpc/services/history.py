@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.api.grpc.services.notifications import NotificationRpcs
 from cloudgrpc.core.files.rewind_planner import RewindOptions
-from cloudgrpc.core.units import parse_timestamp_us, rfc3339
+from cloudgrpc.core.units import format_rfc3339, parse_timestamp_us
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -42,12 +42,14 @@ class HistoryService(NotificationRpcs):
 
     async def ListTrash(self, request: pb.ListTrashRequest, caller: Caller) -> pb.ListTrashResponse:
         entries, token = await self._trash.list(caller, request.page_size, request.page_token)
-        return pb.ListTrashResponse(success=True, entries=map(_trash_entry, entries), next_page_token=token)
+        return pb.ListTrashResponse(success=True, entries=map(_serialize_trash_entry, entries), next_page_token=token)
 
     async def RestoreFile(self, request: pb.RestoreFileRequest, caller: Caller) -> pb.RestoreFileResponse:
-        folder_id = serializers.folder_id(request.target_folder_id) if request.HasField("target_folder_id") else None
+        folder_id = (
+            serializers.parse_folder_id(request.target_folder_id) if request.HasField("target_folder_id") else None
+        )
         target = RestoreTarget(folder_id, request.new_name, request.make_room)
-        path = await self._trash.restore(caller, serializers.file_id(request.file_id), target)
+        path = await self._trash.restore(caller, serializers.parse_file_id(request.file_id), target)
         return pb.RestoreFileResponse(success=True, message=f"Restored to {path}.", path=path)
 
     async def RestoreSince(self, request: pb.RestoreSinceRequest, caller: Caller) -> pb.RestoreSinceResponse:
@@ -63,13 +65,13 @@ class HistoryService(NotificationRpcs):
         """
         target_at = parse_timestamp_us(request.moment, "moment") if request.moment else None
         preview = await self._rewinds.preview(
-            caller, serializers.folder_id(request.folder_id), target_at, _parse_options(request.options)
+            caller, serializers.parse_folder_id(request.folder_id), target_at, _parse_options(request.options)
         )
         return pb.PreviewRewindResponse(
             success=True,
             folder_id=preview.job.folder_id,
-            moment=rfc3339(preview.job.target_at),
-            last_rewound_at=rfc3339(preview.last_began_at) if preview.last_began_at else "",
+            moment=format_rfc3339(preview.job.target_at),
+            last_rewound_at=format_rfc3339(preview.last_began_at) if preview.last_began_at else "",
             counts=preview.counts,
             changes=[
                 pb.RewindChange(
@@ -91,7 +93,7 @@ class HistoryService(NotificationRpcs):
         if request.rewind_id:
             outcome = await self._rewinds.resume(caller, request.rewind_id)
         else:
-            folder_id = serializers.folder_id(request.folder_id)
+            folder_id = serializers.parse_folder_id(request.folder_id)
             target_at = parse_timestamp_us(request.moment, "moment")
             outcome = await self._rewinds.rewind(
                 caller, folder_id, target_at, _parse_options(request.options), request.if_match
@@ -113,12 +115,12 @@ class HistoryService(NotificationRpcs):
         if request.trash:
             losses = [await self._trash.preview_empty(caller)]
         elif has_versions:
-            entry_id = serializers.folder_id(request.older_versions_of)
+            entry_id = serializers.parse_folder_id(request.older_versions_of)
             losses = [await self._versions.preview_delete_older(caller, entry_id)]
         else:
-            entry_ids = [serializers.file_id(file_id) for file_id in request.file_ids]
+            entry_ids = [serializers.parse_file_id(file_id) for file_id in request.file_ids]
             losses = list(await self._trash.preview_purge(caller, entry_ids))
-        return pb.PreviewDeletionResponse(success=True, losses=map(_loss, losses))
+        return pb.PreviewDeletionResponse(success=True, losses=map(_serialize_loss, losses))
 
     async def EmptyTrash(self, request: pb.EmptyTrashRequest, caller: Caller) -> pb.EmptyTrashResponse:
         emptied = await self._trash.empty(caller, request.if_match)
@@ -127,14 +129,16 @@ class HistoryService(NotificationRpcs):
         )
 
     async def ListVersions(self, request: pb.ListVersionsRequest, caller: Caller) -> pb.ListVersionsResponse:
-        contents, token = await self._versions.list(
-            caller, serializers.file_id(request.file_id), request.page_size, request.page_token
+        versions, token = await self._versions.list(
+            caller, serializers.parse_file_id(request.file_id), request.page_size, request.page_token
         )
-        return pb.ListVersionsResponse(success=True, versions=map(_version_entry, contents), next_page_token=token)
+        return pb.ListVersionsResponse(
+            success=True, versions=map(_serialize_version_entry, versions), next_page_token=token
+        )
 
     async def RestoreVersion(self, request: pb.RestoreVersionRequest, caller: Caller) -> pb.RestoreVersionResponse:
         version = await self._versions.restore(
-            caller, serializers.file_id(request.file_id), request.version, serializers.expected_version(request)
+            caller, serializers.parse_file_id(request.file_id), request.version, serializers.expected_version(request)
         )
         return pb.RestoreVersionResponse(
             success=True,
@@ -143,41 +147,47 @@ class HistoryService(NotificationRpcs):
         )
 
     async def DeleteVersion(self, request: pb.DeleteVersionRequest, caller: Caller) -> pb.DeleteVersionResponse:
-        await self._versions.delete(caller, serializers.file_id(request.file_id), request.version, request.if_match)
+        await self._versions.delete(
+            caller, serializers.parse_file_id(request.file_id), request.version, request.if_match
+        )
         return pb.DeleteVersionResponse(success=True, message=f"Version {request.version} was permanently deleted.")
 
     async def DeleteOlderVersions(
         self, request: pb.DeleteOlderVersionsRequest, caller: Caller
     ) -> pb.DeleteOlderVersionsResponse:
-        deleted = await self._versions.delete_previous(caller, serializers.folder_id(request.file_id), request.if_match)
+        deleted = await self._versions.delete_previous(
+            caller, serializers.parse_folder_id(request.file_id), request.if_match
+        )
         return pb.DeleteOlderVersionsResponse(success=True, versions=deleted.versions, bytes=deleted.freed_bytes)
 
     async def ListHistory(self, request: pb.ListHistoryRequest, caller: Caller) -> pb.ListHistoryResponse:
-        folder_id = serializers.folder_id(request.folder_id)
+        folder_id = serializers.parse_folder_id(request.folder_id)
         events, token = await self._history.list_events(caller, request.page_size, request.page_token, folder_id)
-        return pb.ListHistoryResponse(success=True, entries=map(_history_entry, events), next_page_token=token)
+        return pb.ListHistoryResponse(
+            success=True, entries=map(_serialize_history_entry, events), next_page_token=token
+        )
 
 
 def _parse_options(options: pb.RewindOptions) -> RewindOptions:
     return RewindOptions(reveals=options.reveal, trashes_photos=options.trash_photos)
 
 
-def _trash_entry(entry: TrashedEntry) -> pb.TrashEntry:
+def _serialize_trash_entry(entry: TrashedEntry) -> pb.TrashEntry:
     trashed = entry.trashed
     return pb.TrashEntry(
         file_id=trashed.entry_id,
         name=trashed.name,
         is_folder=trashed.is_folder,
         path=trashed.path,
-        deleted_at=rfc3339(trashed.trashed_at),
-        ends_at=rfc3339(entry.ends_at),
+        deleted_at=format_rfc3339(trashed.trashed_at),
+        ends_at=format_rfc3339(entry.ends_at),
         file_size=trashed.size_bytes,
         owner_email=trashed.owner_email,
         change_token=trashed.change_token,
     )
 
 
-def _loss(loss: Loss) -> pb.Loss:
+def _serialize_loss(loss: Loss) -> pb.Loss:
     return pb.Loss(
         file_id=loss.entry_id,
         change_token=loss.change_token,
@@ -188,33 +198,33 @@ def _loss(loss: Loss) -> pb.Loss:
     )
 
 
-def _version_entry(content: ListedVersion) -> pb.VersionEntry:
+def _serialize_version_entry(version: ListedVersion) -> pb.VersionEntry:
     """Serialize one version of a file.
 
     An extra version is kept beyond the version limit while there is free storage, and doesn't count towards the quota.
     An unpublished version has never been visible through a link or share of the file, but would be if it were restored.
     """
     return pb.VersionEntry(
-        version=content.version,
-        file_size=content.size_bytes,
-        mime_type=content.mime_type,
-        checksum=content.digest,
-        created_at=rfc3339(content.created_at),
-        made_by_email=content.made_by,
-        made_by_name=content.made_by_name,
-        is_newest=content.is_newest,
-        is_extra=content.is_extra,
-        is_unpublished=content.is_unpublished,
-        change_token=content.change_token,
-        attributes=serializers.file_attributes(content.attributes),
+        version=version.version,
+        file_size=version.size_bytes,
+        mime_type=version.mime_type,
+        checksum=version.digest,
+        created_at=format_rfc3339(version.created_at),
+        made_by_email=version.made_by,
+        made_by_name=version.made_by_name,
+        is_newest=version.is_newest,
+        is_extra=version.is_extra,
+        is_unpublished=version.is_unpublished,
+        change_token=version.change_token,
+        attributes=serializers.serialize_file_attributes(version.attributes),
     )
 
 
-def _history_entry(event: HistoryEvent) -> pb.HistoryEntry:
+def _serialize_history_entry(event: HistoryEvent) -> pb.HistoryEntry:
     details = json.dumps(event.details, ensure_ascii=False)
     return pb.HistoryEntry(
         event_type=event.kind,
-        timestamp=rfc3339(event.at),
+        timestamp=format_rfc3339(event.at),
         message=event.message,
         details=details,
         coded=pb.Coded(code=event.code, facts=details) if event.code else None,

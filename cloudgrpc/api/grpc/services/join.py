@@ -11,11 +11,11 @@ if TYPE_CHECKING:
 
 
 class JoinService:
-    def __init__(self, joining: NodeCertificates) -> None:
-        self._joining = joining
+    def __init__(self, node_certificates: NodeCertificates) -> None:
+        self._node_certificates = node_certificates
 
     async def Join(self, request: pb.JoinRequest, _caller: None) -> pb.JoinResponse:
-        issued, (host, port), secrets = await self._joining.join(request.secret, request.node_id, request.csr)
+        issued, (host, port), secrets = await self._node_certificates.join(request.secret, request.node_id, request.csr)
         return pb.JoinResponse(
             success=True,
             message=f"{request.node_id} can now join the cluster.",
@@ -27,7 +27,7 @@ class JoinService:
         )
 
     async def Rejoin(self, request: pb.RejoinRequest, _caller: None) -> pb.RejoinResponse:
-        issued = await self._joining.rejoin(request.certificate, request.csr, request.signature)
+        issued = await self._node_certificates.rejoin(request.certificate, request.csr, request.signature)
         return pb.RejoinResponse(
             success=True, message="A new certificate was issued to the node.", certificate=issued.certificate
         )

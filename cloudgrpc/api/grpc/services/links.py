@@ -6,7 +6,7 @@ from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.api.grpc.services import serializers
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -23,20 +23,20 @@ class LinkRpcs:
 
     async def CreateLink(self, request: pb.CreateLinkRequest, caller: Caller) -> pb.CreateLinkResponse:
         album_id = request.album_id
-        entry_ids = list(map(serializers.file_id, request.file_ids))
+        entry_ids = list(map(serializers.parse_file_id, request.file_ids))
         if sum(map(bool, (request.file_id, album_id, entry_ids))) > 1:
             raise InvalidField(field="file_id", reason="specify only one of file_id, file_ids or album_id")
-        entry_id = "" if album_id or entry_ids else serializers.file_id(request.file_id)
+        entry_id = "" if album_id or entry_ids else serializers.parse_file_id(request.file_id)
         options = _parse_options(request.options)
         link = await self._links.create(caller, entry_id, options, album_id=album_id, entry_ids=entry_ids)
-        return pb.CreateLinkResponse(success=True, link=link_info(link, self._links.address(link)))
+        return pb.CreateLinkResponse(success=True, link=serialize_link_info(link, self._links.address(link)))
 
     async def ChangeLink(self, request: pb.ChangeLinkRequest, caller: Caller) -> pb.ChangeLinkResponse:
         link = await self._links.change(caller, request.link_id, _parse_options(request.options))
-        return pb.ChangeLinkResponse(success=True, link=link_info(link, self._links.address(link)))
+        return pb.ChangeLinkResponse(success=True, link=serialize_link_info(link, self._links.address(link)))
 
     async def PreviewSharing(self, request: pb.PreviewSharingRequest, caller: Caller) -> pb.PreviewSharingResponse:
-        entry_ids = list(map(serializers.file_id, request.file_ids))
+        entry_ids = list(map(serializers.parse_file_id, request.file_ids))
         preview = await self._previews.get(caller, entry_ids, request.album_id, with_withheld=request.with_withheld)
         return pb.PreviewSharingResponse(success=True, **asdict(preview))
 
@@ -53,20 +53,20 @@ class LinkRpcs:
         return pb.JoinFolderResponse(success=True, folder_id=joined.folder_id)
 
     async def ListLinks(self, request: pb.ListLinksRequest, caller: Caller) -> pb.ListLinksResponse:
-        entry_id = serializers.file_id(request.file_id) if request.file_id else ""
+        entry_id = serializers.parse_file_id(request.file_id) if request.file_id else ""
         links, token = await self._links.list_own(
             caller, entry_id, request.page_size, request.page_token, request.album_id
         )
         return pb.ListLinksResponse(
             success=True,
-            links=[link_info(link, self._links.address(link)) for link in links],
+            links=[serialize_link_info(link, self._links.address(link)) for link in links],
             next_page_token=token,
             enabled=self._links.is_enabled,
             max_days=self._links.policy.max_days,
         )
 
 
-def link_info(link: ListedLink, url: str = "") -> pb.LinkInfo:
+def serialize_link_info(link: ListedLink, url: str = "") -> pb.LinkInfo:
     return pb.LinkInfo(
         link_id=link.link_id,
         url=url,
@@ -78,15 +78,15 @@ def link_info(link: ListedLink, url: str = "") -> pb.LinkInfo:
         state=link.state,
         access=link.terms.access,
         label=link.terms.label,
-        until=rfc3339(link.terms.until_at),
+        until=format_rfc3339(link.terms.until_at),
         has_password=bool(link.terms.password_hash),
         max_downloads=link.terms.max_downloads,
         max_upload_bytes=link.terms.max_upload_bytes,
         album_id=link.album_id,
         hide_position=link.terms.hide_position,
         notify=link.terms.notify,
-        created_at=rfc3339(link.created_at),
-        last_used_at=rfc3339(link.last_used_at),
+        created_at=format_rfc3339(link.created_at),
+        last_used_at=format_rfc3339(link.last_used_at),
         visits=link.visits,
         downloads=link.downloads,
         uploads=link.uploads,

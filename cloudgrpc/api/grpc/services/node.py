@@ -42,23 +42,23 @@ class NodeService(NodeServiceServicer):
     def __init__(
         self,
         nodes: NodeRegistry,
-        joining: NodeCertificates,
+        node_certificates: NodeCertificates,
         audit: RequestAudit,
         clock: ClockMonitor,
         *,
         tunnels: Tunnels,
         gateways: GatewayList,
-        names: HostnameChanges,
+        hostname_changes: HostnameChanges,
         restore_mode: RestoreMode,
         upgrades: NodeUpgrades,
-        kits: RecoveryKitDelivery,
+        kit_delivery: RecoveryKitDelivery,
         cluster_choice: ClusterChoice,
         log_shipper: LogShipper,
     ) -> None:
         self._log_shipper = log_shipper
         self._cluster_choice = cluster_choice
-        self._kits = kits
-        self._names = names
+        self._kit_delivery = kit_delivery
+        self._hostname_changes = hostname_changes
         self._restore_mode = restore_mode
         self._tunnels = tunnels
         self._gateways = gateways
@@ -66,7 +66,7 @@ class NodeService(NodeServiceServicer):
         self._clock = clock
         self._nodes = nodes
         self._audit = audit
-        self._joining = joining
+        self._node_certificates = node_certificates
 
     async def RegisterNode(self, request: pb.RegisterNodeRequest, _context: Context) -> pb.RegisterNodeResponse:
         """Register a node, and send it the cluster ID, the heartbeat interval and the revoked certificates.
@@ -101,7 +101,7 @@ class NodeService(NodeServiceServicer):
             way=way,
             peer=VISITOR.get().host,
             other_gateways=self._gateways.others,
-            revoked_serials=await self._joining.revoked_serials(),
+            revoked_serials=await self._node_certificates.list_revoked_serials(),
         )
 
     async def Heartbeat(self, request: pb.HeartbeatRequest, _context: Context) -> pb.HeartbeatResponse:
@@ -110,7 +110,7 @@ class NodeService(NodeServiceServicer):
         `new_host` is set if the node is still using one of the cluster's previous hostnames. `is_stopped` means that
         the cluster is moving to another server. `authorities` is empty unless the node needs to trust different CAs.
         """
-        await self._nodes.heartbeat(
+        await self._nodes.record_heartbeat(
             request.node_id,
             request.instance_id,
             min(max(0, request.storage_used), MAX_BYTES),
@@ -130,10 +130,10 @@ class NodeService(NodeServiceServicer):
         if request.is_stopping:
             await self._log_shipper.flush_before_node_stops()
             return pb.HeartbeatResponse(success=True)
-        order = await self._upgrades.handle_report(request.node_id, _parse_upgrade_report(request.program))
+        instruction = await self._upgrades.handle_report(request.node_id, _parse_upgrade_report(request.program))
         node = (await self._nodes.view()).get(request.node_id)
         kit = (
-            await self._kits.get_update(request.kit.kit_id, request.kit.code_made_at)
+            await self._kit_delivery.get_update(request.kit.kit_id, request.kit.code_made_at)
             if request.HasField("kit")
             else b""
         )
@@ -141,11 +141,11 @@ class NodeService(NodeServiceServicer):
         return pb.HeartbeatResponse(
             success=True,
             sealed_kit=kit,
-            new_host=self._names.check_redirect(request.node_id, request.gateway_host),
+            new_host=self._hostname_changes.check_redirect(request.node_id, request.gateway_host),
             is_stopped=await self._restore_mode.is_stopped(),
-            upgrade=pb.UpgradeOrder(**asdict(order)) if order else None,
-            authorities=self._joining.get_ca_update(request.node_id, request.authorities_digest),
-            revoked_serials=await self._joining.revoked_serials(),
+            upgrade=pb.UpgradeOrder(**asdict(instruction)) if instruction else None,
+            authorities=self._node_certificates.get_ca_update(request.node_id, request.authorities_digest),
+            revoked_serials=await self._node_certificates.list_revoked_serials(),
             way=self._nodes.get_route(node) if node else "",
             peer=VISITOR.get().host,
             other_gateways=self._gateways.others,
@@ -173,11 +173,11 @@ class NodeService(NodeServiceServicer):
     async def RenewCertificate(
         self, request: pb.RenewCertificateRequest, _context: Context
     ) -> pb.RenewCertificateResponse:
-        caller = CALLER.get()
+        certificate = CALLER.get()
         # The caller isn't identified on a port that doesn't require certificates.
-        if caller is None:
+        if certificate is None:
             raise IdentityWrong(method="RenewCertificate", needed=f"node {request.node_id!r}", shown="none")
-        issued = await self._joining.renew(request.node_id, caller.serial, request.csr)
+        issued = await self._node_certificates.renew(request.node_id, certificate.serial, request.csr)
         return pb.RenewCertificateResponse(
             success=True,
             message=f"A new certificate was issued to {request.node_id}.",

@@ -41,12 +41,12 @@ class NodeDiskService(NodeServiceServicer):
     `meters` counts the bytes they write to and read from this disk.
     """
 
-    def __init__(self, disk: NodeDisk, meters: ProcessMetrics, direct: Direct | None) -> None:
+    def __init__(self, disk: NodeDisk, metrics: ProcessMetrics, direct: Direct | None) -> None:
         self._disk = disk
         self._direct = direct
-        self._count_in = meters.transferred_bytes.labels("in").inc
-        self._count_out = meters.transferred_bytes.labels("out").inc
-        self._count_scrubbed = meters.scrubbed_bytes.inc
+        self._count_in = metrics.transferred_bytes.labels("in").inc
+        self._count_out = metrics.transferred_bytes.labels("out").inc
+        self._count_scrubbed = metrics.scrubbed_bytes.inc
 
     async def RegisterNode(self, request: pb.RegisterNodeRequest, context: Context) -> NoReturn:
         # Only the gateway serves this method.
@@ -81,7 +81,7 @@ class NodeDiskService(NodeServiceServicer):
         ]
         failures = await self._disk.put_each(chunks)
         self._count_in(sum(len(chunk.data) for chunk, failure in zip(chunks, failures, strict=True) if not failure))
-        return pb.StoreChunksResponse(success=True, outcomes=map(_outcome, failures))
+        return pb.StoreChunksResponse(success=True, outcomes=map(_serialize_outcome, failures))
 
     async def VerifyChunks(self, request: pb.VerifyChunksRequest, context: Context) -> pb.VerifyChunksResponse:
         verified = await self._disk.verify(
@@ -89,7 +89,7 @@ class NodeDiskService(NodeServiceServicer):
         )
         self._count_scrubbed(verified.bytes_read)
         return pb.VerifyChunksResponse(
-            success=True, outcomes=map(_outcome, verified.outcomes), bytes_read=verified.bytes_read
+            success=True, outcomes=map(_serialize_outcome, verified.outcomes), bytes_read=verified.bytes_read
         )
 
     async def RetrieveChunk(self, request: pb.RetrieveChunkRequest, context: Context) -> Any:
@@ -101,7 +101,7 @@ class NodeDiskService(NodeServiceServicer):
     async def RetrieveChunks(self, request: pb.RetrieveChunksRequest, context: Context) -> pb.RetrieveChunksResponse:
         results = await self._disk.get_each(request.chunk_ids)
         self._count_out(sum(len(result.data) for result in results if isinstance(result, ChunkData)))
-        return pb.RetrieveChunksResponse(success=True, chunks=map(_retrieved_chunk, results))
+        return pb.RetrieveChunksResponse(success=True, chunks=map(_serialize_retrieved_chunk, results))
 
     async def GetDirectAccess(self, request: pb.GetDirectAccessRequest, context: Context) -> pb.GetDirectAccessResponse:
         if self._direct is None:
@@ -180,13 +180,13 @@ class NodeReadyInterceptor(grpc.aio.ServerInterceptor):
 
 
 def add_node_disk(
-    disk: NodeDisk, server: grpc.aio.Server, meters: ProcessMetrics, direct: Direct | None = None
+    disk: NodeDisk, server: grpc.aio.Server, metrics: ProcessMetrics, direct: Direct | None = None
 ) -> None:
     """Serve a node's chunks on this server. `direct` returns what gateways need to issue tickets to clients.
 
     StoreChunk and RetrieveChunk get custom handlers so that protobuf doesn't copy the chunk data.
     """
-    service = NodeDiskService(disk, meters, direct)
+    service = NodeDiskService(disk, metrics, direct)
     handlers: dict[str, Any] = {
         "RetrieveChunk": grpc.unary_unary_rpc_method_handler(service.RetrieveChunk, pb.RetrieveChunkRequest.FromString),
         "StoreChunk": grpc.unary_unary_rpc_method_handler(
@@ -198,14 +198,14 @@ def add_node_disk(
     server.add_registered_method_handlers(SERVICE, handlers)
 
 
-def _outcome(failure: CloudError | None) -> pb.StoreOutcome:
+def _serialize_outcome(failure: CloudError | None) -> pb.StoreOutcome:
     return pb.StoreOutcome(error_code=failure.code, message=str(failure)) if failure else pb.StoreOutcome()
 
 
-def _retrieved_chunk(result: ChunkData | CloudError) -> pb.RetrievedChunk:
+def _serialize_retrieved_chunk(result: ChunkData | CloudError) -> pb.RetrievedChunk:
     if isinstance(result, ChunkData):
         return pb.RetrievedChunk(chunk_data=bytes(result.data), checksum=result.checksum)
-    return pb.RetrievedChunk(outcome=_outcome(result))
+    return pb.RetrievedChunk(outcome=_serialize_outcome(result))
 
 
 def _pack_chunk(chunk: ChunkData) -> tuple[bytes, int]:
@@ -220,8 +220,8 @@ def _unpack_chunk(message: bytes) -> ChunkData:
 
 
 def _make_rejecting_handler(error: NodeUnavailable) -> Handler:
-    async def refuse(_request: object, _context: Context) -> NoReturn:
+    async def reject(_request: object, _context: Context) -> NoReturn:
         raise error
 
     # A unary handler can reject streaming calls too.
-    return grpc.unary_unary_rpc_method_handler(refuse)
+    return grpc.unary_unary_rpc_method_handler(reject)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.email_topics import ANNOUNCEMENTS, SHARES
 from cloudgrpc.core.accounts.notifications import ANNOUNCEMENT_CODES
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ class NotificationRpcs:
 
     async def ListNotices(self, request: pb.ListNoticesRequest, caller: Caller) -> pb.ListNoticesResponse:
         notifications = await self._notices.list(caller, request.language)
-        choices = await self._notices.choices(caller)
+        preferences = await self._notices.choices(caller)
         unread = [item for item in notifications if not item.is_read]
         announcements = [item.line for item in unread if item.kind in ANNOUNCEMENT_CODES]
         response = pb.ListNoticesResponse(
@@ -29,11 +29,11 @@ class NotificationRpcs:
             announcement=announcements[0] if announcements else "",
             mail_token=self._notices.make_unsubscribe_token(caller.email, SHARES),
             announcement_mail_token=self._notices.make_unsubscribe_token(caller.email, ANNOUNCEMENTS),
-            **asdict(choices),
+            **asdict(preferences),
         )
         if not request.count_only:
             for item in notifications:
-                fields = asdict(item) | {"created_at": rfc3339(item.created_at)}
+                fields = asdict(item) | {"created_at": format_rfc3339(item.created_at)}
                 response.notices.append(pb.NoticeEntry(**fields))
         return response
 

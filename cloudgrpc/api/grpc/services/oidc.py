@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -38,8 +38,8 @@ class OidcRpcs:
             issuer=link.issuer,
             subject=link.subject,
             email=link.email,
-            created_at=rfc3339(link.created_at),
-            last_used_at=rfc3339(link.last_used_at),
+            created_at=format_rfc3339(link.created_at),
+            last_used_at=format_rfc3339(link.last_used_at),
             is_usable=is_usable,
         )
         return pb.GetOidcLinkResponse(success=True, link=info)

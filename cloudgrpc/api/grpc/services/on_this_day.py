@@ -18,7 +18,7 @@ class OnThisDayRpcs:
 
     async def ListOnThisDay(self, request: pb.ListOnThisDayRequest, caller: Caller) -> pb.ListOnThisDayResponse:
         days = [
-            pb.EarlierDay(day=earlier.day.isoformat(), photos=map(serializers.found_entry, earlier.photos))
+            pb.EarlierDay(day=earlier.day.isoformat(), photos=map(serializers.serialize_found_entry, earlier.photos))
             for earlier in await self._on_this_day.list_earlier_days(caller, request.today)
         ]
         return pb.ListOnThisDayResponse(success=True, days=days)
@@ -26,19 +26,19 @@ class OnThisDayRpcs:
     async def GetOnThisDayChoices(
         self, _request: pb.GetOnThisDayChoicesRequest, caller: Caller
     ) -> pb.GetOnThisDayChoicesResponse:
-        choices = await self._on_this_day.choices(caller)
-        return pb.GetOnThisDayChoicesResponse(success=True, choices=_choices_message(choices))
+        preferences = await self._on_this_day.choices(caller)
+        return pb.GetOnThisDayChoicesResponse(success=True, choices=_serialize_preferences(preferences))
 
     async def SetOnThisDayChoices(
         self, request: pb.SetOnThisDayChoicesRequest, caller: Caller
     ) -> pb.SetOnThisDayChoicesResponse:
         is_enabled = request.enabled if request.HasField("enabled") else None
-        choices = await self._on_this_day.update_preferences(
+        preferences = await self._on_this_day.update_preferences(
             caller, is_enabled=is_enabled, hide_day=request.hide_day, show_day=request.show_day
         )
-        return pb.SetOnThisDayChoicesResponse(success=True, choices=_choices_message(choices))
+        return pb.SetOnThisDayChoicesResponse(success=True, choices=_serialize_preferences(preferences))
 
 
-def _choices_message(choices: OnThisDayPreferences) -> pb.OnThisDayChoices:
-    hidden_days = [day.isoformat() for day in choices.hidden_days]
-    return pb.OnThisDayChoices(enabled=choices.is_enabled, hidden_days=hidden_days)
+def _serialize_preferences(preferences: OnThisDayPreferences) -> pb.OnThisDayChoices:
+    hidden_days = [day.isoformat() for day in preferences.hidden_days]
+    return pb.OnThisDayChoices(enabled=preferences.is_enabled, hidden_days=hidden_days)

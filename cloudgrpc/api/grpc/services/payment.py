@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services import legacy_shells
 from cloudgrpc.api.grpc.services import payment_serializers as views
-from cloudgrpc.core.units import format_size, rfc3339
+from cloudgrpc.core.units import format_rfc3339, format_size
 from cloudgrpc.meta.payments.plans import QuotaSource
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -45,32 +45,34 @@ class PaymentService:
             response.mtn_prefixes.extend(self._payments.prefixes["mtn_momo"])
             response.orange_prefixes.extend(self._payments.prefixes["orange_money"])
         if caller is None:
-            response.tiers.extend(map(_tier, await self._payments.list_offers()))
+            response.tiers.extend(map(_serialize_tier, await self._payments.list_offers()))
             return response
-        offering = await self._payments.get_overview(caller, min(max(0, request.waiting_bytes), 1 << 60))
+        storefront = await self._payments.get_overview(caller, min(max(0, request.waiting_bytes), 1 << 60))
         response.tiers.extend(
-            _tier(
-                offer, offering.purchase_counts.get(offer.tier_id, 0), offering.open_payment_ids.get(offer.tier_id, "")
+            _serialize_tier(
+                offer,
+                storefront.purchase_counts.get(offer.tier_id, 0),
+                storefront.open_payment_ids.get(offer.tier_id, ""),
             )
-            for offer in offering.offers
+            for offer in storefront.offers
         )
         if settings.sells:
-            response.places.extend(map(views.payment_number, await self._claims.places()))
+            response.places.extend(map(views.serialize_payment_number, await self._claims.list_payment_numbers()))
         else:
             response.operator_name = settings.seller_name
             response.operator_contact = settings.admin_contact
             response.has_unused_vouchers = await self._shop.has_unused_vouchers()
         for tier in response.tiers:
-            tier.open_gift_payment_id = offering.open_gifts.get(tier.tier_id, "")
-        response.quota_bytes = offering.quota_bytes
-        response.used_bytes = offering.used_bytes
-        response.needed_bytes = offering.shortage.needed_bytes
-        response.is_freeing_enough = offering.shortage.is_freeing_enough
-        response.sources.extend(map(views.storage_source, offering.sources))
-        if offering.renewal:
-            is_claimed = offering.is_renewal_claimed
-            plan = views.storage_plan(
-                offering.plan, offering.renewal, offering.last_phone, is_renewal_claimed=is_claimed
+            tier.open_gift_payment_id = storefront.open_gifts.get(tier.tier_id, "")
+        response.quota_bytes = storefront.quota_bytes
+        response.used_bytes = storefront.used_bytes
+        response.needed_bytes = storefront.shortage.needed_bytes
+        response.is_freeing_enough = storefront.shortage.is_freeing_enough
+        response.sources.extend(map(views.serialize_storage_source, storefront.sources))
+        if storefront.renewal:
+            is_claimed = storefront.is_renewal_claimed
+            plan = views.serialize_storage_plan(
+                storefront.plan, storefront.renewal, storefront.last_phone, is_renewal_claimed=is_claimed
             )
             response.plan.CopyFrom(plan)
         return response
@@ -138,13 +140,13 @@ class PaymentService:
 
     async def PreviewVoucher(self, request: pb.PreviewVoucherRequest, caller: Caller) -> pb.PreviewVoucherResponse:
         preview = await self._shop.preview(caller, request.code)
-        periods = [
+        sources = [
             QuotaSource(row.storage_bytes, from_at=row.from_at, until_at=row.until_at) for row in preview.periods
         ]
         return pb.PreviewVoucherResponse(
             success=True,
-            periods=map(views.storage_source, periods),
-            former_until=rfc3339(preview.former_until_at),
+            periods=map(views.serialize_storage_source, sources),
+            former_until=format_rfc3339(preview.former_until_at),
             **{name: getattr(preview.voucher, name) for name in ("tier_name", "storage_bytes", "days", "payment_id")},
         )
 
@@ -167,7 +169,7 @@ class PaymentService:
         return pb.CancelPaymentResponse(success=True, message=views.words(payment), payment=views.record(payment))
 
 
-def _tier(offer: StorageOffer, bought: int = 0, open_payment_id: str = "") -> pb.StorageTier:
+def _serialize_tier(offer: StorageOffer, bought: int = 0, open_payment_id: str = "") -> pb.StorageTier:
     return pb.StorageTier(
         tier_id=offer.tier_id,
         name=offer.tier_id,

@@ -12,7 +12,7 @@ from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import TRANSFER, describe_gift, describe_state
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.payments.phone import USSD
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import PaymentUnknown
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -78,8 +78,8 @@ def record(payment: Payment) -> pb.PaymentRecord:
         storage_bytes=payment.storage_bytes,
         provider=payment.provider,
         status=payment.state,
-        created_at=rfc3339(payment.created_at),
-        completed_at=rfc3339(payment.completed_at),
+        created_at=format_rfc3339(payment.created_at),
+        completed_at=format_rfc3339(payment.completed_at),
         tier_id=payment.tier_id,
         price_xaf=payment.price_xaf,
         price=payment.price_xaf,
@@ -93,46 +93,46 @@ def record(payment: Payment) -> pb.PaymentRecord:
         is_unclear=is_unclear(payment),
         message=words(payment),
         storage_added=added_bytes(payment),
-        refunded_at=rfc3339(payment.refunded_at),
+        refunded_at=format_rfc3339(payment.refunded_at),
         refund_reason=payment.refund_reason,
         request_id=payment.request_id or "",
         reason=payment.reason if is_failed else "",
-        failure=_coded_reason(payment.reason_coded, payment.reason, legacy_messages.parse_failure_reason)
+        failure=_serialize_coded_reason(payment.reason_coded, payment.reason, legacy_messages.parse_failure_reason)
         if is_failed
         else None,
         days=payment.days,
         quantity=payment.quantity,
-        valid_from=rfc3339(payment.from_at),
-        valid_until=rfc3339(payment.until_at),
+        valid_from=format_rfc3339(payment.from_at),
+        valid_until=format_rfc3339(payment.until_at),
         receipt_number=payment.receipt_number or 0,
         is_gift=payment.is_gift,
         is_gift_used=bool(payment.redemption_id),
         place_name=payment.place_name,
         place_number=payment.place_number,
         payer=payment.payer,
-        claimed_at=rfc3339(payment.claimed_at),
+        claimed_at=format_rfc3339(payment.claimed_at),
         received_amount=payment.received_amount or 0,
         **seller,
     )
 
 
-def payment_number(row: PaymentNumber) -> pb.PaymentPlace:
+def serialize_payment_number(row: PaymentNumber) -> pb.PaymentPlace:
     return pb.PaymentPlace(
         place_id=row.place_id, name=row.name, number=row.number, holder=row.holder, instruction=row.instruction
     )
 
 
-def storage_source(part: QuotaSource) -> pb.StorageSource:
+def serialize_storage_source(source: QuotaSource) -> pb.StorageSource:
     return pb.StorageSource(
-        storage_bytes=part.storage_bytes,
-        tier_name=part.tier_name,
-        payment_id=part.payment_id,
-        valid_from=rfc3339(part.from_at),
-        valid_until=rfc3339(part.until_at),
+        storage_bytes=source.storage_bytes,
+        tier_name=source.tier_name,
+        payment_id=source.payment_id,
+        valid_from=format_rfc3339(source.from_at),
+        valid_until=format_rfc3339(source.until_at),
     )
 
 
-def storage_plan(row: Plan, renewal: Payment, phone: str, *, is_renewal_claimed: bool) -> pb.StoragePlan:
+def serialize_storage_plan(row: Plan, renewal: Payment, phone: str, *, is_renewal_claimed: bool) -> pb.StoragePlan:
     """Serialize an account's time-limited storage. `renewal` is the past purchase whose tier is offered again.
 
     `is_ending` means that it's time to remind the customer that the storage is expiring. It's false while a claimed
@@ -140,8 +140,8 @@ def storage_plan(row: Plan, renewal: Payment, phone: str, *, is_renewal_claimed:
     """
     return pb.StoragePlan(
         storage_bytes=row.storage_bytes,
-        until=rfc3339(row.until_at) if row.storage_bytes else "",
-        ended_at=rfc3339(row.ended_at),
+        until=format_rfc3339(row.until_at) if row.storage_bytes else "",
+        ended_at=format_rfc3339(row.ended_at),
         is_ending=bool(row.storage_bytes and row.reminders) and not is_renewal_claimed,
         tier_id=renewal.tier_id,
         quantity=renewal.quantity,
@@ -153,14 +153,14 @@ def storage_plan(row: Plan, renewal: Payment, phone: str, *, is_renewal_claimed:
     )
 
 
-def admin_record(payment: Payment) -> pb.PaymentRecord:
+def serialize_admin_record(payment: Payment) -> pb.PaymentRecord:
     """Serialize a payment for admins."""
     message = record(payment)
     message.email = payment.email
     message.user_id = payment.account_id
     message.attention = payment.attention
     coded = (
-        _coded_reason(payment.attention_coded, payment.attention, legacy_messages.parse_attention_reason)
+        _serialize_coded_reason(payment.attention_coded, payment.attention, legacy_messages.parse_attention_reason)
         if payment.attention
         else None
     )
@@ -169,11 +169,11 @@ def admin_record(payment: Payment) -> pb.PaymentRecord:
     if payment.fee_cents is not None:
         message.fee_xaf = payment.fee_cents / 100
         message.fee = message.fee_xaf
-    message.looks_again_at = rfc3339(payment.look_at)
+    message.looks_again_at = format_rfc3339(payment.look_at)
     return message
 
 
-def _coded_reason(stored: str, text: str, find: Callable[[str], Entry | None]) -> pb.Coded | None:
+def _serialize_coded_reason(stored: str, text: str, find: Callable[[str], Entry | None]) -> pb.Coded | None:
     """Return a reason as a code and facts. If the row only has the message `text`, `find` looks up its code."""
     if stored:
         return pb.Coded(**json.loads(stored))

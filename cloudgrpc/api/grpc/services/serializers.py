@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.photos import dates
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import Missing, ShareUnknown
 from cloudgrpc.meta.files.descriptions import File, Folder
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 ENTRY_ID = re.compile(r"[0-9a-f]{32}\Z")
 
 
-def file_id(text: str, what: str = "File") -> str:
+def parse_file_id(text: str, what: str = "File") -> str:
     """Validate and return a file or folder ID. Raises: Missing if it's invalid.
 
     Invalid IDs are kept away from the database, because SQLite and PostgreSQL accept different input.
@@ -32,16 +32,16 @@ def file_id(text: str, what: str = "File") -> str:
     return text
 
 
-def share_token(text: str) -> str:
+def parse_share_token(text: str) -> str:
     """Validate and return a share ID. Raises: ShareUnknown."""
     if not ENTRY_ID.match(text):
         raise ShareUnknown(what=f"Share {text}")
     return text
 
 
-def folder_id(text: str) -> str:
+def parse_folder_id(text: str) -> str:
     """Validate and return a folder ID, which is "" for the root folder. Raises: Missing."""
-    return file_id(text, "Folder") if text else ""
+    return parse_file_id(text, "Folder") if text else ""
 
 
 def expected_version(request: Any) -> int | None:
@@ -59,7 +59,7 @@ def parse_attributes(request: Any) -> FileAttributes:
     ).check()
 
 
-def file_attributes(stored: FileAttributes) -> pb.FileAttributes | None:
+def serialize_file_attributes(stored: FileAttributes) -> pb.FileAttributes | None:
     if stored == NO_ATTRIBUTES:
         return None
     return pb.FileAttributes(
@@ -71,14 +71,14 @@ def file_attributes(stored: FileAttributes) -> pb.FileAttributes | None:
     )
 
 
-def file_entry(file: File, *, with_author: bool = False) -> pb.FileEntry:
+def serialize_file_entry(file: File, *, with_author: bool = False) -> pb.FileEntry:
     return pb.FileEntry(
         file_id=file.file_id,
         filename=file.name,
         file_size=file.size_bytes,
         mime_type=file.mime_type,
-        created_at=rfc3339(file.created_at),
-        modified_at=rfc3339(file.modified_at),
+        created_at=format_rfc3339(file.created_at),
+        modified_at=format_rfc3339(file.modified_at),
         is_shared=file.is_shared,
         is_favourite=file.is_favourite,
         is_hidden=file.is_hidden,
@@ -86,25 +86,25 @@ def file_entry(file: File, *, with_author: bool = False) -> pb.FileEntry:
         version=file.version,
         checksum=file.digest,
         parent_folder_id=file.parent_id,
-        attributes=file_attributes(file.attributes),
-        media=media_info(file.media) if file.media else None,
+        attributes=serialize_file_attributes(file.attributes),
+        media=serialize_media_info(file.media) if file.media else None,
         made_by_email=file.made_by if with_author else "",
         made_by_name=file.made_by_name if with_author else "",
     )
 
 
-def media_info(media: MediaInfo) -> pb.MediaInfo:
+def serialize_media_info(media: MediaInfo) -> pb.MediaInfo:
     return pb.MediaInfo(
         kind=media.kind,
         state=media.state,
-        taken_at=dates.text(media.taken_at),
+        taken_at=dates.format_iso(media.taken_at),
         width=media.width,
         height=media.height,
         duration_ms=media.duration_ms,
     )
 
 
-def folder_entry(folder: Folder, *, with_stamp: bool = False) -> pb.FolderEntry:
+def serialize_folder_entry(folder: Folder, *, with_stamp: bool = False) -> pb.FolderEntry:
     """Serialize a folder.
 
     The change token is only included on request, because a full page of long names wouldn't fit in a response with it.
@@ -112,27 +112,27 @@ def folder_entry(folder: Folder, *, with_stamp: bool = False) -> pb.FolderEntry:
     return pb.FolderEntry(
         folder_id=folder.folder_id,
         folder_name=folder.name,
-        created_at=rfc3339(folder.created_at),
+        created_at=format_rfc3339(folder.created_at),
         file_count=folder.file_count,
         folder_count=folder.folder_count,
         total_bytes=folder.size_bytes,
         stamp=folder.stamp if with_stamp else "",
         is_deleted=folder.is_trashed,
-        modified_at=rfc3339(folder.modified_at),
+        modified_at=format_rfc3339(folder.modified_at),
         is_shared=folder.is_shared,
         is_favourite=folder.is_favourite,
         is_hidden=folder.is_hidden,
         parent_folder_id=folder.parent_id,
-        attributes=file_attributes(folder.attributes),
+        attributes=serialize_file_attributes(folder.attributes),
     )
 
 
-def brief_list(page: BriefPage, next_token: str, change_token: str) -> pb.ListFilesResponse:
+def build_brief_list(page: BriefPage, next_token: str, change_token: str) -> pb.ListFilesResponse:
     """Build a listing with only each file's ID, name, size, time and symlink target, which is much faster.
 
     `is_foreign` means that someone other than the caller chose the symlink target.
     """
-    folders = map(folder_entry, page.folders)
+    folders = map(serialize_folder_entry, page.folders)
     response = pb.ListFilesResponse(
         success=True, folders=folders, next_page_token=next_token, stamp=change_token, rename_count=page.rename_count
     )
@@ -140,7 +140,7 @@ def brief_list(page: BriefPage, next_token: str, change_token: str) -> pb.ListFi
     for entry_id, name, size_bytes, modified_at, modified_ns, link_target, is_foreign in page.files:
         file = add(file_id=entry_id, filename=name, file_size=size_bytes)
         if modified_ns is None:
-            file.modified_at = rfc3339(modified_at)
+            file.modified_at = format_rfc3339(modified_at)
         else:
             file.attributes.modified_ns = modified_ns
         if link_target:
@@ -152,13 +152,13 @@ def brief_list(page: BriefPage, next_token: str, change_token: str) -> pb.ListFi
 def entry(view: File | Folder, *, with_stamp: bool = False) -> dict[str, Any]:
     """Return the entry as a keyword argument for a message that has separate file and folder fields."""
     return (
-        {"file": file_entry(view, with_author=bool(view.made_by_name))}
+        {"file": serialize_file_entry(view, with_author=bool(view.made_by_name))}
         if isinstance(view, File)
-        else {"folder": folder_entry(view, with_stamp=with_stamp)}
+        else {"folder": serialize_folder_entry(view, with_stamp=with_stamp)}
     )
 
 
-def file_info(file: File, offset: int, length: int) -> pb.FileInfo:
+def serialize_file_info(file: File, offset: int, length: int) -> pb.FileInfo:
     """Return the message that precedes a download of `length` bytes from `offset`."""
     return pb.FileInfo(
         filename=file.name,
@@ -171,29 +171,29 @@ def file_info(file: File, offset: int, length: int) -> pb.FileInfo:
         version=file.version,
         offset=offset,
         length=length,
-        attributes=file_attributes(file.attributes),
+        attributes=serialize_file_attributes(file.attributes),
     )
 
 
-def found_entry(found: SearchHit) -> pb.FoundEntry:
-    motions = [file_entry(motion) for motion in found.motions]
+def serialize_found_entry(hit: SearchHit) -> pb.FoundEntry:
+    motions = [serialize_file_entry(motion) for motion in hit.motions]
     return pb.FoundEntry(
-        path=found.path,
-        permission=found.permission,
+        path=hit.path,
+        permission=hit.permission,
         motions=motions,
-        share_entry_id=found.share_entry_id,
-        share_entry_name=found.share_entry_name,
-        content_match=_content_match(found.content_match) if found.content_match else None,
-        **entry(found.entry),
+        share_entry_id=hit.share_entry_id,
+        share_entry_name=hit.share_entry_name,
+        content_match=_serialize_content_match(hit.content_match) if hit.content_match else None,
+        **entry(hit.entry),
     )
 
 
-def _content_match(match: ContentMatch) -> pb.ContentMatch:
+def _serialize_content_match(match: ContentMatch) -> pb.ContentMatch:
     snippet = [pb.SnippetPart(text=part.text, is_match=part.is_match) for part in match.snippet]
     return pb.ContentMatch(snippet=snippet, page=match.page, score=match.score, is_place=match.is_place)
 
 
-def shared_file(share: IncomingShare) -> pb.SharedFileEntry:
+def serialize_shared_file(share: IncomingShare) -> pb.SharedFileEntry:
     """Serialize a share for its recipient. The API refers to a share's ID as its token.
 
     `share_name` is the name used in the recipient's paths, and doesn't change when the owner renames the entry. A
@@ -204,9 +204,9 @@ def shared_file(share: IncomingShare) -> pb.SharedFileEntry:
         filename=share.name,
         shared_by_email=share.owner_email,
         permission=share.terms.permission,
-        shared_at=rfc3339(share.created_at),
+        shared_at=format_rfc3339(share.created_at),
         is_folder=share.is_folder,
-        until=rfc3339(share.terms.until_at),
+        until=format_rfc3339(share.terms.until_at),
         share_token=share.share_id,
         file_size=0 if share.is_folder else share.size_bytes,
         total_bytes=share.size_bytes,

@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.api.grpc.services.albums import AlbumRpcs
-from cloudgrpc.api.grpc.services.audiences import AudienceRpcs, listed_audience
+from cloudgrpc.api.grpc.services.audiences import AudienceRpcs, serialize_audience
 from cloudgrpc.api.grpc.services.folder_transfers import FolderTransferRpcs
 from cloudgrpc.api.grpc.services.links import LinkRpcs
 from cloudgrpc.core.sharing.removal import RemovalScope
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta.sharing.access_reports import MAX_EXAMPLES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -43,11 +43,11 @@ class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs, FolderTransferRpcs):
     async def ListShares(self, request: pb.ListSharesRequest, caller: Caller) -> pb.ListSharesResponse:
         if request.by_person:
             return await self._list_people(request, caller)
-        entry_id = serializers.file_id(request.file_id) if request.file_id else ""
+        entry_id = serializers.parse_file_id(request.file_id) if request.file_id else ""
         shares, token = await self._sharing.list_owned(
             caller, entry_id, request.page_size, request.page_token, request.shared_with_email
         )
-        return pb.ListSharesResponse(success=True, shares=map(_share_entry, shares), next_page_token=token)
+        return pb.ListSharesResponse(success=True, shares=map(_serialize_share_entry, shares), next_page_token=token)
 
     async def _list_people(self, request: pb.ListSharesRequest, caller: Caller) -> pb.ListSharesResponse:
         if request.file_id or request.shared_with_email:
@@ -60,7 +60,7 @@ class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs, FolderTransferRpcs):
         return pb.ListSharesResponse(success=True, people=people, next_page_token=token)
 
     async def ShareWithList(self, request: pb.ShareWithListRequest, caller: Caller) -> pb.ShareWithListResponse:
-        entry_id = serializers.file_id(request.file_id)
+        entry_id = serializers.parse_file_id(request.file_id)
         report = await self._sharing.share_with_list(
             caller, entry_id, request.addresses, request.permission, request.until, notify=request.notify
         )
@@ -69,9 +69,9 @@ class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs, FolderTransferRpcs):
         )
 
     async def UnshareFile(self, request: pb.UnshareFileRequest, caller: Caller) -> pb.UnshareFileResponse:
-        token = serializers.share_token(request.share_token) if request.share_token else ""
+        token = serializers.parse_share_token(request.share_token) if request.share_token else ""
         needs_entry = not token and request.scope != RemovalScope.EVERYTHING
-        entry_id = serializers.file_id(request.file_id) if request.file_id or needs_entry else ""
+        entry_id = serializers.parse_file_id(request.file_id) if request.file_id or needs_entry else ""
         plan = await self._sharing.unshare(
             caller, token, entry_id, request.shared_with_email, request.scope, is_preview=request.preview
         )
@@ -81,12 +81,12 @@ class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs, FolderTransferRpcs):
         return pb.UnshareFileResponse(
             success=True,
             message=message,
-            removed=map(_share_entry, plan.removed[:MAX_EXAMPLES]),
+            removed=map(_serialize_share_entry, plan.removed[:MAX_EXAMPLES]),
             removed_count=len(plan.removed),
-            kept_above=map(_share_entry, plan.kept_above),
-            kept_inside=map(_share_entry, plan.kept_inside[:MAX_EXAMPLES]),
+            kept_above=map(_serialize_share_entry, plan.kept_above),
+            kept_inside=map(_serialize_share_entry, plan.kept_inside[:MAX_EXAMPLES]),
             kept_inside_count=len(plan.kept_inside),
-            links=listed_audience(plan.links),
+            links=serialize_audience(plan.links),
         )
 
     async def AnswerShares(self, request: pb.AnswerSharesRequest, caller: Caller) -> pb.AnswerSharesResponse:
@@ -102,7 +102,7 @@ class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs, FolderTransferRpcs):
                 owner_email=share.owner,
                 share_name=share.name,
                 is_folder=bool(share.is_folder),
-                kept_until=rfc3339(share.kept_until_at),
+                kept_until=format_rfc3339(share.kept_until_at),
             )
             for share in await self._sharing.list_ended(caller)
         ]
@@ -115,11 +115,11 @@ class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs, FolderTransferRpcs):
         return pb.RemoveEndedShareResponse(success=True)
 
     async def OpenShare(self, request: pb.OpenShareRequest, caller: Caller) -> pb.OpenShareResponse:
-        share = await self._sharing.open(caller, serializers.share_token(request.share_token))
-        return pb.OpenShareResponse(success=True, shared_file=serializers.shared_file(share))
+        share = await self._sharing.open(caller, serializers.parse_share_token(request.share_token))
+        return pb.OpenShareResponse(success=True, shared_file=serializers.serialize_shared_file(share))
 
 
-def _share_entry(share: OutgoingShare) -> pb.ShareEntry:
+def _serialize_share_entry(share: OutgoingShare) -> pb.ShareEntry:
     return pb.ShareEntry(
         share_token=share.share_id,
         file_id=share.entry_id,
@@ -127,7 +127,7 @@ def _share_entry(share: OutgoingShare) -> pb.ShareEntry:
         is_folder=share.is_folder,
         shared_with_email=share.email,
         permission=share.terms.permission,
-        shared_at=rfc3339(share.created_at),
-        until=rfc3339(share.terms.until_at),
+        shared_at=format_rfc3339(share.created_at),
+        until=format_rfc3339(share.terms.until_at),
         is_suspended=share.is_suspended,
     )

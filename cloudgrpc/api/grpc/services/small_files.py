@@ -45,14 +45,16 @@ def file_ids(request: pb.DownloadFilesRequest) -> list[str]:
     """Return the IDs of the files to download. Raises: InvalidField, Missing."""
     if not 1 <= len(request.file_ids) <= rpc.BATCH_FILES:
         raise InvalidField(field="file_ids", reason=f"must contain between 1 and {rpc.BATCH_FILES} items")
-    return [serializers.file_id(text) for text in request.file_ids]
+    return [serializers.parse_file_id(text) for text in request.file_ids]
 
 
-def downloaded_file(file: File, content: bytes) -> pb.DownloadedFile:
-    return pb.DownloadedFile(file_id=file.file_id, info=serializers.file_info(file, 0, len(content)), content=content)
+def serialize_downloaded_file(file: File, content: bytes) -> pb.DownloadedFile:
+    return pb.DownloadedFile(
+        file_id=file.file_id, info=serializers.serialize_file_info(file, 0, len(content)), content=content
+    )
 
 
-def upload_outcome(result: UploadResult | CloudError) -> pb.UploadOutcome:
+def serialize_upload_outcome(result: UploadResult | CloudError) -> pb.UploadOutcome:
     if isinstance(result, CloudError):
         return pb.UploadOutcome(
             error_code=result.code, status=result.status, message=rpc.short(str(result)), facts=rpc.encode_facts(result)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services.cleanup import CleanupRpcs
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ class StorageService(CleanupRpcs):
                 pb.MassDeletion(
                     key_id=change.key_id,
                     device=change.device,
-                    since=rfc3339(change.since_at),
+                    since=format_rfc3339(change.since_at),
                     entries=change.entry_count,
                     total_bytes=change.size_bytes,
                     overwritten=change.overwritten_count,

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services import serializers, upload_stream
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import InvalidField, UploadUnknown
 from cloudgrpc.meta.transfers.deduplication import RequestedContent
 from cloudgrpc.meta.transfers.originals import BackedUpFile, DeviceFile
@@ -38,7 +38,7 @@ class UploadService:
     async def BeginUpload(self, request: pb.BeginUploadRequest, caller: Caller) -> pb.BeginUploadResponse:
         upload_request = upload_stream.parse_request(caller, request.metadata)
         session = await self._sessions.begin(upload_request, parse_fingerprint(request.fingerprint))
-        return pb.BeginUploadResponse(success=True, upload=_upload_status(session))
+        return pb.BeginUploadResponse(success=True, upload=_serialize_upload_status(session))
 
     async def PutChunks(
         self, header: pb.PutChunksHeader, caller: Caller, messages: MessageStream
@@ -49,13 +49,13 @@ class UploadService:
 
     async def GetUpload(self, request: pb.GetUploadRequest, caller: Caller) -> pb.GetUploadResponse:
         session = await self._sessions.find(caller, parse_upload_id(request.upload_id))
-        return pb.GetUploadResponse(success=True, upload=_upload_status(session))
+        return pb.GetUploadResponse(success=True, upload=_serialize_upload_status(session))
 
     async def ListUploads(self, request: pb.ListUploadsRequest, caller: Caller) -> pb.ListUploadsResponse:
         page, token = await self._sessions.list(
             caller, request.page_size, request.page_token, whole_drive=request.whole_drive
         )
-        return pb.ListUploadsResponse(success=True, uploads=map(_upload_status, page), next_page_token=token)
+        return pb.ListUploadsResponse(success=True, uploads=map(_serialize_upload_status, page), next_page_token=token)
 
     async def FinishUpload(self, request: pb.FinishUploadRequest, caller: Caller) -> pb.FinishUploadResponse:
         """Turn an upload into a new version of its file, once all its chunks are stored.
@@ -85,7 +85,7 @@ class UploadService:
 
     async def FindContents(self, request: pb.FindContentsRequest, caller: Caller) -> pb.FindContentsResponse:
         _check_count(request.contents, "contents")
-        wanted = [
+        requested = [
             RequestedContent(
                 _check_size(item.size),
                 item.modified_ns if item.HasField("modified_ns") else None,
@@ -93,7 +93,7 @@ class UploadService:
             )
             for item in request.contents
         ]
-        return pb.FindContentsResponse(success=True, found=await self._deduplication.find(caller, wanted))
+        return pb.FindContentsResponse(success=True, found=await self._deduplication.find(caller, requested))
 
     async def CopyContent(self, request: pb.CopyContentRequest, caller: Caller) -> pb.CopyContentResponse:
         if not _check_checksum(request.checksum):
@@ -124,12 +124,14 @@ class UploadService:
 
     async def RecordBackup(self, request: pb.RecordBackupRequest, caller: Caller) -> pb.RecordBackupResponse:
         _check_count(request.files, "files")
-        sent = [BackedUpFile(_parse_device_file(item.file), item.file_id, item.version) for item in request.files]
-        await self._deduplication.record_backup(caller, sent)
+        backed_up_files = [
+            BackedUpFile(_parse_device_file(item.file), item.file_id, item.version) for item in request.files
+        ]
+        await self._deduplication.record_backup(caller, backed_up_files)
         return pb.RecordBackupResponse(success=True)
 
 
-def _upload_status(session: Session) -> pb.UploadStatus:
+def _serialize_upload_status(session: Session) -> pb.UploadStatus:
     return pb.UploadStatus(
         upload_id=session.upload_id,
         filename=session.name,
@@ -139,8 +141,8 @@ def _upload_status(session: Session) -> pb.UploadStatus:
         chunk_bytes=CHUNK_BYTES,
         stored=[pb.ChunkSpan(first=span.first, count=span.count) for span in session.stored],
         stored_bytes=session.stored_bytes,
-        created_at=rfc3339(session.created_at),
-        ends_at="" if session.answer else rfc3339(session.ends_at),
+        created_at=format_rfc3339(session.created_at),
+        ends_at="" if session.answer else format_rfc3339(session.ends_at),
         file_id=session.answer.file_id if session.answer else "",
         sender_email=session.origin.sender_email,
         is_through_link=session.origin.is_through_link,

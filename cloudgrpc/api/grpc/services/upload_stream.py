@@ -13,7 +13,7 @@ from google.protobuf.message import DecodeError
 
 from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.core.files import paths
-from cloudgrpc.core.files.mime_types import type_to_store
+from cloudgrpc.core.files.mime_types import choose_type
 from cloudgrpc.errors import InvalidField, PeerSilent
 from cloudgrpc.meta.transfers.uploads import UploadRequest
 from cloudgrpc.network.wire import split_data
@@ -101,11 +101,11 @@ def parse_request(caller: Caller, metadata: pb.FileMetadata) -> UploadRequest:
     attributes = serializers.parse_attributes(metadata)
     attributes.check_content(metadata.file_size)
     return UploadRequest(
-        person=caller,
-        parent_id=serializers.folder_id(metadata.parent_folder_id),
+        principal=caller,
+        parent_id=serializers.parse_folder_id(metadata.parent_folder_id),
         name=metadata.filename,
         size_bytes=metadata.file_size,
-        mime_type=type_to_store(metadata.filename, metadata.mime_type),
+        mime_type=choose_type(metadata.filename, metadata.mime_type),
         request_id=metadata.request_id,
         expected_version=serializers.expected_version(metadata),
         attributes=attributes,

@@ -20,7 +20,7 @@ from starlette.routing import Route
 from cloudgrpc.actions.accounts.admin_keys import CONSOLE_SESSION
 from cloudgrpc.api.http import json_calls
 from cloudgrpc.api.http.console.cookie import PATH
-from cloudgrpc.api.http.http_calls import error_response
+from cloudgrpc.api.http.http_calls import build_error_response
 from cloudgrpc.api.http.request_body import RequestBody
 from cloudgrpc.api.http.static_files import StaticFiles
 from cloudgrpc.core.accounts.admin_roles import AdminRole
@@ -60,7 +60,7 @@ class RpcResponseStream(Response):
         self._send = send
         async with contextlib.aclosing(self._answers(self._request, self)) as messages:
             async for message in messages:
-                await self._write(message.data if self._is_file else _json_line(message), has_more=True)
+                await self._write(message.data if self._is_file else _encode_json_line(message), has_more=True)
         await self._write(b"", has_more=False)
 
     async def send_initial_metadata(self, _metadata: object = ()) -> None:
@@ -73,17 +73,17 @@ class RpcResponseStream(Response):
         await self._send({"type": "http.response.body", "body": data, "more_body": has_more})
 
 
-def _json_line(answer: Message) -> bytes:
+def _encode_json_line(answer: Message) -> bytes:
     return msgspec.json.encode(json_format.MessageToDict(answer)) + b"\n"
 
 
-def disabled_routes() -> list[Route]:
+def build_disabled_routes() -> list[Route]:
     """Return the routes to use when the admin console is disabled."""
 
-    async def refuse(_request: Request) -> Response:
+    async def reject(_request: Request) -> Response:
         return PlainTextResponse("The admin console is disabled by the [web] admin setting.\n", 404)
 
-    return [Route(path, refuse, methods=["GET", "POST"]) for path in PAGES]
+    return [Route(path, reject, methods=["GET", "POST"]) for path in PAGES]
 
 
 class ConsoleApp:
@@ -94,7 +94,7 @@ class ConsoleApp:
 
     def __init__(
         self,
-        calls: HttpRequestRunner,
+        runner: HttpRequestRunner,
         cookie: AdminCookie,
         admins: AdminKeys,
         rpcs: Iterable[GuardedRpc],
@@ -102,7 +102,7 @@ class ConsoleApp:
         *,
         accepts_remote_nodes: bool,
     ) -> None:
-        self._calls = calls
+        self._runner = runner
         self._cookie = cookie
         self._admins = admins
         self._node_options = node_options
@@ -114,20 +114,20 @@ class ConsoleApp:
             },
             "SignIn": self._sign_in,
             "SignOut": self._sign_out,
-            "WhoAmI": self._who_am_i,
+            "WhoAmI": self._get_current_admin,
         }
 
-    def routes(self) -> list[Route]:
-        async def page(request: Request) -> Response:
+    def build_routes(self) -> list[Route]:
+        async def serve_page(request: Request) -> Response:
             return StaticFiles().index(request, {}, "admin.html")
 
-        return [Route(PATH + "/api/{method}", self, methods=["POST"]), *(Route(path, page) for path in PAGES)]
+        return [Route(PATH + "/api/{method}", self, methods=["POST"]), *(Route(path, serve_page) for path in PAGES)]
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         request = Request(scope, receive, send)
         name = request.path_params["method"]
         if name not in self._endpoints:
-            await error_response(NotOffered(method=name[:100]))(scope, receive, send)
+            await build_error_response(NotOffered(method=name[:100]))(scope, receive, send)
             return
         # SignIn ignores the session and checks the key in the request body, which may be a guess.
         session = None if name == "SignIn" else self._cookie.get_session(request)
@@ -136,12 +136,14 @@ class ConsoleApp:
         # skips the rate limit on wrong keys, because the session's key was accepted at sign-in.
         reset_token = CONSOLE_SESSION.set(session.session_id if session else "")
         try:
-            await self._calls.run(request, f"AdminService/{name}", self._endpoints[name], send, self._error_response)
+            await self._runner.run(
+                request, f"AdminService/{name}", self._endpoints[name], send, self._build_error_response
+            )
         finally:
             CONSOLE_SESSION.reset(reset_token)
 
-    def _error_response(self, error: CloudError) -> Response:
-        response = error_response(error)
+    def _build_error_response(self, error: CloudError) -> Response:
+        response = build_error_response(error)
         if isinstance(error, AdminKeyWrong):
             self._cookie.clear(response)
         return response
@@ -166,7 +168,7 @@ class ConsoleApp:
         self._cookie.clear(response)
         return response
 
-    async def _who_am_i(self, request: Request) -> Response:
+    async def _get_current_admin(self, request: Request) -> Response:
         session = request.state.session
         return await self._describe_admin(session.key) if session else JSONResponse({})
 

@@ -11,9 +11,9 @@ from multipart import MultipartError, MultipartSegment, PushMultipartParser, par
 
 from cloudgrpc.actions.links.visits import VisitorFile
 from cloudgrpc.actions.transfers.spool import open_spool
-from cloudgrpc.api.http.checksum_headers import stated_checksums
+from cloudgrpc.api.http.checksum_headers import parse_declared_checksums
 from cloudgrpc.api.http.request_body import RequestBody, get_content_length
-from cloudgrpc.core.files.mime_types import type_by_name
+from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.errors import BodyTooLarge, FormUploadTooLarge, InvalidField, LinkFull, PeerSilent
 
 if TYPE_CHECKING:
@@ -51,8 +51,8 @@ class VisitorUploadReceiver:
         if size is None:
             raise InvalidField(field="Content-Length", reason="is required")
         name = query.get("name", "")
-        file = VisitorFile(query.get("from", ""), name, size, type_by_name(name), query.get("request_id", ""))
-        await self._visits.upload_file(visit, file, RequestBody(request).read, stated_checksums(request))
+        file = VisitorFile(query.get("from", ""), name, size, guess_type(name), query.get("request_id", ""))
+        await self._visits.upload_file(visit, file, RequestBody(request).read, parse_declared_checksums(request))
 
     async def receive_form(self, request: Request, visit: LinkVisit) -> AsyncIterator[str]:
         """Store the files in a form, and yield each filename once the file is safely stored."""
@@ -91,7 +91,7 @@ class VisitorUploadReceiver:
                         raise FormUploadTooLarge
                     await spool.write(data)
                 await self._visits.upload_file(
-                    visit, VisitorFile(sender, name, size_bytes, type_by_name(name)), spool.read
+                    visit, VisitorFile(sender, name, size_bytes, guess_type(name)), spool.read
                 )
         finally:
             self._spooled_bytes -= Counter({owner: size_bytes})

@@ -13,18 +13,18 @@ from cloudgrpc import languages
 from cloudgrpc.api.http import parameters
 from cloudgrpc.api.http.compression import CompressedResponse
 from cloudgrpc.api.http.content_headers import INLINE_TYPES, TEXT_TYPE_PREFIXES
-from cloudgrpc.api.http.http_calls import error_response
+from cloudgrpc.api.http.http_calls import build_error_response
 from cloudgrpc.api.http.links.contents import has_tile
 from cloudgrpc.api.http.links.error_messages import describe_error
 from cloudgrpc.api.http.static_files import STATIC, StaticFiles
 from cloudgrpc.api.http.visitor_language import get_locale
 from cloudgrpc.core.files.clutter import is_clutter
 from cloudgrpc.core.files.link_urls import PATH
-from cloudgrpc.core.files.mime_types import canonical_type
+from cloudgrpc.core.files.mime_types import normalize_type
 from cloudgrpc.errors import ContentTakenDown, LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
 from cloudgrpc.meta.files.descriptions import Folder
 from cloudgrpc.meta.links.contents import LinkItem
-from cloudgrpc.text.invisible_characters import visible_form
+from cloudgrpc.text.invisible_characters import normalise_invisible
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -83,11 +83,11 @@ class LinkPages:
         # limit, because messaging apps keep the preview and show it to everyone in the chat.
         context["origin"] = "" if link.terms.password_hash or link.terms.max_downloads else self._origin
         if isinstance(entry, Folder):
-            return self._render(request, "folder", **await self._folder_context(request, visit, entry), **context)
+            return self._render(request, "folder", **await self._build_folder_context(request, visit, entry), **context)
         context["wants_motion"] = parameters.is_set(request, "play")
-        return self._render(request, "file", **await self._file_context(visit, entry), **context)
+        return self._render(request, "file", **await self._build_file_context(visit, entry), **context)
 
-    async def _folder_context(self, request: Request, visit: LinkVisit, folder: Folder) -> dict[str, Any]:
+    async def _build_folder_context(self, request: Request, visit: LinkVisit, folder: Folder) -> dict[str, Any]:
         """Return the template context for one page of a folder or album: subfolders, image tiles and other files.
 
         Files that the link won't serve are left out. `more` is the next page token, and `is_whole` means that this is
@@ -124,7 +124,7 @@ class LinkPages:
                 break
         return [LinkItem(entry.name, entry) for entry in entries], token
 
-    async def _file_context(self, visit: LinkVisit, file: File) -> dict[str, Any]:
+    async def _build_file_context(self, visit: LinkVisit, file: File) -> dict[str, Any]:
         """Return the template context for a file's page.
 
         `is_given` is false if the link hides location data and it can't be removed from this file. `is_tile` means that
@@ -133,7 +133,7 @@ class LinkPages:
         """
         # Don't show the file in the page if the link has a download limit. That would use up a download, even if it's
         # only a messaging app inspecting the link.
-        view = "" if visit.link.terms.max_downloads else _viewer_kind(file)
+        view = "" if visit.link.terms.max_downloads else _choose_viewer(file)
         is_tile = has_tile(visit, file)
         # Location data can nearly always be stripped from a JPEG, and a gallery shouldn't read each one to find out.
         is_given = (is_tile and file.mime_type == "image/jpeg") or await self._contents.can_serve(visit, file)
@@ -166,7 +166,7 @@ class LinkPages:
     def render_error(self, request: Request, error: CloudError) -> Response:
         """Return an error as a page, or as JSON for PUT and tus requests."""
         message = describe_error(error, get_locale(request))
-        default = error_response(error)
+        default = build_error_response(error)
         if request.method == "PUT" or "tus-resumable" in request.headers:
             response: Response = JSONResponse({"error": error.code, "message": message})
         elif isinstance(error, LinkLocked | LinkPasswordWrong | TooManyTries):
@@ -189,7 +189,7 @@ class LinkPages:
             trn=locale.trn,
             languages=languages,
             site=request.state.site,
-            address=functools.partial(link_url, request),
+            address=functools.partial(build_link_url, request),
             has_report=hasattr(request.state, "link_id") and template != "report",
             **facts,
         )
@@ -207,17 +207,17 @@ class LinkPages:
             loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True
         )
         templates.globals["static"] = self._static.address
-        templates.filters |= {"icon": _icon, "duration": _format_duration, "shown": visible_form}
+        templates.filters |= {"icon": _choose_icon, "duration": _format_duration, "shown": normalise_invisible}
         return templates
 
 
-def link_url(request: Request, names: Sequence[str] = ()) -> str:
+def build_link_url(request: Request, names: Sequence[str] = ()) -> str:
     """Return the URL of the link, or of an entry inside it."""
     return PATH + "/".join(quote(name, safe="") for name in [request.path_params["token"], *names])
 
 
-def _icon(file: File) -> str:
-    return next((icon for part, icon in ICONS.items() if part in canonical_type(file.mime_type)), "other")
+def _choose_icon(file: File) -> str:
+    return next((icon for part, icon in ICONS.items() if part in normalize_type(file.mime_type)), "other")
 
 
 def _format_duration(milliseconds: int) -> str:
@@ -225,11 +225,11 @@ def _format_duration(milliseconds: int) -> str:
     return f"{minutes}:{seconds:02}"
 
 
-def _viewer_kind(file: File) -> str:
-    mime_type = canonical_type(file.mime_type)
+def _choose_viewer(file: File) -> str:
+    mime_type = normalize_type(file.mime_type)
     if mime_type.startswith(TEXT_TYPE_PREFIXES):
         return "text"
-    return _icon(file) if mime_type in INLINE_TYPES else ""
+    return _choose_icon(file) if mime_type in INLINE_TYPES else ""
 
 
 def _decode_text(content: bytes, *, is_whole: bool) -> str:

@@ -44,7 +44,7 @@ from cloudgrpc.actions.links.visits import UNLOCKED_DAYS
 from cloudgrpc.api.http import parameters
 from cloudgrpc.api.http.http_calls import read_body
 from cloudgrpc.api.http.links.contents import get_etags
-from cloudgrpc.api.http.links.pages import link_url
+from cloudgrpc.api.http.links.pages import build_link_url
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.files.link_downloads import ARCHIVE, DownloadPortion
 from cloudgrpc.core.files.link_urls import PATH
@@ -80,26 +80,26 @@ class LinkRoutes:
 
     def __init__(
         self,
-        calls: HttpRequestRunner,
+        runner: HttpRequestRunner,
         visits: LinkVisits,
         *,
         meter: PublicDownloadMeter,
         site: SiteAdmin,
         pages: LinkPages,
         receiver: VisitorUploadReceiver,
-        pieces: VisitorTusReceiver,
+        tus_receiver: VisitorTusReceiver,
         contents: LinkContents,
     ) -> None:
-        self._calls = calls
+        self._runner = runner
         self._visits = visits
         self._meter = meter
         self._site = site
         self._pages = pages
         self._receiver = receiver
-        self._pieces = pieces
+        self._tus_receiver = tus_receiver
         self._contents = contents
 
-    def routes(self) -> list[Route]:
+    def build_routes(self) -> list[Route]:
         methods = ["GET", "POST", "PUT", "PATCH", "DELETE"]
         return [Route(PATH + path, self, methods=methods) for path in ("{token}", "{token}/{path:path}")]
 
@@ -110,18 +110,18 @@ class LinkRoutes:
         method, endpoint = self._choose_endpoint(request)
         request.state.payer = None
 
-        async def counted(message: Message) -> None:
+        async def send_and_count(message: Message) -> None:
             if payer := request.state.payer:
                 self._meter.add(payer, len(message.get("body", b"")), has_more=message.get("more_body", False))
             await send(message)
 
-        await self._calls.run(
-            request, method, endpoint, counted, lambda error: self._pages.render_error(request, error)
+        await self._runner.run(
+            request, method, endpoint, send_and_count, lambda error: self._pages.render_error(request, error)
         )
 
     def _choose_endpoint(self, request: Request) -> tuple[str, Endpoint]:
         """Return the equivalent RPC for signed-in users, and the endpoint that handles the request."""
-        if rpc := self._pieces.get_rpc_name(request):
+        if rpc := self._tus_receiver.get_rpc_name(request):
             return rpc, self._handle_tus
         if request.method == "PUT":
             return "FileService/UploadFile", self._put
@@ -172,7 +172,7 @@ class LinkRoutes:
         await self._visits.check_may_download(visit, has_tag=has_tag)
         response = await self._contents.download(request, visit)
         if request.method == "GET" and response.status_code in {200, 206}:
-            portion = ARCHIVE if isinstance(entry, Folder) else _sent_portion(response)
+            portion = ARCHIVE if isinstance(entry, Folder) else _get_sent_portion(response)
             is_preview = not parameters.is_set(request, "download")
             check = await self._visits.begin_download(visit, portion, has_tag=has_tag, is_preview=is_preview)
             if isinstance(response, StreamedResponse):
@@ -184,16 +184,16 @@ class LinkRoutes:
         return response
 
     async def _serve_image(self, size: Size, request: Request) -> Response:
-        return await self._contents.picture(request, await self._open_visit(request), size)
+        return await self._contents.serve_picture(request, await self._open_visit(request), size)
 
     async def _serve_copy(self, request: Request) -> Response:
-        return await self._contents.converted_copy(request, await self._open_visit(request))
+        return await self._contents.serve_converted_copy(request, await self._open_visit(request))
 
     async def _serve_motion(self, request: Request) -> Response:
-        return await self._contents.motion(request, await self._open_visit(request))
+        return await self._contents.serve_motion(request, await self._open_visit(request))
 
     async def _serve_pdf_page(self, request: Request) -> Response:
-        return await self._contents.pdf_page(request, await self._open_visit(request))
+        return await self._contents.serve_pdf_page(request, await self._open_visit(request))
 
     async def _unlock(self, request: Request) -> Response:
         link = await self._find_link(request)
@@ -201,7 +201,8 @@ class LinkRoutes:
         names = [name for name in request.path_params.get("path", "").split("/") if name not in {"", ".", ".."}]
         language = request.query_params.get("lang", "")
         response = RedirectResponse(
-            link_url(request, names) + (f"?lang={language}" if language in languages.list_available() else ""), 303
+            build_link_url(request, names) + (f"?lang={language}" if language in languages.list_available() else ""),
+            303,
         )
         self._set_cookie(request, response, UNLOCK_COOKIE, proof)
         return response
@@ -223,7 +224,7 @@ class LinkRoutes:
         return Response(status_code=201)
 
     async def _handle_tus(self, request: Request) -> Response:
-        return await self._pieces.answer(request, await self._open_visit(request))
+        return await self._tus_receiver.answer(request, await self._open_visit(request))
 
     async def _post(self, request: Request) -> Response:
         visit = await self._open_visit(request)
@@ -233,7 +234,7 @@ class LinkRoutes:
             request.state.arrived.append(name)
         if not request.state.arrived:
             raise InvalidField(field="files", reason="is required")
-        return RedirectResponse(f"{link_url(request, visit.names)}?sent={len(request.state.arrived)}", 303)
+        return RedirectResponse(f"{build_link_url(request, visit.names)}?sent={len(request.state.arrived)}", 303)
 
     async def _find_link(self, request: Request) -> OpenLink:
         link = await self._visits.find(request.path_params["token"])
@@ -255,13 +256,13 @@ class LinkRoutes:
         try:
             return await self._visits.enter(link, path, request.cookies.get(UNLOCK_COOKIE, ""), browser)
         except LinkLocked:
-            if not (password := _basic_password(request)):
+            if not (password := _parse_basic_password(request)):
                 raise
         return await self._visits.enter(link, path, await self._visits.unlock(link, password), browser)
 
     def _set_cookie(self, request: Request, response: Response, name: str, value: str) -> None:
-        path = link_url(request)
-        is_secure = self._calls.cookie.is_secure
+        path = build_link_url(request)
+        is_secure = self._runner.cookie.is_secure
         response.set_cookie(name, value, UNLOCKED_DAYS * 86400, path=path, secure=is_secure, httponly=True)
 
 
@@ -269,7 +270,7 @@ async def _read_form_field(request: Request, name: str) -> str:
     return parse_qs((await read_body(request, MAX_FORM_BYTES, PATIENCE_S)).decode(errors="replace")).get(name, [""])[0]
 
 
-def _sent_portion(response: Response) -> DownloadPortion:
+def _get_sent_portion(response: Response) -> DownloadPortion:
     """Return the part of a file that a response sends.
     This can't be determined from the request, because its Range header may have been ignored.
     """
@@ -278,7 +279,7 @@ def _sent_portion(response: Response) -> DownloadPortion:
     return DownloadPortion(int(span.removeprefix("bytes ").partition("-")[0]), int(length), int(size_bytes))
 
 
-def _basic_password(request: Request) -> str:
+def _parse_basic_password(request: Request) -> str:
     """Return the Basic authentication password sent by a client such as curl, or ""."""
     scheme, _, packed = request.headers.get("authorization", "").partition(" ")
     try:

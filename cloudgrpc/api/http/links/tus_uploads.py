@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.links.visits import VisitorFile
 from cloudgrpc.api.grpc.services.upload import parse_upload_id
 from cloudgrpc.api.http import tus
-from cloudgrpc.api.http.links.pages import link_url
-from cloudgrpc.core.files.mime_types import type_by_name
+from cloudgrpc.api.http.links.pages import build_link_url
+from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.errors import InvalidField, LinkFull, QuotaExceeded, TooManyItems, UploadEnded, UploadUnknown
 
 if TYPE_CHECKING:
@@ -64,24 +64,24 @@ class VisitorTusReceiver:
         metadata = tus.parse_metadata(request.headers.get("upload-metadata", ""))
         name = metadata.get("filename", "")
         sender = request.query_params.get("from", "")
-        file = VisitorFile(sender, name, size_bytes, type_by_name(name), request_id=metadata.get("fingerprint", ""))
+        file = VisitorFile(sender, name, size_bytes, guess_type(name), request_id=metadata.get("fingerprint", ""))
         upload = await self._visits.build_upload_request(visit, file, stated=None)
         # `request_id` is the browser's fingerprint of the file, signed so that it can't match anyone else's upload.
         # Pass it as a fingerprint instead of a request ID, so that it only matches an unfinished upload.
         fingerprint = upload.request_id
         session = await self._uploads.sessions.begin(replace(upload, request_id=""), fingerprint, is_resumed=True)
-        progress = await self._uploads.find(upload.person, session.upload_id)
-        location = f"{link_url(request, visit.names)}?upload={session.upload_id}"
-        return tus.progress_response(201, progress, Location=location)
+        progress = await self._uploads.find(upload.principal, session.upload_id)
+        location = f"{build_link_url(request, visit.names)}?upload={session.upload_id}"
+        return tus.build_progress_response(201, progress, Location=location)
 
     async def _continue(self, request: Request, visit: LinkVisit) -> Response:
-        guest = await self._visits.get_uploader(visit)
+        visitor = await self._visits.get_uploader(visit)
         upload_id = parse_upload_id(request.query_params.get("upload", ""))
         if "expected_version" in request.query_params:
             raise InvalidField(field="expected_version", reason="isn't available to visitors")
         _, step = self._steps[request.method]
         try:
-            return await step(request, guest, upload_id)
+            return await step(request, visitor, upload_id)
         except UploadEnded as error:
             # This error's status makes the browser restart the upload.
             raise UploadUnknown(upload_id=upload_id) from error

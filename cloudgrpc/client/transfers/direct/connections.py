@@ -52,8 +52,8 @@ class CopyAbsent(NodeRequestRejected):
 class NodeConnections:
     """A thread-safe pool of node connections. Requests raise OSError, or Stopped after `cancel`."""
 
-    def __init__(self, reach: NodeConnector) -> None:
-        self._reach = reach
+    def __init__(self, connector: NodeConnector) -> None:
+        self._connector = connector
         self._lock = threading.Lock()
         # Maps each idle connection to its node's ID and the time when it became idle.
         self._idle: dict[ChunkConnection, tuple[str, float]] = {}
@@ -137,10 +137,10 @@ class NodeConnections:
         If a reused connection turns out to be closed, the request is retried on another. After any other network
         failure, the node is skipped for a while. A node that rejects the request isn't skipped, because it did respond.
         """
-        while self._reach.is_usable(node):
+        while self._connector.is_usable(node):
             reused = self._take_idle(node.node_id)
             try:
-                return self._run_on_connection(reused or self._reach.connect(node), node.node_id, request)
+                return self._run_on_connection(reused or self._connector.connect(node), node.node_id, request)
             except NodeRequestRejected:
                 raise
             except OSError as error:
@@ -148,7 +148,7 @@ class NodeConnections:
                 # Except for a timeout, a failure on a reused connection just means the node closed it while it was
                 # idle.
                 if reused is None or isinstance(error, TimeoutError):
-                    self._reach.leave_out(node)
+                    self._connector.leave_out(node)
                     raise
         raise ConnectionError("the node is being skipped")
 

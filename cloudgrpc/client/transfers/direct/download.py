@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.direct.connections import MAX_TICKET_AGE_S, CopyAbsent, NodeConnections
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.errors import ChunkCorrupt, CloudError, ContentDiffers, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system.buffers import LargeBuffer
@@ -43,11 +43,11 @@ class DirectDownload:
         self, session: Session, file_id: str, info: pb.FileInfo, relayed: Callable[[int, int], Generator[memoryview]]
     ) -> None:
         self._session = session
-        self._reach = session.gateway.node_reach
+        self._connectivity = session.gateway.node_reach
         self._file_id = file_id
         self._info = info
         self._relayed = relayed
-        self._connections = NodeConnections(self._reach)
+        self._connections = NodeConnections(self._connectivity)
         self._doubts = Counter[str]()
 
     def iter_pieces(self, calls: Calls, offset: int, end: int, piece_bytes: int) -> Generator[memoryview, None, int]:
@@ -79,8 +79,8 @@ class DirectDownload:
         """
         buffers = cycle(memoryview(LargeBuffer(2 * CHUNK_BYTES + TAG_BYTES)) for _ in range(MAX_CONCURRENT_CHUNKS))
         running = deque[Future[memoryview]]()
-        for seal, chunk in self._iter_tickets(start, end):
-            running.append(threads.submit(self._fetch, seal, chunk, next(buffers)))
+        for cipher, chunk in self._iter_tickets(start, end):
+            running.append(threads.submit(self._fetch, cipher, chunk, next(buffers)))
             if len(running) == MAX_CONCURRENT_CHUNKS:
                 yield wait_for_result(running.popleft())
         while running:
@@ -94,10 +94,10 @@ class DirectDownload:
         gateway doesn't issue a ticket. The caller then downloads the rest through the gateway.
         """
         page = deque[pb.ChunkTickets]()
-        seal = ContentCipher(b"")
+        cipher = ContentCipher(b"")
         requested_at = 0.0
-        for position in range(start // CHUNK_BYTES, chunk_count(end)):
-            if not self._reach.share:
+        for position in range(start // CHUNK_BYTES, count_chunks(end)):
+            if not self._connectivity.share:
                 return
             if not page or time.monotonic() - requested_at > MAX_TICKET_AGE_S:
                 offset = max(start, position * CHUNK_BYTES)
@@ -108,12 +108,12 @@ class DirectDownload:
                     # An older gateway has taken over.
                     return
                 page = deque(reply.chunks)
-                seal = ContentCipher(reply.data_key)
+                cipher = ContentCipher(reply.data_key)
             if not page or page[0].position != position:
                 return
-            yield seal, page.popleft()
+            yield cipher, page.popleft()
 
-    def _fetch(self, seal: ContentCipher, chunk: pb.ChunkTickets, buffer: memoryview) -> memoryview:
+    def _fetch(self, cipher: ContentCipher, chunk: pb.ChunkTickets, buffer: memoryview) -> memoryview:
         """Fetch and decrypt one chunk into `buffer`, and return the plaintext.
 
         Uses the first node that delivers the chunk intact, and falls back to the gateway. `seal.open` both decrypts and
@@ -126,7 +126,7 @@ class DirectDownload:
         for ticket in chunk.tickets:
             try:
                 self._connections.fetch(ticket, chunk.chunk_id, ciphertext)
-                seal.open(chunk.chunk_id, chunk.position, ciphertext, plaintext)
+                cipher.open(chunk.chunk_id, chunk.position, ciphertext, plaintext)
             except (ChunkCorrupt, CopyAbsent):
                 self._report_bad_copy(ticket.node, offset)
             except OSError:
@@ -154,7 +154,7 @@ class DirectDownload:
     def _report_bad_copy(self, node: pb.DirectNode, offset: int) -> None:
         self._doubts[node.node_id] += 1
         if self._doubts[node.node_id] >= MAX_BAD_COPIES:
-            self._reach.leave_out(node)
+            self._connectivity.leave_out(node)
         with suppress(CloudError):
             self._request_tickets(offset, 0, node.node_id)
 

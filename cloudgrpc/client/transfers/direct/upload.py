@@ -65,7 +65,7 @@ class DirectUpload:
         self._upload_id = upload_id
         self._on_progress = on_progress
         self._connections = NodeConnections(session.gateway.node_reach)
-        self._receipts = AcknowledgementBatcher(session, upload_id)
+        self._acknowledgements = AcknowledgementBatcher(session, upload_id)
         self._running: dict[Future[pb.ChunkReceipts], _OutgoingChunk] = {}
         self._plain = memoryview(LargeBuffer(CHUNK_BYTES))
         self._buffers: list[memoryview] = []
@@ -85,17 +85,17 @@ class DirectUpload:
             suppress(NotOffered),
             ThreadPoolExecutor(MAX_CONCURRENT_CHUNKS, thread_name_prefix="send") as threads,
             calls.track_call(self._connections),
-            calls.track_call(self._receipts),
+            calls.track_call(self._acknowledgements),
         ):
-            for seal, chunk in self._iter_tickets(positions):
-                sending = self._encrypt(seal, chunk)
-                self._running[threads.submit(self._send, sending)] = sending
+            for cipher, chunk in self._iter_tickets(positions):
+                outgoing = self._encrypt(cipher, chunk)
+                self._running[threads.submit(self._send, outgoing)] = outgoing
                 while len(self._running) >= self._concurrency:
                     self._collect()
             while self._running:
                 self._collect()
-            self._receipts.finish()
-            return len(self.chunk_ids) == len(positions) and not self._receipts.has_failed
+            self._acknowledgements.finish()
+            return len(self.chunk_ids) == len(positions) and not self._acknowledgements.has_failed
         return False
 
     def _iter_tickets(self, positions: range) -> Iterator[tuple[ContentCipher, pb.ChunkTickets]]:
@@ -106,10 +106,10 @@ class DirectUpload:
         Iteration stops early if a chunk has failed or the gateway doesn't issue a ticket.
         """
         page = deque[pb.ChunkTickets]()
-        seal = ContentCipher(b"")
+        cipher = ContentCipher(b"")
         requested_at = 0.0
         for position in positions:
-            if self._receipts.has_failed:
+            if self._acknowledgements.has_failed:
                 return
             if not page or time.monotonic() - requested_at > MAX_TICKET_AGE_S:
                 requested_at = time.monotonic()
@@ -124,12 +124,12 @@ class DirectUpload:
                 )
                 reply = self._session.gateway.call(self._session.gateway.direct.GetUploadTickets, request)
                 page = deque(reply.chunks)
-                seal = ContentCipher(reply.data_key)
+                cipher = ContentCipher(reply.data_key)
             if not page or page[0].position != position:
                 return
-            yield seal, page.popleft()
+            yield cipher, page.popleft()
 
-    def _encrypt(self, seal: ContentCipher, chunk: pb.ChunkTickets) -> _OutgoingChunk:
+    def _encrypt(self, cipher: ContentCipher, chunk: pb.ChunkTickets) -> _OutgoingChunk:
         """Read and hash a chunk of the file, then encrypt it (`seal.close`) into a reusable buffer."""
         start = chunk.position * CHUNK_BYTES
         plaintext = self._plain[: self._source.size - start]
@@ -138,22 +138,22 @@ class DirectUpload:
         except OSError as error:
             raise local_fault(error, self._source.path) from error
         buffer = self._buffers.pop() if self._buffers else memoryview(LargeBuffer(CHUNK_BYTES + TAG_BYTES))
-        seal.close(chunk.chunk_id, chunk.position, [plaintext], buffer[: len(plaintext) + TAG_BYTES])
+        cipher.close(chunk.chunk_id, chunk.position, [plaintext], buffer[: len(plaintext) + TAG_BYTES])
         self.chunk_ids.append(chunk.chunk_id)
         return _OutgoingChunk(chunk, buffer, len(plaintext))
 
-    def _send(self, sending: _OutgoingChunk) -> pb.ChunkReceipts:
+    def _send(self, outgoing: _OutgoingChunk) -> pb.ChunkReceipts:
         """Send a chunk to the first node that accepts it, and return the acknowledgements.
 
         The result contains no acknowledgements if every node fails.
         """
-        data = sending.buffer[: sending.length + TAG_BYTES]
-        sent = pb.ChunkReceipts(chunk_id=sending.chunk.chunk_id, checksum=xxhash.xxh3_128_hexdigest(data))
+        data = outgoing.buffer[: outgoing.length + TAG_BYTES]
+        sent = pb.ChunkReceipts(chunk_id=outgoing.chunk.chunk_id, checksum=xxhash.xxh3_128_hexdigest(data))
         # One node is enough, because the nodes replicate the chunk themselves.
-        for ticket in sending.chunk.tickets:
+        for ticket in outgoing.chunk.tickets:
             with suppress(OSError):
                 receipts = self._connections.send(
-                    ticket, sent.chunk_id, data, sent.checksum, on_sent=sending.record_sent
+                    ticket, sent.chunk_id, data, sent.checksum, on_sent=outgoing.record_sent
                 )
                 sent.receipts.extend(pb.NodeReceipt(node_id=node, receipt=text) for node, text in receipts.items())
                 break
@@ -163,13 +163,13 @@ class DirectUpload:
         """Wait briefly for chunks to finish, report progress and forward their acknowledgements."""
         done, _ = wait(self._running, PROGRESS_INTERVAL_S, FIRST_COMPLETED)
         self._connections.check_running()
-        for sending in self._running.values():
-            if new_bytes := sending.sent_bytes - sending.reported_bytes:
-                sending.reported_bytes += new_bytes
+        for outgoing in self._running.values():
+            if new_bytes := outgoing.sent_bytes - outgoing.reported_bytes:
+                outgoing.reported_bytes += new_bytes
                 self._on_progress(new_bytes)
         for future in done:
-            sending = self._running.pop(future)
-            self._buffers.append(sending.buffer)
-            self._concurrency = MAX_CONCURRENT_CHUNKS if time.monotonic() - sending.began < SLOW_CHUNK_S else 1
-            self._receipts.add(future.result())
-        self._receipts.send_if_due()
+            outgoing = self._running.pop(future)
+            self._buffers.append(outgoing.buffer)
+            self._concurrency = MAX_CONCURRENT_CHUNKS if time.monotonic() - outgoing.began < SLOW_CHUNK_S else 1
+            self._acknowledgements.add(future.result())
+        self._acknowledgements.send_if_due()

@@ -151,18 +151,18 @@ class RunningBalance(Struct):
         return [*([self.trusted] if self.trusted and is_unlisted else []), *self.verified, *self.waiting]
 
     def has_seen(self, sms_id: str) -> bool:
-        return any(step.sms_id == sms_id for step in self.steps)
+        return any(change.sms_id == sms_id for change in self.steps)
 
     def add(self, alternatives: Sequence[BalanceChange]) -> list[BalanceChange]:
         """Add the alternative steps of one SMS."""
         known = self.steps
-        layout_ids = {step.layout_id for step in known}
-        new = [step if step.layout_id in layout_ids else replace(step, layout="") for step in alternatives]
-        new = [step for step in new if step not in known]
-        if all(step.is_excused for step in self.waiting):
+        layout_ids = {change.layout_id for change in known}
+        new = [change if change.layout_id in layout_ids else replace(change, layout="") for change in alternatives]
+        new = [change for change in new if change not in known]
+        if all(change.is_excused for change in self.waiting):
             new = self._allow_unnamed_fee(new)
         self.waiting = [*self.waiting, *new][-MAX_WAITING_STEPS:]
-        guesses = sum(len(step.before) for step in self.waiting if not step.is_excused)
+        guesses = sum(len(change.before) for change in self.waiting if not change.is_excused)
         return self._extend_chain(self.trusted) if self.trusted and guesses <= MAX_GUESSES else []
 
     def _allow_unnamed_fee(self, alternatives: list[BalanceChange]) -> list[BalanceChange]:
@@ -171,29 +171,29 @@ class RunningBalance(Struct):
         A range is far easier to guess than an exact balance, so this must only be tried while every message has fitted.
         """
         trusted = self.trusted
-        debit = next((step for step in alternatives if not step.transaction_key), None)
-        if trusted is None or debit is None or any(step.follows(trusted) for step in alternatives):
+        debit = next((change for change in alternatives if not change.transaction_key), None)
+        if trusted is None or debit is None or any(change.follows(trusted) for change in alternatives):
             return alternatives
         fitted = self._add_unnamed_fee(debit)
         return [fitted] if fitted and (fitted.unnamed_fee or 0) <= trusted.after * MAX_FEE_OF_BALANCE else alternatives
 
-    def _add_unnamed_fee(self, step: BalanceChange) -> BalanceChange | None:
+    def _add_unnamed_fee(self, change: BalanceChange) -> BalanceChange | None:
         """Return a debit with the fee that makes it fit the trusted balance, or None if no believable fee does."""
-        if self.trusted is None or step.transaction_key or not step.spent:
+        if self.trusted is None or change.transaction_key or not change.spent:
             return None
-        fee = self.trusted.after - max(step.before)
-        if not 0 < fee <= step.spent * MAX_FEE_OF_AMOUNT:
+        fee = self.trusted.after - max(change.before)
+        if not 0 < fee <= change.spent * MAX_FEE_OF_AMOUNT:
             return None
-        return replace(step, before=frozenset([self.trusted.after]), unnamed_fee=fee)
+        return replace(change, before=frozenset([self.trusted.after]), unnamed_fee=fee)
 
     def find_unconfirmed_debit(self) -> BalanceChange | None:
         """Return the waiting debit that would continue the chain if the admin confirmed its unstated fee."""
-        recent = [step for step in self.waiting if self.trusted and step.sent_at >= self.trusted.sent_at]
+        recent = [change for change in self.waiting if self.trusted and change.sent_at >= self.trusted.sent_at]
         return next(filter(None, map(self._add_unnamed_fee, recent)), None)
 
     def trust_debit(self, debit: BalanceChange) -> list[BalanceChange]:
         """Accept the result of `find_unconfirmed_debit`, and return the later steps that this verifies."""
-        self.waiting = [*(replace(step, is_excused=True) for step in self.waiting), debit]
+        self.waiting = [*(replace(change, is_excused=True) for change in self.waiting), debit]
         self._accept(debit)
         return self._extend_chain(debit)
 
@@ -206,14 +206,18 @@ class RunningBalance(Struct):
         """
         verified = []
         remaining_keys = set(transaction_keys)
-        for step in sorted(self.waiting, key=lambda item: item.sent_at):
-            if step.transaction_key in remaining_keys and step.has_known_layout(learned_ids) and step in self.waiting:
-                self._accept(step)
-                chain = [step, *self._extend_chain(step)]
+        for change in sorted(self.waiting, key=lambda item: item.sent_at):
+            if (
+                change.transaction_key in remaining_keys
+                and change.has_known_layout(learned_ids)
+                and change in self.waiting
+            ):
+                self._accept(change)
+                chain = [change, *self._extend_chain(change)]
                 remaining_keys -= {item.transaction_key for item in chain}
                 verified += chain
         if verified:
-            self.waiting = [replace(step, is_excused=True) for step in self.waiting]
+            self.waiting = [replace(change, is_excused=True) for change in self.waiting]
         return verified
 
     def _extend_chain(self, start: BalanceChange) -> list[BalanceChange]:
@@ -223,7 +227,7 @@ class RunningBalance(Struct):
         """
         chain = [start]
         while following := self._list_following(chain[-1]):
-            chain.append(min(following, key=lambda step: step.sent_at))
+            chain.append(min(following, key=lambda change: change.sent_at))
             self._accept(chain[-1])
         if self.trusted is None or self.trusted == start or self.trusted.sent_at <= chain[-1].sent_at:
             self.trusted = chain[-1]
@@ -231,32 +235,34 @@ class RunningBalance(Struct):
 
     def _list_following(self, last: BalanceChange) -> list[BalanceChange]:
         """Return the waiting steps that follow `last`. Guesses that piled up beyond the limit aren't tried."""
-        recent = [step for step in self.waiting if step.sent_at >= last.sent_at - REORDERING_US]
-        recent.sort(key=lambda step: step.is_excused)
-        guesses = accumulate(len(step.before) for step in recent)
+        recent = [change for change in self.waiting if change.sent_at >= last.sent_at - REORDERING_US]
+        recent.sort(key=lambda change: change.is_excused)
+        guesses = accumulate(len(change.before) for change in recent)
         return [
-            step for step, count in zip(recent, guesses, strict=True) if count <= MAX_GUESSES and step.follows(last)
+            change
+            for change, count in zip(recent, guesses, strict=True)
+            if count <= MAX_GUESSES and change.follows(last)
         ]
 
-    def _accept(self, step: BalanceChange) -> None:
-        self.waiting.remove(step)
-        self.waiting = [other for other in self.waiting if not step.sms_id or other.sms_id != step.sms_id]
-        self.verified = [*self.verified, step][-MAX_VERIFIED_STEPS:]
+    def _accept(self, change: BalanceChange) -> None:
+        self.waiting.remove(change)
+        self.waiting = [other for other in self.waiting if not change.sms_id or other.sms_id != change.sms_id]
+        self.verified = [*self.verified, change][-MAX_VERIFIED_STEPS:]
 
-    def is_linked(self, step: BalanceChange) -> bool:
+    def is_linked(self, change: BalanceChange) -> bool:
         """Return whether a step is verified, or at least starts at the balance in the SMS before it."""
-        return step in self.verified or any(step.follows(other) for other in self._list_previous(step))
+        return change in self.verified or any(change.follows(other) for other in self._list_previous(change))
 
-    def _list_previous(self, step: BalanceChange) -> list[BalanceChange]:
+    def _list_previous(self, change: BalanceChange) -> list[BalanceChange]:
         """Return the trusted step and the waiting steps that may come directly before a waiting step."""
-        earlier = [other for other in self.waiting if other.sms_id != step.sms_id and other.sent_at <= step.sent_at]
+        earlier = [other for other in self.waiting if other.sms_id != change.sms_id and other.sent_at <= change.sent_at]
         latest = max(reversed(earlier), key=lambda other: other.sent_at, default=None)
         previous = [other for other in earlier if latest and other.sms_id == latest.sms_id]
         return [*previous, self.trusted] if self.trusted else previous
 
-    def measure_gap(self, step: BalanceChange) -> Decimal | None:
+    def measure_gap(self, change: BalanceChange) -> Decimal | None:
         """Return the unexplained change in the balance before a waiting step, or None if there's nothing to compare."""
-        seen = [step]
+        seen = [change]
         while linked := [item for item in self.waiting if seen[-1].follows(item) and item not in seen]:
             seen.append(linked[-1])
         first = seen[-1]
@@ -265,30 +271,32 @@ class RunningBalance(Struct):
 
     def list_drops(self, sms_id: str, chain: Sequence[BalanceChange]) -> list[BalanceDrop]:
         """Return the unexplained drops in the balance before and after a new SMS. `chain` has the steps it verified."""
-        drops = [BalanceDrop(step.unnamed_fee, step.sent_at) for step in chain if step.unnamed_fee]
+        drops = [BalanceDrop(change.unnamed_fee, change.sent_at) for change in chain if change.unnamed_fee]
         trusted_at = self.trusted.sent_at if self.trusted else 0
-        recent = [step for step in self.waiting if step.sent_at >= trusted_at]
-        linked_ids = {step.sms_id for step in recent if self.is_linked(step)}
+        recent = [change for change in self.waiting if change.sent_at >= trusted_at]
+        linked_ids = {change.sms_id for change in recent if self.is_linked(change)}
         debit = self.find_unconfirmed_debit()
-        for step in recent:
-            may_be_fee = debit is not None and step.sms_id == debit.sms_id
-            if may_be_fee and not self._add_unnamed_fee(step):
+        for change in recent:
+            may_be_fee = debit is not None and change.sms_id == debit.sms_id
+            if may_be_fee and not self._add_unnamed_fee(change):
                 continue
-            for previous in [] if step.sms_id in linked_ids else self._list_previous(step):
-                is_new = sms_id in {step.sms_id, previous.sms_id} or previous in chain
-                amount = previous.after - min(step.before)
-                if is_new and amount > 0 and previous.sent_at >= trusted_at and not previous.follows(step):
+            for previous in [] if change.sms_id in linked_ids else self._list_previous(change):
+                is_new = sms_id in {change.sms_id, previous.sms_id} or previous in chain
+                amount = previous.after - min(change.before)
+                if is_new and amount > 0 and previous.sent_at >= trusted_at and not previous.follows(change):
                     later = [item for item in recent if item.sent_at >= previous.sent_at]
                     later_keys = frozenset(item.transaction_key for item in later if item.sms_id != previous.sms_id)
-                    drops.append(BalanceDrop(amount, step.sent_at, later_keys, may_be_fee and previous == self.trusted))
+                    drops.append(
+                        BalanceDrop(amount, change.sent_at, later_keys, may_be_fee and previous == self.trusted)
+                    )
         return drops
 
-    def may_be_spending(self, step: BalanceChange, learned_ids: Collection[str]) -> bool:
+    def may_be_spending(self, change: BalanceChange, learned_ids: Collection[str]) -> bool:
         """Return whether a step could be money that the admin sent.
 
         Even a learned layout may be used for both credits and debits, so it only rules out a debit if the balance fits.
         """
-        return step.spent is not None and not (step.layout_id in learned_ids and self.is_linked(step))
+        return change.spent is not None and not (change.layout_id in learned_ids and self.is_linked(change))
 
     def may_have_returned(
         self, credit: BalanceChange, chain: Sequence[BalanceChange], learned_ids: Collection[str]
@@ -297,28 +305,28 @@ class RunningBalance(Struct):
 
         `chain` has the steps that were verified when the payment's SMS arrived.
         """
-        for step in self.steps:
-            if step.sms_id == credit.sms_id or not self._may_refund(step, credit, learned_ids):
+        for change in self.steps:
+            if change.sms_id == credit.sms_id or not self._may_refund(change, credit, learned_ids):
                 continue
-            is_close = step.sent_at >= credit.sent_at - REORDERING_US
-            is_unexplained = is_close and credit in chain and step in self.waiting and not step.is_excused
-            if step.sent_at > credit.sent_at or step in chain or is_unexplained:
+            is_close = change.sent_at >= credit.sent_at - REORDERING_US
+            is_unexplained = is_close and credit in chain and change in self.waiting and not change.is_excused
+            if change.sent_at > credit.sent_at or change in chain or is_unexplained:
                 return True
         return False
 
-    def _may_refund(self, step: BalanceChange, credit: BalanceChange, learned_ids: Collection[str]) -> bool:
-        is_debit = not step.transaction_key
-        may_be_spending = self.may_be_spending(step, learned_ids)
-        if step.party_suffix and credit.party_suffix:
-            is_to_payer = step.party_suffix == credit.party_suffix and (is_debit or may_be_spending)
-            return is_to_payer or (may_be_spending and step.spent == credit.amount)
-        return may_be_spending and (is_debit or is_similar_amount(step.spent, credit.amount))
+    def _may_refund(self, change: BalanceChange, credit: BalanceChange, learned_ids: Collection[str]) -> bool:
+        is_debit = not change.transaction_key
+        may_be_spending = self.may_be_spending(change, learned_ids)
+        if change.party_suffix and credit.party_suffix:
+            is_to_payer = change.party_suffix == credit.party_suffix and (is_debit or may_be_spending)
+            return is_to_payer or (may_be_spending and change.spent == credit.amount)
+        return may_be_spending and (is_debit or is_similar_amount(change.spent, credit.amount))
 
     def forget_layout(self, layout_id: str) -> None:
         """Stop the existing steps from counting towards learning a layout."""
 
-        def forget(step: BalanceChange) -> BalanceChange:
-            return replace(step, layout_id=UNLEARNABLE, layout="") if step.layout_id == layout_id else step
+        def forget(change: BalanceChange) -> BalanceChange:
+            return replace(change, layout_id=UNLEARNABLE, layout="") if change.layout_id == layout_id else change
 
         self.trusted = self.trusted and forget(self.trusted)
         self.waiting = list(map(forget, self.waiting))

@@ -86,7 +86,7 @@ class ForwarderRules(Struct, frozen=True):
                 field="max_overpayment", reason=field_errors.NotInRange(minimum=0, maximum=self.max_payment)
             )
 
-    def exceeded_cap(self, amount: int, currency: str, confirmed_today: int) -> TransactionHoldReason | None:
+    def find_exceeded_cap(self, amount: int, currency: str, confirmed_today: int) -> TransactionHoldReason | None:
         """Return the cap that one more payment would exceed, if any. A payment in another currency always does."""
         if currency != self.currency or amount > self.max_payment:
             return TransactionHoldReason.PAYMENT_CAP

@@ -88,7 +88,7 @@ class UnlistedConfirmation:
 
 @dataclass(frozen=True)
 class ClaimedPayment:
-    """What a customer says they paid. `key` is the transaction ID, normalised by `transaction_ids.key`."""
+    """What a customer says they paid. `key` is the transaction ID, normalised by `transaction_ids.make_key`."""
 
     key: str
     amount: int

@@ -88,22 +88,22 @@ def from_entries(entries: Sequence[Entry], now: int, utc_offset_s: int = 0) -> T
     # A debit with a payment's own ID is its fee or its reversal.
     debits = [entry for entry in entries if entry.kind == StatementEntryKind.PAID_OUT and entry.key not in received]
     transfers = [_build_transfer(entry, now, offset_us) for entry in debits]
-    period = _covered_period(entries, offset_us)
+    period = _compute_covered_period(entries, offset_us)
     return TransactionReport(list(received.values()), reversals, period, failed_keys, transfers)
 
 
 def _build_transfer(entry: Entry, now: int, offset_us: int) -> OutgoingTransfer:
-    numbers = [number for number in parties.find_numbers(entry.text) if transaction_ids.key(number) != entry.key]
+    numbers = [number for number in parties.find_numbers(entry.text) if transaction_ids.make_key(number) != entry.key]
     return OutgoingTransfer(
         frozenset() if entry.amount is None else frozenset([entry.amount, entry.amount + entry.fee]),
-        _latest_time(entry, now, offset_us),
+        _compute_latest_time(entry, now, offset_us),
         tuple(numbers),
         frozenset(normalise_words(entry.text).split()),
         is_spending=True,
     )
 
 
-def transfer_from_sms(sms: ScannedSms, sent_at: int, utc_offset_s: int) -> OutgoingTransfer:
+def parse_transfer_sms(sms: ScannedSms, sent_at: int, utc_offset_s: int) -> OutgoingTransfer:
     """Read a forwarded SMS that isn't a payment as money that the admin sent."""
     return OutgoingTransfer(
         frozenset(reading.amount + fee for reading in sms.readings for fee in (0, sms.fee)),
@@ -116,18 +116,18 @@ def transfer_from_sms(sms: ScannedSms, sent_at: int, utc_offset_s: int) -> Outgo
     )
 
 
-def reversal_from_sms(sms: ScannedSms, amount: Decimal | None, now: int, utc_offset_s: int) -> ReportedReversal:
+def parse_reversal_sms(sms: ScannedSms, amount: Decimal | None, now: int, utc_offset_s: int) -> ReportedReversal:
     name = sms.party_name or sms.entry.party_name
     entry = replace(sms.entry, amount=amount, party_number=sms.party_number, party_name=name)
     return _build_reversal(entry, now, utc_offset_s * SECOND_US)
 
 
 def find_timestamp(entry: Entry, utc_offset_s: int) -> int | None:
-    return _timestamp(entry, utc_offset_s * SECOND_US)
+    return _to_timestamp(entry, utc_offset_s * SECOND_US)
 
 
 def find_other_key(entry: Entry) -> str:
-    return next(filter(_is_key, map(transaction_ids.key, entry.other_ids)), "")
+    return next(filter(_is_key, map(transaction_ids.make_key, entry.other_ids)), "")
 
 
 def _has_failed_permanently(entry: Entry) -> bool:
@@ -155,7 +155,7 @@ def _build_transaction(receipts: list[Entry], now: int, offset_us: int) -> Repor
         payer_number=clean_field(first.party_number),
         payer_name=clean_field(first.party_name),
         network=first.network,
-        occurred_at=_timestamp(first, offset_us),
+        occurred_at=_to_timestamp(first, offset_us),
         created_at=now,
     )
 
@@ -169,26 +169,26 @@ def _is_reversing_debit(entry: Entry, received: dict[str, ReportedTransaction]) 
 
 
 def _build_reversal(entry: Entry, now: int, offset_us: int) -> ReportedReversal:
-    named_ids = [entry.transaction_id, *entry.other_ids, *transaction_ids.possible_ids(entry.text)]
-    keys = dict.fromkeys(map(transaction_ids.key, named_ids))
+    named_ids = [entry.transaction_id, *entry.other_ids, *transaction_ids.find_possible_ids(entry.text)]
+    keys = dict.fromkeys(map(transaction_ids.make_key, named_ids))
     named_keys = " ".join(list(filter(_is_key, keys))[:MAX_NAMED_KEYS])
     facts = f"{named_keys} {entry.amount} {entry.local_time}"
     reversal_id = hashlib.sha256(facts.encode()).hexdigest()
 
-    latest_at = _latest_time(entry, now, offset_us)
+    latest_at = _compute_latest_time(entry, now, offset_us)
     # The payer is only needed to find a transaction that the entry doesn't name.
     payer = ("", "") if entry.other_ids else (clean_field(entry.party_number), clean_field(entry.party_name))
     return ReportedReversal(reversal_id, named_keys, latest_at, entry.amount, *payer, created_at=now)
 
 
-def _latest_time(entry: Entry, now: int, offset_us: int) -> int:
+def _compute_latest_time(entry: Entry, now: int, offset_us: int) -> int:
     has_time_of_day = entry.local_time is not None and entry.local_time.time() != time.min
-    return (_timestamp(entry, offset_us) or now) + (MINUTE_US if has_time_of_day else DAY_US)
+    return (_to_timestamp(entry, offset_us) or now) + (MINUTE_US if has_time_of_day else DAY_US)
 
 
-def _covered_period(entries: Sequence[Entry], offset_us: int) -> range:
+def _compute_covered_period(entries: Sequence[Entry], offset_us: int) -> range:
     local_times = list(
-        filter(None, (_timestamp(entry, offset_us=0) for entry in entries if entry.is_row and entry.key))
+        filter(None, (_to_timestamp(entry, offset_us=0) for entry in entries if entry.is_row and entry.key))
     )
     if not local_times:
         return range(0)
@@ -196,7 +196,7 @@ def _covered_period(entries: Sequence[Entry], offset_us: int) -> range:
     return range(midnight - offset_us, max(local_times) - offset_us)
 
 
-def _timestamp(entry: Entry, offset_us: int) -> int | None:
+def _to_timestamp(entry: Entry, offset_us: int) -> int | None:
     if entry.local_time is None:
         return None
     # A date before 1970 would give a timestamp that is treated as missing, or that can't be displayed.

@@ -75,7 +75,7 @@ class PaymentAlarm(StrEnum):
 
 
 class ReportedTransaction(Struct, frozen=True):
-    """Money that was reported as received. Keys are normalised by `transaction_ids.key`."""
+    """Money that was reported as received. Keys are normalised by `transaction_ids.make_key`."""
 
     transaction_key: str
     transaction_id: str
@@ -118,13 +118,13 @@ class ReportedTransaction(Struct, frozen=True):
     @property
     def is_available(self) -> bool:
         """Whether the money is unused, with no sign that it went back to the payer or was for something else."""
-        doubts = {
+        hold_reasons = {
             TransactionHoldReason.EXCLUDED,
             TransactionHoldReason.REVERSAL,
             TransactionHoldReason.RETURNED,
             TransactionHoldReason.REFUSED,
         }
-        return not (self.payment_id or self.is_reversed or self.holds & doubts)
+        return not (self.payment_id or self.is_reversed or self.holds & hold_reasons)
 
     def with_holds(self, *added: str, lifted: Collection[str] = ()) -> ReportedTransaction:
         """Add and lift hold reasons, keeping any others."""
@@ -219,7 +219,7 @@ def is_same_name(first: str, second: str) -> bool:
 
 def merge(known: ReportedTransaction, reported: ReportedTransaction) -> ReportedTransaction:
     """Return a known transaction, updated with the details from a new report."""
-    is_contradicted = not _agree(known, reported)
+    is_contradicted = not _amounts_match(known, reported)
     if known.source == TransactionSource.STATEMENT and reported.source != TransactionSource.STATEMENT:
         return known
     if known.source == TransactionSource.SMS == reported.source:
@@ -241,6 +241,6 @@ def merge(known: ReportedTransaction, reported: ReportedTransaction) -> Reported
     return replace(corrected, alarm="") if known.alarm == PaymentAlarm.MISSING else corrected
 
 
-def _agree(first: ReportedTransaction, second: ReportedTransaction) -> bool:
+def _amounts_match(first: ReportedTransaction, second: ReportedTransaction) -> bool:
     currencies = {first.currency, second.currency} - {""}
     return first.amount == second.amount and len(currencies) <= 1

@@ -106,7 +106,7 @@ class AmountNotation:
 
     def value(self, amount: StatementAmount) -> Decimal | None:
         """Return the absolute value of an amount, or None if it's invalid or ambiguous."""
-        candidates = _possible_values(amount.digits)
+        candidates = _parse_possible_values(amount.digits)
         if len(set(candidates.values())) == 1:
             return next(iter(candidates.values()))
         if not candidates:
@@ -144,7 +144,7 @@ def parse_sms(text: str, currency: str) -> Decimal | None:
     amount = parse(text)
     if amount is None:
         return None
-    values = _possible_values(amount.digits).values()
+    values = _parse_possible_values(amount.digits).values()
     has_three_decimals = money.decimal_places(currency) >= _GROUP_DIGITS
     return min(values, default=None) if has_three_decimals else max(values, default=None)
 
@@ -159,7 +159,7 @@ def parse_typed(text: str, currency: str) -> Decimal | None:
     if amount is None or value is None or amount.is_negative or parse_currency(text, currency) not in ("", currency):
         return None
     decimals = money.decimal_places(currency)
-    is_ambiguous = len(set(_possible_values(amount.digits).values())) > 1
+    is_ambiguous = len(set(_parse_possible_values(amount.digits).values())) > 1
     if is_ambiguous and "." in amount.digits and 0 < decimals < _GROUP_DIGITS:
         return None
     smallest_units = value.scaleb(decimals)
@@ -167,12 +167,12 @@ def parse_typed(text: str, currency: str) -> Decimal | None:
 
 
 def parse_currency(text: str, expected: str) -> str:
-    """Return the currency written next to an amount, converted by `iso_code`."""
+    """Return the currency written next to an amount, converted by `resolve_iso_code`."""
     amount = parse(text)
-    return iso_code(amount.currency_name, expected) if amount else ""
+    return resolve_iso_code(amount.currency_name, expected) if amount else ""
 
 
-def iso_code(name: str, expected: str) -> str:
+def resolve_iso_code(name: str, expected: str) -> str:
     """Return the ISO code for a currency name, preferring `expected` if the name is ambiguous.
 
     An unknown name is returned in upper case, so that it won't match any order's currency.
@@ -191,13 +191,13 @@ def detect_notation(amounts: Iterable[StatementAmount], *, has_cents: bool) -> A
     """Detect a statement's decimal separator from the amounts that are only valid with one of the two."""
     proven: set[str] = set()
     for amount in amounts:
-        candidates = _possible_values(amount.digits)
+        candidates = _parse_possible_values(amount.digits)
         if len(candidates) == 1:
             proven |= candidates.keys()
     return AmountNotation(frozenset(proven) or DECIMAL_MARKS, has_cents)
 
 
-def _possible_values(digits: str) -> dict[str, Decimal]:
+def _parse_possible_values(digits: str) -> dict[str, Decimal]:
     """Return the value of the digits under each decimal separator that gives a valid number."""
     candidates = {}
     for mark in DECIMAL_MARKS:

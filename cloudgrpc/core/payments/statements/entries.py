@@ -64,7 +64,7 @@ class Entry:
 
     @property
     def key(self) -> str:
-        return transaction_ids.key(self.transaction_id)
+        return transaction_ids.make_key(self.transaction_id)
 
     @property
     def named_keys(self) -> set[str]:
@@ -72,7 +72,7 @@ class Entry:
 
         They don't prove a payment, because a payer can type any ID as their reference.
         """
-        return {self.key, *map(transaction_ids.key, _WORD.findall(self.text))} - {""}
+        return {self.key, *map(transaction_ids.make_key, _WORD.findall(self.text))} - {""}
 
 
 SUCCESS = re.compile(

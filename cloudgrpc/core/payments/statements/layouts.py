@@ -132,34 +132,34 @@ class PaymentSms:
 
 def find(message: str) -> PaymentSms | None:
     """Return the fields of a simplified message, or None unless it unambiguously matches a known layout."""
-    for network, pattern in _patterns():
+    for network, pattern in _compile_patterns():
         if match := pattern.match(message):
-            receipt = PaymentSms(network, **match.groupdict(""))
-            return None if _is_suspicious(receipt) else receipt
+            payment_sms = PaymentSms(network, **match.groupdict(""))
+            return None if _is_suspicious(payment_sms) else payment_sms
     return None
 
 
 def is_imitated(message: str) -> bool:
     """Return whether a simplified message matches a built-in layout but contains text that `find` doesn't trust."""
-    return find(message) is None and any(pattern.match(message) for _, pattern in _patterns())
+    return find(message) is None and any(pattern.match(message) for _, pattern in _compile_patterns())
 
 
-def _is_suspicious(receipt: PaymentSms) -> bool:
+def _is_suspicious(payment_sms: PaymentSms) -> bool:
     """Return whether the free text imitates the network's own fields, or casts doubt on the payment.
 
     If a payer's note imitates the rest of the layout, the real fields end up in `advertisement`.
     """
-    free_text = f"{receipt.payer} | {receipt.note} | {receipt.advertisement}"
+    free_text = f"{payment_sms.payer} | {payment_sms.note} | {payment_sms.advertisement}"
     if wording.LABELLED_ID.search(free_text) or wording.BALANCE.search(free_text):
         return True
-    words = entries.normalise_words(f"{receipt.payer} {receipt.advertisement}")
+    words = entries.normalise_words(f"{payment_sms.payer} {payment_sms.advertisement}")
     return wording.mentions_transaction(free_text) or bool(
         entries.FAILURE.search(words) or entries.REVERSAL.search(words)
     )
 
 
 @functools.cache
-def _patterns() -> list[tuple[str, re.Pattern[str]]]:
+def _compile_patterns() -> list[tuple[str, re.Pattern[str]]]:
     return [(network, _compile(template)) for network, templates in TEMPLATES.items() for template in templates]
 
 

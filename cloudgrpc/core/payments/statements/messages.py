@@ -33,13 +33,13 @@ def read(text: str, line_number: int, currency: str, own_numbers: Sequence[str])
     direction = _detect_direction(wording.strip_preface(message), own_numbers)
     if (
         direction == StatementEntryKind.RECEIVED
-        and not wording.leading_id(message)
+        and not wording.find_leading_id(message)
         and wording.ROW_AFTER_LABEL.search(message)
     ):
         return unparsed
-    receipt = layouts.find(message) if direction == StatementEntryKind.RECEIVED else None
-    if receipt and transaction_ids.has_usable_length(receipt.id):
-        return _parse_by_layout(unparsed, receipt, currency)
+    payment_sms = layouts.find(message) if direction == StatementEntryKind.RECEIVED else None
+    if payment_sms and transaction_ids.has_usable_length(payment_sms.id):
+        return _parse_by_layout(unparsed, payment_sms, currency)
     return _parse_by_wording(unparsed, message, direction, currency)
 
 
@@ -58,21 +58,21 @@ def _detect_direction(body: str, own_numbers: Sequence[str]) -> StatementEntryKi
     return StatementEntryKind.RECEIVED if is_to_admin and has_succeeded else StatementEntryKind.UNCLEAR
 
 
-def _parse_by_layout(unparsed: Entry, receipt: layouts.PaymentSms, currency: str) -> Entry:
-    amount = amounts.parse_sms(receipt.amount, currency)
+def _parse_by_layout(unparsed: Entry, payment_sms: layouts.PaymentSms, currency: str) -> Entry:
+    amount = amounts.parse_sms(payment_sms.amount, currency)
     return replace(
         unparsed,
-        transaction_id=receipt.id.upper(),
+        transaction_id=payment_sms.id.upper(),
         kind=StatementEntryKind.RECEIVED,
         amount=amount,
-        currency=amounts.parse_currency(receipt.amount, currency),
-        other_ids=(receipt.other_id.upper(),) if receipt.other_id else (),
-        party_number=parties.find_number(receipt.payer),
-        party_name=parties.find_name(receipt.payer),
-        local_time=dates.find(receipt.time) or dates.from_transaction_id(receipt.id),
-        balance=amounts.parse_sms(receipt.balance, currency),
-        fee=amounts.parse_sms(receipt.fee, currency) or Decimal(0),
-        network=receipt.network,
+        currency=amounts.parse_currency(payment_sms.amount, currency),
+        other_ids=(payment_sms.other_id.upper(),) if payment_sms.other_id else (),
+        party_number=parties.find_number(payment_sms.payer),
+        party_name=parties.find_name(payment_sms.payer),
+        local_time=dates.find(payment_sms.time) or dates.from_transaction_id(payment_sms.id),
+        balance=amounts.parse_sms(payment_sms.balance, currency),
+        fee=amounts.parse_sms(payment_sms.fee, currency) or Decimal(0),
+        network=payment_sms.network,
         is_known_layout=amount is not None,
     )
 
@@ -141,9 +141,9 @@ def _has_transaction(rest: str) -> bool:
 
 def _extract_id(message: str) -> str:
     """Return the message's ID, or "" if it has several, since the payer may have typed one of them."""
-    leading = wording.leading_id(message)
+    leading = wording.find_leading_id(message)
     ids: list[str] = [leading] if leading else wording.LABELLED_ID.findall(message)
-    is_certain = len(set(map(transaction_ids.key, ids))) == 1 and transaction_ids.has_usable_length(ids[0])
+    is_certain = len(set(map(transaction_ids.make_key, ids))) == 1 and transaction_ids.has_usable_length(ids[0])
     return ids[0].upper() if is_certain else ""
 
 

@@ -99,7 +99,7 @@ class ScannedSms:
 
     def apply_layouts(self, learned_ids: Collection[str]) -> ScannedSms:
         """Accept `possible_id` if the message has a learned layout, since such a layout always has a real ID."""
-        is_learned = any(digest(reading.layout) in learned_ids for reading in self.readings)
+        is_learned = any(hash_text(reading.layout) in learned_ids for reading in self.readings)
         return (
             replace(self, transaction_id=self.possible_id, possible_id="") if is_learned and self.possible_id else self
         )
@@ -110,7 +110,7 @@ def scan(text: str, currency: str, own_numbers: Sequence[str] = ()) -> ScannedSm
     if len(entry.text) > messages.MAX_LENGTH:
         return ScannedSms(entry)
     tokens = sms_tokens.split(entry.text, currency)
-    sms_id = digest(" ".join(token.text for token in tokens if not token.word) + entry.transaction_id)
+    sms_id = hash_text(" ".join(token.text for token in tokens if not token.word) + entry.transaction_id)
     if entry.is_known_layout and entry.amount is not None:
         reading = SmsReading(entry.amount, entry.currency, entry.balance, credit_fee=entry.fee)
         party = entry.party_number, entry.party_name
@@ -120,7 +120,7 @@ def scan(text: str, currency: str, own_numbers: Sequence[str] = ()) -> ScannedSm
     return _UnknownSms(entry, tokens, currency, own_numbers).scan(sms_id)
 
 
-def digest(text: str) -> str:
+def hash_text(text: str) -> str:
     return hashlib.sha256(text.encode(errors="replace")).hexdigest()[:DIGEST_LENGTH]
 
 
@@ -164,7 +164,7 @@ class _UnknownSms:
         says_received = is_unclear and bool(_RECEIVED_WORDS.search(opening))
         name = " ".join(self._tokens[position].text for position in self._name)
         found_id = "" if self._id is None else self._tokens[self._id].text.upper()
-        leading_id = wording.leading_id(entries.simplify(entry.text)) and entry.transaction_id
+        leading_id = wording.find_leading_id(entries.simplify(entry.text)) and entry.transaction_id
         is_doubtful = not leading_id and self._may_have_typed_id(min(candidates, default=0))
         return ScannedSms(
             entry,
@@ -331,7 +331,7 @@ class _UnknownSms:
         # If the note comes first, there's no telling which of two amounts the payer typed.
         if self._is_in_note(amount) and len({self._values[position] for position in self._list_amounts()}) > 1:
             return False
-        has_other_id = transaction_ids.key(self._entry.transaction_id) not in {"", self._get_key()}
+        has_other_id = transaction_ids.make_key(self._entry.transaction_id) not in {"", self._get_key()}
         if has_other_id or layouts.is_imitated(entries.simplify(self._entry.text)):
             return False
         label = self._read_words_before(balance)
@@ -339,7 +339,7 @@ class _UnknownSms:
         return bool(label) and rivals == [balance]
 
     def _get_key(self) -> str:
-        return "" if self._id is None else transaction_ids.key(self._tokens[self._id].text)
+        return "" if self._id is None else transaction_ids.make_key(self._tokens[self._id].text)
 
     def _read_words_before(self, position: int) -> list[str]:
         """Return a number's label, or else the word before it."""

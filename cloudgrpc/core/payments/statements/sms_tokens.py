@@ -98,7 +98,7 @@ def _parse_currency(token: SmsToken, expected: str) -> str:
     name = token.word.upper()
     if name != expected and name not in amounts.CURRENCY_NAMES:
         return ""
-    code = amounts.iso_code(name, expected)
+    code = amounts.resolve_iso_code(name, expected)
     # A single letter is more likely to be a word or an initial than a foreign currency.
     return code if code == expected or len(name) > 1 or not name.isalpha() else ""
 
@@ -159,7 +159,7 @@ def find_id(tokens: Sequence[SmsToken], phone: int | None, own_numbers: Sequence
         return None
     text = tokens[first].text
     is_leading = first <= 1 and not text.isalpha() and not text.isdecimal()
-    keys = {transaction_ids.key(tokens[position].text) for position in candidates}
+    keys = {transaction_ids.make_key(tokens[position].text) for position in candidates}
     return first if is_leading or len(keys) == 1 else None
 
 

@@ -76,7 +76,7 @@ def _is_continuation(lines: list[str], next_line: str) -> bool:
 
 def _is_message_continuation(above: str, line: str) -> bool:
     if not wording.strip_preface(above):
-        return not wording.leading_id(line)
+        return not wording.find_leading_id(line)
     # A line after an unfinished payer's note is always a continuation, because a payer can type a line break and a fake
     # payment SMS into their note.
     if wording.ends_in_note(above):

@@ -255,14 +255,14 @@ def _parse_row(row: _StatementRow, conventions: _Conventions, currency: str, own
     transaction_id = _parse_id(row.cell(StatementColumn.ID))
     linked_id = _parse_id(row.cell(StatementColumn.LINKED_ID))
     time_text = f"{row.cell(StatementColumn.DATE)} {row.cell(StatementColumn.TIME)}".strip()
-    party = _party_text(row, kind)
+    party = _get_party_text(row, kind)
     return Entry(
         row.line_number,
         text,
         transaction_id,
         kind,
         amount=conventions.notation.value(amount) if amount else None,
-        currency=amounts.iso_code(
+        currency=amounts.resolve_iso_code(
             currency_name or row.cell(StatementColumn.CURRENCY) or row.header.currency_name, currency
         ),
         other_ids=(linked_id,) if linked_id else (),
@@ -283,7 +283,7 @@ def _parse_id(cell: str) -> str:
     return cleaned if transaction_ids.has_usable_length(cleaned) else ""
 
 
-def _party_text(row: _StatementRow, kind: StatementEntryKind) -> str:
+def _get_party_text(row: _StatementRow, kind: StatementEntryKind) -> str:
     """Return the text that identifies the other party. MTN writes numbers as "FRI:233240000002/MSISDN"."""
     side = (
         StatementColumn.RECIPIENT
@@ -320,7 +320,7 @@ def _detect_direction(
     if _is_negative(row.amount(row.money_column)):
         return StatementEntryKind.PAID_OUT
     if row.has(StatementColumn.CREDIT):
-        return _direction_by_column(row)
+        return _infer_direction_by_column(row)
     if row.has(StatementColumn.GROSS) or is_signed:
         is_outgoing = entries.OUTGOING.search(normalise_words(row.cell(StatementColumn.TYPE)))
         # The amount is positive, but the type may still suggest outgoing money, because MTN calls a customer's payment
@@ -330,10 +330,10 @@ def _detect_direction(
             if is_outgoing and not _is_to_own_number(row, own_numbers)
             else StatementEntryKind.RECEIVED
         )
-    return _direction_without_sign(row, description, own_numbers)
+    return _infer_unsigned_direction(row, description, own_numbers)
 
 
-def _direction_by_column(row: _StatementRow) -> StatementEntryKind:
+def _infer_direction_by_column(row: _StatementRow) -> StatementEntryKind:
     is_credit = _is_nonzero(row.amount(StatementColumn.CREDIT))
     is_debit = _is_nonzero(row.amount(StatementColumn.DEBIT))
     if is_credit == is_debit:
@@ -355,12 +355,12 @@ def _estimate_absolute_value(amount: StatementAmount | None) -> Decimal:
     return amounts.detect_notation([amount], has_cents=False).value(amount) or Decimal(0)
 
 
-def _direction_without_sign(row: _StatementRow, description: str, own_numbers: Sequence[str]) -> StatementEntryKind:
+def _infer_unsigned_direction(row: _StatementRow, description: str, own_numbers: Sequence[str]) -> StatementEntryKind:
     """Return a row's direction when all amounts are in one column and none of them is negative."""
     before = row.amount(StatementColumn.BALANCE_BEFORE)
     after = row.amount(StatementColumn.BALANCE)
     if before and after:
-        return _direction_by_balance(before, after)
+        return _infer_direction_by_balance(before, after)
     if _is_to_own_number(row, own_numbers):
         return StatementEntryKind.RECEIVED
     # The direction may be in a column with an unrecognised heading, so search every cell.
@@ -379,7 +379,7 @@ def _direction_without_sign(row: _StatementRow, description: str, own_numbers: S
     return StatementEntryKind.UNCLEAR if has_both_directions else StatementEntryKind.RECEIVED
 
 
-def _direction_by_balance(before: StatementAmount, after: StatementAmount) -> StatementEntryKind:
+def _infer_direction_by_balance(before: StatementAmount, after: StatementAmount) -> StatementEntryKind:
     growth = _estimate_absolute_value(after) - _estimate_absolute_value(before)
     if not growth or before.is_negative or after.is_negative:
         return StatementEntryKind.UNCLEAR

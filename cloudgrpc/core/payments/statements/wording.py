@@ -88,7 +88,7 @@ FIELD = re.compile(
 )
 
 
-def leading_id(message: str) -> str:
+def find_leading_id(message: str) -> str:
     """Return the ID at the start of a message, or "". A payer can't have typed an ID in this position."""
     preface = _PREFACE.match(message)
     return preface[preface.lastgroup] if preface and preface.lastgroup else ""
@@ -110,7 +110,7 @@ def is_message_start(line: str) -> bool:
 def ends_in_note(message: str) -> bool:
     """Return whether a partial message ends in the payer's note, with its ID or balance still to come."""
     note = NOTE.search(message)
-    if note is None or leading_id(message) or LABELLED_ID.search(message, note.end()):
+    if note is None or find_leading_id(message) or LABELLED_ID.search(message, note.end()):
         return False
     return not (LABELLED_ID.search(message) and BALANCE.search(message))
 

@@ -38,7 +38,7 @@ def load() -> ForwarderSettings:
     return _DECODER.decode(row.value) if row else ForwarderSettings()
 
 
-def configure(rules: ForwarderRules, new_key_digest: str, visitor: PeerInfo, operator: str) -> None:
+def configure(rules: ForwarderRules, new_key_digest: str, peer: PeerInfo, operator: str) -> None:
     """Replace the rules, and also the key if `new_key_digest` isn't empty. A new key clears the learned layouts."""
     overcommit.lock_quotas()
     _store(ForwarderSettings(rules, new_key_digest) if new_key_digest else msgspec.structs.replace(load(), rules=rules))
@@ -46,7 +46,7 @@ def configure(rules: ForwarderRules, new_key_digest: str, visitor: PeerInfo, ope
     event = kinds.ForwarderChanged(
         senders=", ".join(rules.senders), has_new_key=bool(new_key_digest), confirms=rules.confirms
     )
-    events.record(event, visitor=visitor, operator=operator)
+    events.record(event, peer=peer, operator=operator)
 
 
 def set_layouts(layouts: tuple[LearnedLayout, ...]) -> None:
@@ -59,12 +59,12 @@ def revoke_layout(layout_id: str) -> None:
     revocations.record(RevocationKind.ACCESS_KEY, SETTING)
 
 
-def disconnect(visitor: PeerInfo, operator: str) -> None:
+def disconnect(peer: PeerInfo, operator: str) -> None:
     """Revoke the key and turn off automatic confirmation."""
     overcommit.lock_quotas()
     _store(ForwarderSettings(msgspec.structs.replace(load().rules, confirms=False)))
     revocations.record(RevocationKind.ACCESS_KEY, SETTING)
-    events.record(kinds.ForwarderDisconnected(), visitor=visitor, operator=operator)
+    events.record(kinds.ForwarderDisconnected(), peer=peer, operator=operator)
 
 
 def replay(value: str) -> bool:

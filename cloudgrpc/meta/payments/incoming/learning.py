@@ -33,13 +33,13 @@ def trust_balances(keys: Collection[str]) -> list[str]:
     for wallet in wallets.load_all():
         balance = wallet.balance
         vouched_keys = set(keys)
-        for layout_id in {step.layout_id for step in balance.steps if step.transaction_key in keys}:
-            if confirmed := _learn(wallet, layout_id):
-                vouched_keys.update(step.transaction_key for step in confirmed)
+        for layout_id in {change.layout_id for change in balance.steps if change.transaction_key in keys}:
+            if confirmed := _learn_layout(wallet, layout_id):
+                vouched_keys.update(change.transaction_key for change in confirmed)
                 released += wallets.lift_layout_holds(
-                    [step for step in balance.verified if step.layout_id == layout_id]
+                    [change for change in balance.verified if change.layout_id == layout_id]
                 )
-                _hold_for_balance([step for step in balance.waiting if step.layout_id == layout_id])
+                _hold_for_balance([change for change in balance.waiting if change.layout_id == layout_id])
         learned_ids = forwarder.load().list_layout_ids(wallet.sender)
         chain = balance.trust_balances(vouched_keys, learned_ids)
         wallet.save()
@@ -48,7 +48,7 @@ def trust_balances(keys: Collection[str]) -> list[str]:
     return released
 
 
-def confirm_balance(sms_id: str, visitor: PeerInfo, operator: str) -> list[str]:
+def confirm_balance(sms_id: str, peer: PeerInfo, operator: str) -> list[str]:
     """Trust the balance after a debit with an unstated fee, and return the keys of the transactions it releases."""
     released = []
     for wallet in wallets.load_all():
@@ -56,24 +56,24 @@ def confirm_balance(sms_id: str, visitor: PeerInfo, operator: str) -> list[str]:
         if debit is None or debit.sms_id != sms_id:
             continue
         learned_ids = forwarder.load().list_layout_ids(wallet.sender)
-        covered = [step for step in wallet.balance.verified if (step.amount or 0) <= (debit.unnamed_fee or 0)]
+        covered = [change for change in wallet.balance.verified if (change.amount or 0) <= (debit.unnamed_fee or 0)]
         chain = wallet.balance.trust_debit(debit)
         wallet.save()
         wallet.list_payments(chain, learned_ids)
         released += wallets.release([*covered, *chain], learned_ids)
-        events.record(kinds.BalanceConfirmed(sender=wallet.sender), visitor=visitor, operator=operator)
+        events.record(kinds.BalanceConfirmed(sender=wallet.sender), peer=peer, operator=operator)
     return released
 
 
-def _learn(wallet: LoadedWallet, layout_id: str) -> list[BalanceChange]:
+def _learn_layout(wallet: LoadedWallet, layout_id: str) -> list[BalanceChange]:
     """Learn a layout if enough of its payments are confirmed, and return their steps. Otherwise, return []."""
     settings = forwarder.load()
     is_full = len(settings.layouts) >= MAX_LEARNED_LAYOUTS
     if is_full or layout_id in {"", UNLEARNABLE, *settings.list_layout_ids(wallet.sender)}:
         return []
     by_witness = _group_confirmed(wallet.balance, layout_id)
-    confirmed = [step for steps in by_witness.values() for step in steps]
-    layout = max((step.layout for step in confirmed), default="")
+    confirmed = [change for changes in by_witness.values() for change in changes]
+    layout = max((change.layout for change in confirmed), default="")
     if len(by_witness) < CONFIRMATIONS_TO_LEARN or not layout:
         return []
     forwarder.set_layouts((*settings.layouts, LearnedLayout(layout_id, wallet.sender, layout, now())))
@@ -86,13 +86,13 @@ def _group_confirmed(balance: RunningBalance, layout_id: str) -> dict[str, list[
 
     A transaction in a statement doesn't depend on any customer's word, so it forms its own group.
     """
-    readings = Counter(step.sms_id for step in balance.steps if step.transaction_key)
+    readings = Counter(change.sms_id for change in balance.steps if change.transaction_key)
     steps = {
-        step.transaction_key: step
-        for step in balance.steps
-        if step.layout_id == layout_id and (readings[step.sms_id] == 1 or balance.is_linked(step))
+        change.transaction_key: change
+        for change in balance.steps
+        if change.layout_id == layout_id and (readings[change.sms_id] == 1 or balance.is_linked(change))
     }
-    used_by = transactions.find_payment_ids({step.possible_key for step in steps.values()} - {""})
+    used_by = transactions.find_payment_ids({change.possible_key for change in steps.values()} - {""})
     groups = defaultdict(list)
     for key, transaction in transactions.get_by_keys(steps).items():
         if transaction.amount is None or transaction.amount != steps[key].amount or transaction.is_reversed:
@@ -110,11 +110,11 @@ def _group_confirmed(balance: RunningBalance, layout_id: str) -> dict[str, list[
 
 
 def _hold_for_balance(waiting: list[BalanceChange]) -> None:
-    listed = transactions.get_by_keys(step.transaction_key for step in waiting).values()
+    listed = transactions.get_by_keys(change.transaction_key for change in waiting).values()
     transactions.hold(listed, TransactionHoldReason.BALANCE, lifted=[TransactionHoldReason.UNKNOWN_LAYOUT])
 
 
-def remove_layout(layout_id: str, visitor: PeerInfo, operator: str) -> None:
+def remove_layout(layout_id: str, peer: PeerInfo, operator: str) -> None:
     """Forget a learned layout, and put unused payments on hold if their SMS may have used it."""
     overcommit.lock_quotas()
     layouts = forwarder.load().layouts
@@ -132,4 +132,4 @@ def remove_layout(layout_id: str, visitor: PeerInfo, operator: str) -> None:
         & (IncomingTransaction.network == "")
     )
     transactions.hold(unused, TransactionHoldReason.UNKNOWN_LAYOUT)
-    events.record(kinds.SmsLayoutRemoved(sender=", ".join(senders)), visitor=visitor, operator=operator)
+    events.record(kinds.SmsLayoutRemoved(sender=", ".join(senders)), peer=peer, operator=operator)

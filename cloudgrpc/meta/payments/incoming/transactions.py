@@ -95,7 +95,7 @@ def list_unused(search: str = "") -> list[ReportedTransaction]:
     condition = IncomingTransaction.payment_id == ""
     if search:
         text = replace_nul(search)
-        key = transaction_ids.key(text) or text
+        key = transaction_ids.make_key(text) or text
         condition &= (
             IncomingTransaction.transaction_key.contains(key)
             | IncomingTransaction.payer_number.contains(key)
@@ -184,16 +184,16 @@ def filter_by_removed_account(payment_ids: Iterable[str]) -> set[str]:
 
 
 def has_expired_rows() -> bool:
-    return any(table.select().where(is_expired).exists() for table, is_expired in _expiry_conditions().items())
+    return any(table.select().where(is_expired).exists() for table, is_expired in _build_expiry_conditions().items())
 
 
 def expire() -> None:
     overcommit.lock_quotas()
-    for table, is_expired in _expiry_conditions().items():
+    for table, is_expired in _build_expiry_conditions().items():
         table.delete().where(is_expired).execute()
 
 
-def _expiry_conditions() -> dict[Any, Any]:
+def _build_expiry_conditions() -> dict[Any, Any]:
     """Map each table to the condition that matches its expired rows."""
     current_time = confirmed_now()
     is_in_doubt = (_HAS_ALARM | _IS_UNCHECKED) & (

@@ -37,9 +37,9 @@ class LoadedWallet:
         is_outdated = (Wallet.sender == self.sender) & (Wallet.sim == self.sim) & (Wallet.running_balance != encoded)
         Wallet.update(running_balance=encoded).where(is_outdated).execute()
 
-    def list_payments(self, steps: Sequence[BalanceChange], learned_ids: Collection[str]) -> None:
+    def list_payments(self, changes: Sequence[BalanceChange], learned_ids: Collection[str]) -> None:
         """Store any payments in these steps that weren't recognised on arrival. Their payer details weren't kept."""
-        credit_steps = {step.transaction_key: step for step in steps if step.transaction_id}
+        credit_steps = {change.transaction_key: change for change in changes if change.transaction_id}
         known = transactions.get_by_keys(credit_steps)
         unlisted = []
         for key in credit_steps.keys() - known.keys():
@@ -62,16 +62,16 @@ def load_all() -> list[LoadedWallet]:
 
 def release(verified: Sequence[BalanceChange], learned_ids: Collection[str]) -> list[str]:
     """Lift the holds that these verified steps settle, and return the keys of their transactions."""
-    lift_layout_holds([step for step in verified if step.layout_id in learned_ids])
-    return _lift(verified, TransactionHoldReason.BALANCE)
+    lift_layout_holds([change for change in verified if change.layout_id in learned_ids])
+    return _lift_holds(verified, TransactionHoldReason.BALANCE)
 
 
 def lift_layout_holds(verified: Sequence[BalanceChange]) -> list[str]:
-    return _lift(verified, TransactionHoldReason.UNKNOWN_LAYOUT)
+    return _lift_holds(verified, TransactionHoldReason.UNKNOWN_LAYOUT)
 
 
-def _lift(verified: Sequence[BalanceChange], reason: TransactionHoldReason) -> list[str]:
-    amounts = {step.transaction_key: step.amount for step in verified if step.transaction_key}
+def _lift_holds(verified: Sequence[BalanceChange], reason: TransactionHoldReason) -> list[str]:
+    amounts = {change.transaction_key: change.amount for change in verified if change.transaction_key}
     listed = transactions.get_by_keys(amounts)
     transactions.hold([item for key, item in listed.items() if amounts[key] in {None, item.amount}], lifted=[reason])
     return list(amounts)
@@ -85,7 +85,7 @@ def list_unconfirmed_debits() -> list[tuple[str, BalanceChange]]:
 def list_keys_before_first_balance() -> set[str]:
     """Return the keys of the transactions that can't be checked, because their wallet has no trusted balance yet."""
     new_wallets = [wallet for wallet in load_all() if wallet.balance.trusted is None]
-    return {step.transaction_key for wallet in new_wallets for step in wallet.balance.waiting}
+    return {change.transaction_key for wallet in new_wallets for change in wallet.balance.waiting}
 
 
 def measure_gaps(listed: Iterable[ReportedTransaction]) -> dict[str, Decimal]:
@@ -94,8 +94,8 @@ def measure_gaps(listed: Iterable[ReportedTransaction]) -> dict[str, Decimal]:
     if not keys:
         return {}
     return {
-        step.transaction_key: gap
+        change.transaction_key: gap
         for wallet in load_all()
-        for step in reversed(wallet.balance.waiting)
-        if step.transaction_key in keys and (gap := wallet.balance.measure_gap(step))
+        for change in reversed(wallet.balance.waiting)
+        if change.transaction_key in keys and (gap := wallet.balance.measure_gap(change))
     }

@@ -96,9 +96,9 @@ def _find_last_sms_times() -> tuple[dict[str, int], int]:
     by_number: dict[str, int] = {}
     unassigned = [0]
     for wallet in wallets.load_all():
-        steps = wallet.balance.steps
-        last_at = wallet.balance.delivered_at or max((step.sent_at for step in steps), default=0)
-        is_paid = Payment.transaction_key.in_([step.transaction_key for step in steps if step.transaction_key])
+        changes = wallet.balance.steps
+        last_at = wallet.balance.delivered_at or max((change.sent_at for change in changes), default=0)
+        is_paid = Payment.transaction_key.in_([change.transaction_key for change in changes if change.transaction_key])
         paid = Payment.select(Payment.place_number).where(is_paid, Payment.received_amount.is_null(False))
         if numbers := [payment.place_number for payment in paid]:
             number = mode(numbers)
@@ -114,7 +114,7 @@ def _find_last_sms_times() -> tuple[dict[str, int], int]:
 def dispute(caller: Caller, payment_id: str, claimed_ids: list[str]) -> None:
     """Raise an alarm if a claimed transaction has paid for the order of someone else, who didn't give its ID."""
     overcommit.lock_quotas()
-    for key in filter(None, map(transaction_ids.key, claimed_ids)):
+    for key in filter(None, map(transaction_ids.make_key, claimed_ids)):
         used = transactions.find(key)
         if used is None or not used.is_disputable or used.alarm:
             continue
@@ -131,7 +131,7 @@ def list_disputing_emails() -> dict[str, str]:
     return dict(rows(disputes.where(IncomingTransaction.alarm == PaymentAlarm.DISPUTED)))
 
 
-def dismiss(payment_id: str, visitor: PeerInfo, operator: str) -> None:
+def dismiss(payment_id: str, peer: PeerInfo, operator: str) -> None:
     """Dismiss the alarm for a payment that the admin decides to keep.
 
     Raises: PaymentUnknown, DriveRestored.
@@ -145,4 +145,4 @@ def dismiss(payment_id: str, visitor: PeerInfo, operator: str) -> None:
     ]
     if alarmed:
         transactions.save([transaction.without_alarm() for transaction in alarmed])
-        payment_changes.record(payment, kinds.PaymentKept, visitor=visitor, operator=operator)
+        payment_changes.record(payment, kinds.PaymentKept, peer=peer, operator=operator)

@@ -37,13 +37,13 @@ def claim(record_claim: Callable[[], Payment]) -> Payment:
     return payments.get_payment(payment.payment_id)
 
 
-def confirm(confirmation: ClaimConfirmation, visitor: PeerInfo, operator: str) -> Payment:
+def confirm(confirmation: ClaimConfirmation, peer: PeerInfo, operator: str) -> Payment:
     """Confirm a payment for the admin, then any claims that can now be confirmed automatically.
 
     The admin's confirmation makes the balance in the payment's SMS trusted, which can verify later messages that
     continue from that balance. See `core.payments.incoming.balances`.
     """
-    payment = claims.confirm(confirmation, visitor, operator)
+    payment = claims.confirm(confirmation, peer, operator)
     for transaction in transactions.get_by_keys([payment.transaction_key or ""]).values():
         # If the admin found a different amount from the one in the SMS, they aren't vouching for that SMS.
         if transaction.sender and int(transaction.amount or 0) == payment.received_amount:
@@ -51,10 +51,10 @@ def confirm(confirmation: ClaimConfirmation, visitor: PeerInfo, operator: str) -
     return payment
 
 
-def confirm_balance(sms_id: str, visitor: PeerInfo, operator: str) -> None:
+def confirm_balance(sms_id: str, peer: PeerInfo, operator: str) -> None:
     """Trust the balance after a debit for the admin, then confirm what was waiting for it. Raises: DriveRestored."""
     claims.lock_decisions()
-    confirm_matches(learning.confirm_balance(sms_id, visitor, operator))
+    confirm_matches(learning.confirm_balance(sms_id, peer, operator))
 
 
 def confirm_matches(keys: Collection[str]) -> None:
@@ -69,7 +69,9 @@ def confirm_matches(keys: Collection[str]) -> None:
     # Apply the stored reversals again, because unmatched ones saved by 0.6.0 haven't put any transactions on hold.
     reversals.apply([], transactions.get_by_keys(keys).values())
     for payment, transaction in _list_confirmable(rules, keys):
-        if cap := rules.exceeded_cap(payment.amount_xaf, payment.currency, transactions.sum_auto_confirmed_today()):
+        if cap := rules.find_exceeded_cap(
+            payment.amount_xaf, payment.currency, transactions.sum_auto_confirmed_today()
+        ):
             transactions.hold([transaction], cap, lifted=CAP_HOLDS)
             continue
         transactions.hold([transaction], lifted=CAP_HOLDS)
@@ -83,17 +85,23 @@ def confirm_matches(keys: Collection[str]) -> None:
         )
         # A removed account's claim stays open so that the admin returns the money.
         with suppress(BuyerGone), DATABASE.atomic():
-            claims.confirm(confirmation, visitor=None, operator="")
+            claims.confirm(confirmation, peer=None, operator="")
 
 
 def _list_confirmable(rules: ForwarderRules, keys: Collection[str]) -> list[tuple[Payment, ReportedTransaction]]:
     """Return the orders that these transactions pay for, if they pass every check except the caps."""
-    pairs = [(order, order.transaction) for order in claim_lists.open_claims(rules.currency, keys) if order.transaction]
+    pairs = [
+        (open_claim, open_claim.transaction)
+        for open_claim in claim_lists.open_claims(rules.currency, keys)
+        if open_claim.transaction
+    ]
     by_number = unclaimed_money.match_by_number(keys) if rules.is_storage_only else {}
-    for order in claim_lists.describe_orders(by_number, rules.currency):
-        if order.transaction is None and not order.was_refused:
-            pairs.append((order, by_number[order.payment.payment_id]))
-    return [(order.payment, item) for order, item in pairs if can_auto_confirm(order.claimed, item, rules)]
+    for open_claim in claim_lists.describe_orders(by_number, rules.currency):
+        if open_claim.transaction is None and not open_claim.was_refused:
+            pairs.append((open_claim, by_number[open_claim.payment.payment_id]))
+    return [
+        (open_claim.payment, item) for open_claim, item in pairs if can_auto_confirm(open_claim.claimed, item, rules)
+    ]
 
 
 def list_within_caps_again() -> list[str]:
@@ -110,7 +118,7 @@ def list_within_caps_again() -> list[str]:
     return [
         transaction.transaction_key
         for payment, transaction in _list_confirmable(rules, [item.transaction_key for item in capped])
-        if not rules.exceeded_cap(payment.amount_xaf, payment.currency, confirmed_today)
+        if not rules.find_exceeded_cap(payment.amount_xaf, payment.currency, confirmed_today)
     ]
 
 

@@ -66,8 +66,8 @@ class _Delivery:
         balance = self.wallet.balance
         is_repeated = balance.has_seen(self.sms.sms_id)
         meaning = sms_meaning.interpret(self.sms, self.sent_at, balance, self.learned_ids)
-        new_steps = [] if is_repeated else self._drop_known_credits(meaning.steps)
-        chain = balance.add(new_steps) if new_steps else []
+        new_changes = [] if is_repeated else self._drop_known_credits(meaning.steps)
+        chain = balance.add(new_changes) if new_changes else []
 
         # A repeated SMS is stored again, because a restore may have kept its step and lost its transaction.
         payment = self._build_payment(meaning.credit, has_steps=bool(meaning.steps))
@@ -76,7 +76,7 @@ class _Delivery:
         self.wallet.list_payments([*self._list_following(), *chain], self.learned_ids)
         released_keys = wallets.release(chain, self.learned_ids)
         if meaning.is_reversal:
-            reversal = reports.reversal_from_sms(self.sms, meaning.reversed_amount, now(), self.utc_offset_s)
+            reversal = reports.parse_reversal_sms(self.sms, meaning.reversed_amount, now(), self.utc_offset_s)
             reversals.apply([reversal], saved=[])
         if meaning.credit and not is_repeated:
             self._hold_after_payment(meaning.credit, chain)
@@ -84,12 +84,12 @@ class _Delivery:
         if (meaning.may_be_debit or (meaning.is_reversal and names_payee)) and not is_repeated:
             self._hold_after_debit(chain, payment)
         # An advertisement may mention a balance, but has no ID or phone number.
-        if chain or (new_steps and self.sms.has_code):
+        if chain or (new_changes and self.sms.has_code):
             reversals.hold_before_drops(balance.list_drops(self.sms.sms_id, chain), self.wallet.sender)
 
         if payment:
             balance.delivered_at = now()
-        if payment or new_steps:
+        if payment or new_changes:
             self.wallet.save()
         auto_confirm.confirm_matches(released_keys)
         if payment is None:
@@ -97,14 +97,14 @@ class _Delivery:
         is_unknown = payment.hold == TransactionHoldReason.UNKNOWN_LAYOUT
         return ForwardedSmsOutcome.UNKNOWN_LAYOUT if is_unknown else ForwardedSmsOutcome.RECEIPT
 
-    def _drop_known_credits(self, steps: list[BalanceChange]) -> list[BalanceChange]:
+    def _drop_known_credits(self, changes: list[BalanceChange]) -> list[BalanceChange]:
         """Only take the balance from the first SMS for a transaction ID.
 
         Confirming a payment makes its SMS balance trusted, so a second SMS with the same ID must not introduce another.
         """
-        known = transactions.get_by_keys({step.transaction_key for step in steps} - {""})
+        known = transactions.get_by_keys({change.transaction_key for change in changes} - {""})
         forwarded_keys = {key for key, transaction in known.items() if transaction.sender}
-        return [step for step in steps if step.transaction_key not in forwarded_keys]
+        return [change for change in changes if change.transaction_key not in forwarded_keys]
 
     def _build_payment(self, credit: BalanceChange | None, *, has_steps: bool) -> ReportedTransaction | None:
         sms = self.sms
@@ -119,7 +119,7 @@ class _Delivery:
         ):
             transaction_id = sms_meaning.choose_transaction_id(sms)
             transaction = ReportedTransaction(
-                transaction_ids.key(transaction_id),
+                transaction_ids.make_key(transaction_id),
                 transaction_id,
                 TransactionSource.SMS,
                 sms.readings[0].amount,
@@ -146,8 +146,10 @@ class _Delivery:
     def _list_following(self) -> list[BalanceChange]:
         """Return the waiting steps that continue from this SMS's balance but arrived before it."""
         waiting = self.wallet.balance.waiting
-        own_steps = [step for step in waiting if step.sms_id == self.sms.sms_id and not step.is_excused]
-        return [step for step in waiting if any(map(step.follows, own_steps)) and step.sent_at >= self.sent_at]
+        own_changes = [change for change in waiting if change.sms_id == self.sms.sms_id and not change.is_excused]
+        return [
+            change for change in waiting if any(map(change.follows, own_changes)) and change.sent_at >= self.sent_at
+        ]
 
     def _hold_after_payment(self, credit: BalanceChange, chain: list[BalanceChange]) -> None:
         """Put a payment on hold if an SMS that arrived out of order may have already reported its refund."""
@@ -158,8 +160,8 @@ class _Delivery:
     def _hold_after_debit(self, chain: list[BalanceChange], payment: ReportedTransaction | None) -> None:
         """Put payments on hold if this SMS may report their refund."""
         sms = self.sms
-        transfer = reports.transfer_from_sms(sms, self.sent_at, self.utc_offset_s)
-        is_verified = any(step.sms_id == sms.sms_id and not step.transaction_key for step in chain)
+        transfer = reports.parse_transfer_sms(sms, self.sent_at, self.utc_offset_s)
+        is_verified = any(change.sms_id == sms.sms_id and not change.transaction_key for change in chain)
         own_key = payment.transaction_key if payment else ""
         named = transactions.get_by_keys(sms.entry.named_keys - {own_key}).values()
         undone = [item for item in named if not item.is_reversed and item.amount in transfer.amounts]

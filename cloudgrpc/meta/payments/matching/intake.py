@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.payments.statements.entries import Entry
 
 
-def import_entries(entries: Sequence[Entry], visitor: PeerInfo, operator: str) -> int:
+def import_entries(entries: Sequence[Entry], peer: PeerInfo, operator: str) -> int:
     """Store the entries that the admin pasted or uploaded, and return the number of new transactions.
 
     Raises: DriveRestored.
@@ -42,5 +42,5 @@ def import_entries(entries: Sequence[Entry], visitor: PeerInfo, operator: str) -
     verified_keys = {row.transaction_key for row in rows if row.amount == known[row.transaction_key].amount}
     auto_confirm.confirm_matches(learning.trust_balances(verified_keys))
     added = len(report.transactions) - len(known)
-    events.record(kinds.TransactionsImported(count=added), visitor=visitor, operator=operator)
+    events.record(kinds.TransactionsImported(count=added), peer=peer, operator=operator)
     return added

@@ -36,7 +36,7 @@ class GatewayComponents(SharedComponents):
         self.search = SearchComponents(
             dependencies, self, self.cluster, self.database, transfers=self.transfers, photos=self.photos
         )
-        self.sales = PaymentComponents(dependencies, self, self.database)
+        self.payment_components = PaymentComponents(dependencies, self, self.database)
         self.monitoring = MonitoringComponents(dependencies, self, self.cluster, self.users)
 
     @property
@@ -46,5 +46,5 @@ class GatewayComponents(SharedComponents):
             **self.memory_budget.pools,
             "calls": self.admission.turns,
             "database_readers": self.dependencies.database.reads,
-            "decoders": self.photos.scheduler.turns,
+            "decoders": self.photos.scheduler.semaphore,
         }

@@ -34,7 +34,7 @@ from cloudgrpc.core.accounts.device_links import DeviceLinks
 from cloudgrpc.core.accounts.email_priority import EmailBudget
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.integrations.sms import SmsSender
-from cloudgrpc.trust.secrets import ADMIN, shared_secret
+from cloudgrpc.trust.secrets import ADMIN, ensure_shared_secret
 
 if TYPE_CHECKING:
     from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
@@ -69,15 +69,15 @@ class AccountComponents:
         )
         registry.add(warnings=self.accounts.get_warnings, close=self.accounts.close)
         web_urls = [shared.web_url, *config.web.other_urls] if shared.web_url else []
-        self.sign_in_links = SignInLinks(database, self.accounts.sign_in_link_digest, shared.overcommit, web_urls)
+        self.sign_in_links = SignInLinks(database, self.accounts.hash_sign_in_link, shared.overcommit, web_urls)
         self.imports = ImportSessions(database, self.accounts, shared.digest_key)
         self.self_service = AccountSelfService(database, config.upkeep.closed_account_s)
         registry.add({"closed accounts": MaintenanceTask(self.self_service.clean_up)})
         self.access_keys = AccessKeys(
-            database, self.accounts.key_digest, tree_limits, is_at_home=config.web.has_home_http_url
+            database, self.accounts.hash_access_key, tree_limits, is_at_home=config.web.has_home_http_url
         )
         registry.add({"device backups": MaintenanceTask(self.access_keys.watch_backups)})
-        self.device_sign_in = DeviceSignIn(database, DeviceLinks(key), self.accounts.key_digest, tree_limits)
+        self.device_sign_in = DeviceSignIn(database, DeviceLinks(key), self.accounts.hash_access_key, tree_limits)
         self.passkeys = Passkeys(database, DeviceLinks(key), self.accounts, config.web.public_url)
         self.oidc = OidcSignIn(
             database,
@@ -104,7 +104,7 @@ class AccountComponents:
         if config.sms.url:
             senders["sms"] = MaintenanceTask(self.notifications.send_sms, jobs=(jobs.SMS,))
         registry.add(senders, warnings=self.notifications.get_warnings)
-        self.admin_keys = AdminKeys(database, shared_secret(config, ADMIN), limits.admin_tries_per_hour)
+        self.admin_keys = AdminKeys(database, ensure_shared_secret(config, ADMIN), limits.admin_tries_per_hour)
         self.user_admin = UserAdmin(database, shared.overcommit)
         registry.add({"shared quotas": MaintenanceTask(self.user_admin.update_shared_quotas)})
         self.site = SiteAdmin(database, config)

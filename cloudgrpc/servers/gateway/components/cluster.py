@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions import clock_monitor
 from cloudgrpc.actions.clock_monitor import ClockMonitor
 from cloudgrpc.actions.leases import lease_us
-from cloudgrpc.actions.maintenance import MaintenanceTask, periodic
+from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
 from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
 from cloudgrpc.actions.nodes.gateway_list import GatewayList
 from cloudgrpc.actions.nodes.hostname_changes import HostnameChanges
@@ -23,7 +23,7 @@ from cloudgrpc.network.local_addresses import is_own_address
 from cloudgrpc.network.tunnels import Tunnels
 from cloudgrpc.servers.gateway import node_probe, offered_release
 from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, get_renewal_interval_s
-from cloudgrpc.servers.gateway.join_endpoint import address_for_nodes, build_joining
+from cloudgrpc.servers.gateway.join_endpoint import build_joining, get_address_for_nodes
 from cloudgrpc.system import clock
 from cloudgrpc.trust.identity import node_identity
 
@@ -38,10 +38,10 @@ class ClusterComponents:
     def __init__(self, dependencies: GatewayDependencies, registry: ComponentRegistry) -> None:
         config = dependencies.config
         database = dependencies.database
-        trust = dependencies.trust
+        certificates = dependencies.trust
         round_s = config.upkeep.round_s
         stats = NodeStats()
-        tls = trust.tls if trust else None
+        tls = certificates.tls if certificates else None
         self.tunnels = Tunnels()
         registry.add(close=self.tunnels.close)
         self.nodes = NodeRegistry(
@@ -59,32 +59,40 @@ class ClusterComponents:
                 expected=node_identity(node.node_id).host,
                 watch=partial(stats.record_request, node.node_id),
                 # For a tunnelled node, only the tunnels' own connections show whether a call is making progress.
-                carriers=partial(self.tunnels.peers, (node.host, node.port)),
+                carriers=partial(self.tunnels.list_peers, (node.host, node.port)),
             ),
             # Decides whether the gateway reaches a node directly at its address or through the node's tunnels.
             router=NodeRouter(self.tunnels, partial(node_probe.is_reachable, current_tls=tls)),
         )
         registry.add(
             process_tasks={
-                "probes": periodic(partial(self.nodes.run_probes, round_s)),
-                "node routes": periodic(self.nodes.review_routes, config.cluster.heartbeat_s, begins_with_pause=True),
+                "probes": make_periodic_task(partial(self.nodes.run_probes, round_s)),
+                "node routes": make_periodic_task(
+                    self.nodes.review_routes, config.cluster.heartbeat_s, begins_with_pause=True
+                ),
             },
             close=self.nodes.close,
         )
         self.node_admin = NodeAdmin(database, self.nodes)
-        self.upgrades = NodeUpgrades(database, self.nodes, stats, partial(offered_release.build_offer, config, trust))
-        self.gateways = GatewayList(database, address_for_nodes(config, trust) if config.database.host else "")
-        renew_address = periodic(partial(self.gateways.renew, lease_us(round_s)), get_renewal_interval_s(config))
+        self.upgrades = NodeUpgrades(
+            database, self.nodes, stats, partial(offered_release.build_offer, config, certificates)
+        )
+        self.gateways = GatewayList(
+            database, get_address_for_nodes(config, certificates) if config.database.host else ""
+        )
+        renew_address = make_periodic_task(
+            partial(self.gateways.renew, lease_us(round_s)), get_renewal_interval_s(config)
+        )
         registry.add(process_tasks={"gateway list": renew_address})
         self.hostname_changes = HostnameChanges(config.web, self.nodes)
         registry.add(warnings=self.hostname_changes.get_warnings)
-        self.joining = build_joining(config, database, dependencies.secret)
-        registry.add({"join codes": MaintenanceTask(self.joining.delete_expired, is_pausable=False)})
-        self.certificate_expiry = CertificateExpiry(database, trust.list_expiring if trust else None)
+        self.node_certificates = build_joining(config, database, dependencies.secret)
+        registry.add({"join codes": MaintenanceTask(self.node_certificates.delete_expired, is_pausable=False)})
+        self.certificate_expiry = CertificateExpiry(database, certificates.list_expiring if certificates else None)
         record_expiry = MaintenanceTask(self.certificate_expiry.record_warnings, is_pausable=False)
         registry.add({"certificate expiry": record_expiry})
         self.clock = ClockMonitor(database, config, clock.get_source())
-        check_clock = periodic(
+        check_clock = make_periodic_task(
             self.clock.check, min(round_s, clock_monitor.MAX_CHECK_INTERVAL_S), begins_with_pause=True
         )
         registry.add(process_tasks={"clock check": check_clock}, warnings=self.clock.get_warnings)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.maintenance import MaintenanceTask, periodic, workers
+from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task, make_worker_tasks
 from cloudgrpc.actions.photos import scheduling, video_copies
 from cloudgrpc.actions.photos.conversions import FileConverter
 from cloudgrpc.actions.photos.preview_generation import PreviewGenerator
@@ -49,8 +49,14 @@ class PhotoComponents:
         )
         registry.add(
             process_tasks={
-                "decoders": periodic(self.scheduler.resume_supported, scheduling.DECODER_CHECK_INTERVAL_S),
-                **workers("previews", self.scheduler.workers(), scheduling.POLL_INTERVAL_S, jobs.PREVIEW, jobs.SIDECAR),
+                "decoders": make_periodic_task(self.scheduler.resume_supported, scheduling.DECODER_CHECK_INTERVAL_S),
+                **make_worker_tasks(
+                    "previews",
+                    self.scheduler.build_worker_steps(),
+                    scheduling.POLL_INTERVAL_S,
+                    jobs.PREVIEW,
+                    jobs.SIDECAR,
+                ),
             },
             close=self.scheduler.close,
         )
@@ -67,7 +73,9 @@ class PhotoComponents:
         )
         registry.add(
             {
-                **workers("video copies", self.videos.workers(), video_copies.POLL_INTERVAL_S, jobs.VIDEO_COPY),
+                **make_worker_tasks(
+                    "video copies", self.videos.build_worker_steps(), video_copies.POLL_INTERVAL_S, jobs.VIDEO_COPY
+                ),
                 "impossible video copies": MaintenanceTask(self.videos.drop_impossible_jobs),
             },
             close=self.videos.close,

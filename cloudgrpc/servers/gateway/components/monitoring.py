@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.events.event_feed import EventFeed
 from cloudgrpc.actions.events.trimming import RecordTrimmer
 from cloudgrpc.actions.export import schedule
-from cloudgrpc.actions.maintenance import MaintenanceTask, periodic
+from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
 from cloudgrpc.actions.monitoring import speeds
 from cloudgrpc.actions.monitoring.cluster_totals import ClusterTotalsReader
 from cloudgrpc.actions.monitoring.overview import StatusCollector
@@ -36,7 +36,7 @@ class MonitoringComponents:
         dependencies: GatewayDependencies,
         shared: SharedComponents,
         cluster: ClusterComponents,
-        users: AccountComponents,
+        account_components: AccountComponents,
     ) -> None:
         registry = shared.registry
         config = dependencies.config
@@ -45,7 +45,7 @@ class MonitoringComponents:
         registry.add({"old events": MaintenanceTask(self.feed.clean_up, is_pausable=False)})
         registry.add({"event trimming": MaintenanceTask(RecordTrimmer(database).round)})
         self.speeds = SpeedMonitor(shared.metrics, TrafficLog(config.data_folder, config.gateway.number))
-        sample_speeds = periodic(self.speeds.run_once, speeds.SAMPLE_INTERVAL_S, begins_with_pause=True)
+        sample_speeds = make_periodic_task(self.speeds.run_once, speeds.SAMPLE_INTERVAL_S, begins_with_pause=True)
         registry.add(process_tasks={"speeds": sample_speeds}, close=self.speeds.close)
         self.readiness = ReadinessCheck(cluster.nodes)
         registry.add(close=self.readiness.close)
@@ -54,7 +54,7 @@ class MonitoringComponents:
             name for name in full_service_names() if dependencies.trust is None or not name.endswith(".NodeService")
         ]
         self.health = HealthReporter(self.readiness.check, service_names)
-        registry.add(process_tasks={"health": periodic(self.health.update_statuses, health.INTERVAL_S)})
+        registry.add(process_tasks={"health": make_periodic_task(self.health.update_statuses, health.INTERVAL_S)})
         self.placeholder_secrets = PlaceholderSecretMonitor(config, dependencies.secret)
         registry.add(warnings=self.placeholder_secrets.get_warnings)
         probes = AlertProbes(config, dependencies.external)
@@ -80,5 +80,5 @@ class MonitoringComponents:
             self.status_collector,
             probes,
             dependencies.external,
-            figures=users.notifications.get_report_lines,
+            figures=account_components.notifications.get_report_lines,
         )

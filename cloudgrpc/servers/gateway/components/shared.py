@@ -13,7 +13,7 @@ from cloudgrpc.actions.backups.restore_mode import RestoreMode
 from cloudgrpc.actions.events.audit import RequestAudit
 from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.actions.leases import lease_us
-from cloudgrpc.actions.maintenance import MaintenanceTask, periodic
+from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
 from cloudgrpc.actions.monitoring.overload import AdmissionControl
 from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
 from cloudgrpc.actions.transfers.budget import MemoryBudget
@@ -28,10 +28,10 @@ from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.clock import liveness
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.servers.gateway.registry import ComponentRegistry
-from cloudgrpc.servers.gateway.web_url import web_app_url
-from cloudgrpc.system.memory import usable_bytes
+from cloudgrpc.servers.gateway.web_url import get_web_app_url
+from cloudgrpc.system.memory import read_usable_bytes
 from cloudgrpc.system.meters import ProcessMetrics
-from cloudgrpc.trust.secrets import DIGEST, shared_secret
+from cloudgrpc.trust.secrets import DIGEST, ensure_shared_secret
 from cloudgrpc.trust.secrets_backup import watch_unsaved
 
 if TYPE_CHECKING:
@@ -70,10 +70,10 @@ class SharedComponents:
         round_s = config.upkeep.round_s
         self.dependencies = dependencies
         self.registry = registry = ComponentRegistry()
-        save_liveness = periodic(self._save_liveness, liveness.SAVE_INTERVAL_S, begins_with_pause=True)
+        save_liveness = make_periodic_task(self._save_liveness, liveness.SAVE_INTERVAL_S, begins_with_pause=True)
         registry.add(process_tasks={"liveness": save_liveness}, close=self._save_liveness)
         self.metrics = ProcessMetrics()
-        self.memory_budget = MemoryBudget(usable_bytes() // config.gateway.processes)
+        self.memory_budget = MemoryBudget(read_usable_bytes() // config.gateway.processes)
         self.audit = RequestAudit(database)
         registry.add(close=self.audit.close)
         self.activity = ActivityMonitor(database, config.upkeep.round_s)
@@ -81,7 +81,7 @@ class SharedComponents:
         registry.add({"jobs that were given up": MaintenanceTask(self.jobs.clean_up)}, warnings=self.jobs.get_warnings)
         self.rate_limiter = PeerLimiter(config.limits.peer_calls_per_second)
         self.admission = AdmissionControl(database)
-        renew_overload = periodic(
+        renew_overload = make_periodic_task(
             partial(self.admission.renew_warning, lease_us(round_s)), get_renewal_interval_s(config)
         )
         registry.add(process_tasks={"overload": renew_overload}, warnings=self.admission.get_warnings)
@@ -96,14 +96,14 @@ class SharedComponents:
             is_unnamed=is_legacy_shared_space(config),
         )
         self.link_meter = PublicDownloadMeter(database, config.links)
-        store_traffic = periodic(self.link_meter.store, meter.FLUSH_INTERVAL_S)
+        store_traffic = make_periodic_task(self.link_meter.store, meter.FLUSH_INTERVAL_S)
         registry.add(process_tasks={"link traffic": store_traffic}, close=self.link_meter.store)
         self.access_check = DownloadAccessCheck(database, self.link_meter)
-        self.digest_key = shared_secret(config, DIGEST)
+        self.digest_key = ensure_shared_secret(config, DIGEST)
         self.is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
         self.recovery_kits = RecoveryKitDelivery(config, dependencies.config_file, self.restore_mode.is_paused)
         self.web_url = (
-            web_app_url(config, dependencies.trust).rstrip("/") if config.web.port or config.web.public_url else ""
+            get_web_app_url(config, dependencies.trust).rstrip("/") if config.web.port or config.web.public_url else ""
         )
 
     def get_transfer_load(self) -> float:

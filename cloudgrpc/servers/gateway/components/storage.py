@@ -22,7 +22,7 @@ from cloudgrpc.actions.backups.timelines import Timelines
 from cloudgrpc.actions.encryption.master_keys import MasterKeys
 from cloudgrpc.actions.encryption.plain_data import BackgroundEncryptor
 from cloudgrpc.actions.encryption.rewrapping import KeyRewrapper
-from cloudgrpc.actions.maintenance import MaintenanceTask, periodic
+from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
 from cloudgrpc.actions.replication.audit import ChunkAudit
 from cloudgrpc.actions.replication.chunk_copier import ChunkCopier, Throttle
 from cloudgrpc.actions.replication.consistency import ConsistencyCheck
@@ -57,14 +57,14 @@ class DatabaseComponents:
         registry.add({"sealing": MaintenanceTask(encryptor.round, get_error=encryptor.get_error)})
         registry.add({"upgrade backups": MaintenanceTask(partial(upgrade_backups.delete_expired, database, config))})
         self.backups = Backups(database, config.data_folder, nodes, shared.restore_mode)
-        keys = self_backup.sealing_keys(config)
+        keys = self_backup.make_key_loader(config)
         self.cluster_choice = ClusterChoice(database, nodes, keys)
         store = BackupStore(nodes, keys, cluster.is_local, config.data_folder)
-        get_earliest_rollback_time = partial(upgrade_backups.earliest_rollback_time, config)
+        get_earliest_rollback_time = partial(upgrade_backups.find_earliest_rollback_time, config)
         is_testing_upgrade = (config.data_folder / UPGRADE_TEST_MARKER).exists()
         self.timelines = Timelines(database, store, nodes, shared.restore_mode, config.upkeep, keys=keys)
         check_timelines = MaintenanceTask(
-            self.timelines.run_once, lease=None, is_pausable=False, wanted=self.timelines.replay_wanted
+            self.timelines.run_once, lease=None, is_pausable=False, wanted=self.timelines.replay_requested
         )
         registry.add({"timelines": check_timelines}, warnings=self.timelines.get_warnings, close=self.timelines.close)
         self.listing_guard = ListingGuard(
@@ -81,7 +81,7 @@ class DatabaseComponents:
             is_testing_upgrade=is_testing_upgrade,
         )
         # Runs on every gateway, so that changes never have to wait for a dead gateway's lease.
-        registry.add({"change log": periodic(self.log_shipper.run_once)}, close=self.log_shipper.close)
+        registry.add({"change log": make_periodic_task(self.log_shipper.run_once)}, close=self.log_shipper.close)
         self.log_maintenance = LogMaintenance(
             database,
             store,
@@ -95,7 +95,7 @@ class DatabaseComponents:
         self.backup_scrubber = BackupScrubber(store, nodes, keys, on_loss=self.log_maintenance.compare_soon)
         self.corruption_monitor = CorruptionMonitor(database, config.data_folder)
         registry.add(
-            {"database damage": periodic(self.corruption_monitor.run_once)},
+            {"database damage": make_periodic_task(self.corruption_monitor.run_once)},
             warnings=self.corruption_monitor.get_warnings,
         )
         self.key_repair = LiveKeyRepair(database, store)
@@ -107,7 +107,7 @@ class DatabaseComponents:
             nodes,
             config.upkeep,
             shipper=self.log_shipper,
-            keeper=self.log_maintenance,
+            log_maintenance=self.log_maintenance,
             key_repair=self.key_repair,
             timelines=self.timelines,
             trial=partial(self_backup.run_test_restore, config, dependencies.config_file),
@@ -138,7 +138,7 @@ class ReplicationComponents:
         dependencies: GatewayDependencies,
         shared: SharedComponents,
         cluster: ClusterComponents,
-        drive: FileComponents,
+        file_components: FileComponents,
         database_components: DatabaseComponents,
     ) -> None:
         registry = shared.registry
@@ -158,7 +158,7 @@ class ReplicationComponents:
             settings,
             audit=ChunkAudit(database, config.cluster.replication_factor, shared.activity.idle_since),
             repair=ChunkRepair(database, nodes, copier, metrics, fast=repair_throttle, slow=rebalance_throttle),
-            extras=surplus,
+            surplus_copies=surplus,
             rebalance=Rebalancer(database, copier, surplus, metrics, throttle=rebalance_throttle, settings=settings),
         )
         audit = self.manager.audit
@@ -168,13 +168,18 @@ class ReplicationComponents:
                 # An offline node's replicas are repaired after a delay. Nothing changes in the database when that delay
                 # ends, so `has_work` keeps this task running while a node is absent.
                 "replication": MaintenanceTask(
-                    self.manager.run_once, has_work=nodes.has_absent_nodes, wanted=nodes.repair_wanted
+                    self.manager.run_once, has_work=nodes.has_absent_nodes, wanted=nodes.repair_requested
                 ),
                 "drained nodes": MaintenanceTask(self.manager.record_drained),
             }
         )
         self.scrub = ChunkScrubber(
-            database, nodes, settings, shared.get_transfer_load, metrics, pieces=database_components.backup_scrubber
+            database,
+            nodes,
+            settings,
+            shared.get_transfer_load,
+            metrics,
+            backup_scrubber=database_components.backup_scrubber,
         )
         registry.add(
             {
@@ -193,6 +198,6 @@ class ReplicationComponents:
         )
         # The garbage collector keeps unused chunks for a grace period. `SpaceReclaimer` deletes them sooner if space is
         # low.
-        self.space_reclaimer = SpaceReclaimer(database, nodes, self.garbage_collector, drive.trash, config)
+        self.space_reclaimer = SpaceReclaimer(database, nodes, self.garbage_collector, file_components.trash, config)
         registry.add({"reclaiming": MaintenanceTask(self.space_reclaimer.trim_full_nodes)})
         self.consistency_check = ConsistencyCheck(database, nodes)

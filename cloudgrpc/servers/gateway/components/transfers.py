@@ -13,7 +13,7 @@ from cloudgrpc.actions.links.location_stripping import LocationStrippedDownloads
 from cloudgrpc.actions.links.passwords import LinkPasswords
 from cloudgrpc.actions.links.sharing_previews import SharingPreviews
 from cloudgrpc.actions.links.visits import LinkVisits
-from cloudgrpc.actions.maintenance import MaintenanceTask, periodic
+from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
 from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
 from cloudgrpc.actions.replication.chunk_copier import Throttle
 from cloudgrpc.actions.transfers import cache_maintenance
@@ -69,7 +69,9 @@ class TransferComponents:
         self.cache_maintenance = CacheMaintenance(database, config)
         sweep_s = min(config.upkeep.round_s, cache_maintenance.SWEEP_INTERVAL_S)
         sweep = MaintenanceTask(self.cache_maintenance.sweep, lease=None, is_pausable=False, interval_s=sweep_s)
-        registry.add(process_tasks={"cache": periodic(self.cache_maintenance.trim, sweep_s), "cache sweep": sweep})
+        registry.add(
+            process_tasks={"cache": make_periodic_task(self.cache_maintenance.trim, sweep_s), "cache sweep": sweep}
+        )
         context = TransferContext(
             database,
             nodes,
