@@ -110,6 +110,7 @@ def build_request_runner(components: GatewayComponents) -> RequestRunner:
         components.restore_mode,
         components.audit.record_rejection,
         adapt_advice=components.users.site.adapt_advice,
+        # At startup, requests wait until the database has been compared with the nodes, in case it's outdated.
         wait_for_first_check=components.database.timelines.wait_for_first_check,
     )
 

@@ -90,7 +90,8 @@ class HttpServers:
                 self.web_url_or_error = (
                     f"unavailable because port {config.web.port} is in use; set a different one with [web] port"
                 )
-        # Only `serve` installations need this listener. On a server installed with `setup`, Caddy serves its port.
+        # If `gateway_host` is set, remote nodes download the program from this machine. Only `cloudgrpc serve` needs a
+        # listener for that. On a server installed with `cloudgrpc setup`, the Caddy proxy serves the port.
         if deployment.get_serve_folder() and config.cluster.gateway_host:
             await self._start_listener(_build_release_download_listener(config, components))
 
@@ -142,6 +143,7 @@ def _build_release_download_listener(config: Config, components: GatewayComponen
     app = Starlette(
         routes=release_downloads.build_routes(components.cluster.upgrades, lambda: offered_release.files(config))
     )
+    # The last argument is the setting that errors about this port refer to.
     return HttpListener(app, config.cluster_endpoint[0], config.program_port, "[gateway] port")
 
 
@@ -157,6 +159,7 @@ def _build_web_listener(
     """
     tls = certificates.people if certificates and has_tls(config, certificates) else None
     proxies = _get_trusted_proxies(config)
+    # Plain HTTP is expected on a home network or behind a proxy. Otherwise, check that this host may use it.
     if tls is None and not config.web.has_home_http_url and not proxies.networks:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
     from cloudgrpc.api.http import (
@@ -258,6 +261,7 @@ def _build_web_listener(
         app = OtherUrlMiddleware(app, config.web.other_urls)
     is_plain_http_for_all = tls is None and (config.web.has_home_http_url or config.cluster.allow_plaintext)
     if proxies.networks and not is_plain_http_for_all:
+        # Accept plain HTTP only from the trusted proxies and from this machine.
         app = reverse_proxy.PlainHttpMiddleware(app, proxies)
     return HttpListener(
         PrivateResponseMiddleware(app),

@@ -90,7 +90,7 @@ PAYMENT_MODE_LABELS = {
 
 def run(config: Config, args: argparse.Namespace) -> None:
     rpc.tune_allocator()
-    # This check may fork, so cache its result before any threads start.
+    # This check for the kernel's clock status call may fork, so cache its result before any threads start.
     can_call_adjtimex()
     run_async(_serve_at_current_address(config, args))
 
@@ -137,6 +137,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         full_disk = FullDiskStart(config, database)
         with postgres_diagnosis.explain_failures(config.database):
             cluster_id = await _prepare_database(config, database, full_disk, stop)
+        # A stop was requested before the database was ready.
         if cluster_id is None:
             return
         # Check again now that the database can show whether this server has real customers.
@@ -164,6 +165,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         port = rpc.listen(
             server, choose_listening_host(config, certificates), config.gateway.port, "--port", client_credentials
         )
+        # With TLS, nodes get their own port, which demands a certificate from every caller.
         cluster_server = build_cluster_server(components, secret) if certificates else None
         if certificates and cluster_server:
             cluster_credentials = rpc.server_credentials(certificates.tls, demand=True)
@@ -198,7 +200,10 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
 async def _stop_serving(
     components: GatewayComponents, http: HttpServers, server: grpc.aio.Server, cluster_server: grpc.aio.Server | None
 ) -> None:
-    """Stop serving clients, send their final changes to the nodes, and only then close the nodes' tunnels."""
+    """Stop serving clients, send their final changes to the nodes, and only then close the nodes' tunnels.
+
+    `cluster_server` is the nodes' own gRPC server, or None if they share `server` with clients.
+    """
     async with components.database.log_shipper.delay_node_shutdown():
         await components.monitoring.health.stop()
         # Close the feed first, because stopping the servers would cut off the event streams.
@@ -219,6 +224,7 @@ def _check_settings(config: Config, certificates: GatewayCertificates | None) ->
 
     Raises: PlaintextRefused, SettingsWrong.
     """
+    # Without certificates, the gateway listens in plaintext.
     if certificates is None:
         rpc.check_listen(config.gateway.host, config.cluster.allow_plaintext)
     payment_sandbox.check(config)
@@ -233,7 +239,10 @@ def _log_warnings(warnings: Iterable[AdminWarning]) -> None:
 def _build_background_coroutines(
     config: Config, components: GatewayComponents, certificates: GatewayCertificates | None
 ) -> list[Coroutine[Any, Any, None]]:
-    """Return the background coroutines. Only the first process on a machine renews the certificate."""
+    """Return the background coroutines. Only the first process on a machine renews the certificate.
+
+    It isn't renewed while an upgrade is being tested, because nothing may change until a rollback is ruled out.
+    """
     work = [build_maintenance(components).run()]
     if certificates and config.gateway.number == 1 and not (config.data_folder / UPGRADE_TEST_MARKER).exists():
         work.append(
@@ -260,6 +269,7 @@ async def _prepare_database(
     while not stop.is_set():
         try:
             if settings.host and not await database.run(schema.has_tables):
+                # Don't start on an empty PostgreSQL database while this server's data is still in SQLite.
                 unmoved_sqlite.check(config.data_folder)
             await database.run(upgrade_backups.back_up_and_migrate, config)
 
@@ -305,11 +315,13 @@ async def _load_keys(config: Config, database: db.Database) -> None:
         # lost key.
         await database.read(sealing.check_can_create_key)
     keys = watch_master_keys(config)
+    # `sealing` is encryption at rest. It gets a function so that it always sees the current keys.
     sealing.bind(
         lambda: keys.value, seals_new=config.encryption.at_rest, digest_key=ensure_shared_secret(config, DIGEST)
     )
     await database.read(sealing.check_master_keys)
     try:
+        # Record which master key this gateway uses, before it encrypts anything.
         await database.run(sealing.claim)
     except MasterKeyElsewhere:
         if is_new_key and path is not None:
@@ -336,7 +348,7 @@ async def _record_digest_key(config: Config, database: db.Database) -> None:
 def _build_external_services(
     config: Config, mailer: EmailSender | None, campay: CampayClient | None
 ) -> ExternalServices:
-    """Connect email and payments. Without a mailer, emails are printed or dropped instead."""
+    """Connect email and the payment provider. Without a mailer, emails are printed or dropped instead."""
     if mailer is None:
         return ExternalServices(
             _print_code, campay, _print_notification if config.mail.print_codes else _drop_notification

@@ -77,6 +77,7 @@ class AccountComponents:
             database, self.accounts.hash_access_key, tree_limits, is_at_home=config.web.has_home_http_url
         )
         registry.add({"device backups": MaintenanceTask(self.access_keys.watch_backups)})
+        # `DeviceLinks` signs tokens: app links, passkey challenges and OpenID Connect tokens.
         self.device_sign_in = DeviceSignIn(database, DeviceLinks(key), self.accounts.hash_access_key, tree_limits)
         self.passkeys = Passkeys(database, DeviceLinks(key), self.accounts, config.web.public_url)
         self.oidc = OidcSignIn(
@@ -123,11 +124,13 @@ class PaymentComponents:
         database = dependencies.database
         campay = dependencies.external.campay
         self.reconciler = PaymentReconciler(database, campay, config.payments.look_s, from_config(config))
-        # This task and the next have their own leases, because the leader may not have a Campay account.
+        # This task and the next have their own leases, because the gateway that runs maintenance may not have an
+        # account with Campay, the payment provider.
         poll = MaintenanceTask(
             self.reconciler.poll_due, lease=self.reconciler.lease, is_pausable=False, may_sleep=campay is None
         )
         registry.add({self.reconciler.lease: poll}, close=self.reconciler.close)
+        # After a database restore, this compares the payments with Campay's records.
         self.restored_payments = RestoredPayments(
             database, campay, self.reconciler, database_components.recovery.replay
         )

@@ -77,6 +77,7 @@ class ClusterComponents:
         self.upgrades = NodeUpgrades(
             database, self.nodes, stats, partial(offered_release.build_offer, config, certificates)
         )
+        # SQLite (no database host) supports only one gateway, so there's no address to announce to others.
         self.gateways = GatewayList(
             database, get_address_for_nodes(config, certificates) if config.database.host else ""
         )
@@ -99,6 +100,8 @@ class ClusterComponents:
 
     def is_local(self, node: NodeState) -> bool:
         """Return whether a node runs on the same machine as the gateway."""
+        # Clock reports identify this machine even from another container. The node's address only counts if the
+        # gateway connects to it directly (INBOUND) instead of through a tunnel.
         return self.clock.shares_clock(node.node_id) or (
             self.nodes.get_route(node) == INBOUND and is_own_address(node.host)
         )

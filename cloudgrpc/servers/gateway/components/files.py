@@ -48,6 +48,7 @@ class FileComponents:
         registry.add(
             {
                 "old versions": MaintenanceTask(self.versions.prune_excess),
+                # The daily and weekly versions kept beyond the limit, for as long as they fit in the unused quota.
                 "extra versions": MaintenanceTask(self.versions.drop_extra),
             }
         )

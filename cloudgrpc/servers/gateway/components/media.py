@@ -123,6 +123,7 @@ class SearchComponents:
         )
         shared.registry.add({"document reading": read}, close=reader.close)
         scans = ScanReader(database, fetcher, shared.jobs, should_wait=reader.is_busy)
-        # It lists no `jobs`, because scans that are waiting for tesseract stay due, and would keep it awake.
+        # This task lists no `jobs`, because scans that are waiting for the OCR program (tesseract) stay due, and would
+        # keep it awake. The `wanted` event wakes it instead.
         ocr = MaintenanceTask(scans.read_page, interval_s=scan_reading.POLL_INTERVAL_S, wanted=reader.has_found_scan)
         shared.registry.add({"scan reading": ocr}, close=scans.close)

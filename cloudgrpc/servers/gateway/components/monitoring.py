@@ -49,7 +49,7 @@ class MonitoringComponents:
         registry.add(process_tasks={"speeds": sample_speeds}, close=self.speeds.close)
         self.readiness = ReadinessCheck(cluster.nodes)
         registry.add(close=self.readiness.close)
-        # Only a plaintext cluster serves nodes on the client port.
+        # Only a plaintext cluster (no certificates in `trust`) serves nodes on the client port.
         service_names = [
             name for name in full_service_names() if dependencies.trust is None or not name.endswith(".NodeService")
         ]

@@ -86,6 +86,7 @@ class SharedComponents:
         )
         registry.add(process_tasks={"overload": renew_overload}, warnings=self.admission.get_warnings)
         self.restore_mode = RestoreMode(database, sells=has_campay, grace_us=int(config.upkeep.grace_s * SECOND_US))
+        # Limits the total quota across all accounts.
         self.overcommit = OvercommitPolicy(
             config.drive.new_account_mb * MIB,
             config.cluster.replication_factor,
@@ -100,8 +101,10 @@ class SharedComponents:
         registry.add(process_tasks={"link traffic": store_traffic}, close=self.link_meter.store)
         self.access_check = DownloadAccessCheck(database, self.link_meter)
         self.digest_key = ensure_shared_secret(config, DIGEST)
+        # A function that returns whether the master key still has no backup.
         self.is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
         self.recovery_kits = RecoveryKitDelivery(config, dependencies.config_file, self.restore_mode.is_paused)
+        # Empty if there is no web app.
         self.web_url = (
             get_web_app_url(config, dependencies.trust).rstrip("/") if config.web.port or config.web.public_url else ""
         )

@@ -58,15 +58,18 @@ class DatabaseComponents:
         registry.add({"upgrade backups": MaintenanceTask(partial(upgrade_backups.delete_expired, database, config))})
         self.backups = Backups(database, config.data_folder, nodes, shared.restore_mode)
         keys = self_backup.make_key_loader(config)
+        # Decides which cluster an empty gateway recovers if nodes from several installations connect.
         self.cluster_choice = ClusterChoice(database, nodes, keys)
         store = BackupStore(nodes, keys, cluster.is_local, config.data_folder)
         get_earliest_rollback_time = partial(upgrade_backups.find_earliest_rollback_time, config)
         is_testing_upgrade = (config.data_folder / UPGRADE_TEST_MARKER).exists()
+        # Detects an outdated database by comparing it with the change log on the nodes.
         self.timelines = Timelines(database, store, nodes, shared.restore_mode, config.upkeep, keys=keys)
         check_timelines = MaintenanceTask(
             self.timelines.run_once, lease=None, is_pausable=False, wanted=self.timelines.replay_requested
         )
         registry.add({"timelines": check_timelines}, warnings=self.timelines.get_warnings, close=self.timelines.close)
+        # Delays listings after startup, because sync apps would delete the files that an outdated database lacks.
         self.listing_guard = ListingGuard(
             database, self.timelines, nodes, cluster.is_local, has_change_log=bool(config.upkeep.backup_s)
         )
@@ -184,12 +187,14 @@ class ReplicationComponents:
         registry.add(
             {
                 "scrub": MaintenanceTask(self.scrub.run_once, has_work=self.scrub.is_behind),
+                # A proof reads one random chunk back from a node.
                 "proofs": MaintenanceTask(self.scrub.run_proofs),
             }
         )
         self.garbage_collector = collector = GarbageCollector(database, nodes, settings)
         registry.add(
             {
+                # An inventory compares a node's files with the copies listed in the database.
                 "inventories": MaintenanceTask(
                     collector.take_inventories, is_pausable=False, has_work=lambda: collector.is_behind
                 ),

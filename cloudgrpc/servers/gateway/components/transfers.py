@@ -81,6 +81,7 @@ class TransferComponents:
             drive.silence_s,
             shared.metrics,
             config.data_folder,
+            # During a rolling upgrade, an older gateway may be unable to read compressed chunks.
             may_compress=lambda: config.encryption.compress and cluster.gateways.all_read_zstd,
             access_check=shared.access_check,
         )
@@ -116,6 +117,7 @@ class TransferComponents:
         registry.add(
             {
                 "expired uploads": MaintenanceTask(expiry.abort_expired),
+                # An upload lapses when its uploader loses access.
                 "lapsed uploads": MaintenanceTask(expiry.clean_up_lapsed),
             }
         )
@@ -130,7 +132,7 @@ class TransferComponents:
             makes_backups=bool(config.upkeep.backup_s),
         )
         self.ordered_uploads = OrderedUploads(context, self.sessions)
-        # Each request reports its own rejection.
+        # Stores small files from separate requests together. Each request reports its own rejection.
         groups = UploadGroups(SmallUploads(context, drive, refused=lambda _: None))
         self.path_uploads = PathUploads(database, self.uploads, groups, drive, config.data_folder)
         self.part_uploads = PartUploads(
