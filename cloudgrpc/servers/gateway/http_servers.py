@@ -143,8 +143,9 @@ def _build_release_download_listener(config: Config, components: GatewayComponen
     app = Starlette(
         routes=release_downloads.build_routes(components.cluster.upgrades, lambda: offered_release.files(config))
     )
-    # The last argument is the setting that errors about this port refer to.
-    return HttpListener(app, config.cluster_endpoint[0], config.program_port, "[gateway] port")
+    cluster_host, _ = config.cluster_endpoint
+    # `flag` is the setting that errors about this port refer to.
+    return HttpListener(app, cluster_host, config.program_port, flag="[gateway] port")
 
 
 def _build_web_listener(
@@ -289,7 +290,8 @@ def _build_console_routes(config: Config, components: GatewayComponents, runner:
     gateway = rpc.address(config.gateway.host, config.gateway.port)
     # The command-line options that the console shows for starting a node on this machine.
     node_options = shlex.join(["--gateway", gateway, "--data-dir", str(config.data_folder.absolute())])
-    is_local_only = rpc.is_loopback(config.cluster_endpoint[0]) or rpc.is_loopback(config.cluster.gateway_host)
+    cluster_host, _ = config.cluster_endpoint
+    is_local_only = rpc.is_loopback(cluster_host) or rpc.is_loopback(config.cluster.gateway_host)
     return ConsoleApp(
         runner,
         cookie,

@@ -244,7 +244,8 @@ def _build_background_coroutines(
     It isn't renewed while an upgrade is being tested, because nothing may change until a rollback is ruled out.
     """
     work = [build_maintenance(components).run()]
-    if certificates and config.gateway.number == 1 and not (config.data_folder / UPGRADE_TEST_MARKER).exists():
+    is_first_process = config.gateway.number == 1
+    if certificates and is_first_process and not (config.data_folder / UPGRADE_TEST_MARKER).exists():
         work.append(
             keep_renewed(
                 certificates.credentials, make_gateway_renewer(open_authority(config), certificates.credentials)
@@ -264,11 +265,12 @@ async def _prepare_database(
     restore_folders.remove_leftovers(config.data_folder)
     full_disk.begin()
     settings = config.database
+    uses_postgres = bool(settings.host)
     failures = 0
     last_logged_error = ""
     while not stop.is_set():
         try:
-            if settings.host and not await database.run(schema.has_tables):
+            if uses_postgres and not await database.run(schema.has_tables):
                 # Don't start on an empty PostgreSQL database while this server's data is still in SQLite.
                 unmoved_sqlite.check(config.data_folder)
             await database.run(upgrade_backups.back_up_and_migrate, config)
@@ -283,7 +285,7 @@ async def _prepare_database(
                 await database.run(index_state.apply_setting, is_on=config.search.contents)
             await _load_keys(config, database)
         except DatabaseUnavailable as error:
-            waits_for_postgres = bool(settings.host) and settings.wait_at_start
+            waits_for_postgres = uses_postgres and settings.wait_at_start
             if not waits_for_postgres or connection.is_misconfigured(str(error), settings):
                 raise
             if str(error) != last_logged_error:
@@ -298,7 +300,8 @@ async def _prepare_database(
 
 
 def _audit_failed_handshake(components: GatewayComponents, config: Config, failed: FailedHandshake) -> None:
-    listener = "the gateway's cluster listener" if failed.port == config.own_cluster_endpoint[1] else "the gateway"
+    _, cluster_port = config.own_cluster_endpoint
+    listener = "the gateway's cluster listener" if failed.port == cluster_port else "the gateway"
     components.audit.record_rejection(METHOD, failed.error(listener), failed.visitor)
 
 
