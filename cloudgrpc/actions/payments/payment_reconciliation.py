@@ -230,8 +230,8 @@ class PaymentReconciler:
             return
         record = await self._get_client(payment).get_transaction(payment.reference)
         if record is None:
-            is_new = await self._db.run(payments.flag_unknown_to_campay, payment_id)
-            self._log_if_newly_flagged(payment, is_new, reasons.UnknownToCampay())
+            is_newly_flagged = await self._db.run(payments.flag_unknown_to_campay, payment_id)
+            self._log_if_newly_flagged(payment, is_newly_flagged, reasons.UnknownToCampay())
             return
         await self._apply_record(payment, record)
 

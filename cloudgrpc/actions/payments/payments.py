@@ -134,7 +134,7 @@ class CustomerPayments:
         sources = await self._db.read(plans.list_sources, caller.account_id)
         plan = await self._db.read(plans.get_plan, caller.account_id)
         renewal = await self._db.read(plans.find_purchase_to_renew, caller.account_id)
-        phone = decrypt_text(self._key, caller.account_id, plan.sealed_phone)
+        last_phone = decrypt_text(self._key, caller.account_id, plan.sealed_phone)
         shortage = await self._db.read(get_shortage, caller.account_id, waiting_bytes)
         is_renewal_claimed = bool(await self._db.read(plans.list_claimed_renewals, caller.account_id))
         offers = await self.list_offers()
@@ -148,7 +148,7 @@ class CustomerPayments:
             sources,
             plan,
             renewal,
-            phone,
+            last_phone,
             shortage,
             is_renewal_claimed,
         )

@@ -87,8 +87,8 @@ def begin(
             raise InvalidField(field="quantity", reason=field_errors.OtherQuantityOpen(quantity=existing.quantity))
         _record_joined_request(existing, order.request_id)
         return existing, False
-    if wait := rate_limits.take(rules):
-        raise TooManyPayments(seconds=ceil_seconds(wait))
+    if wait_us := rate_limits.take(rules):
+        raise TooManyPayments(seconds=ceil_seconds(wait_us))
     offer = order.offer
     if offer.is_gift:
         _check_gift_available(caller.account_id, offer.storage_bytes, overcommit_policy)
@@ -411,14 +411,14 @@ def take_due(mode: str, interval_us: int, limit: int) -> list[str]:
     due = list(locked(query.limit(limit)))
     for payment in due:
         has_failed = payment.state == PaymentState.FAILED
-        wait = states.poll_delay_us(
+        wait_us = states.poll_delay_us(
             _compute_polling_age_us(payment, current_time), payment.looks, interval_us, has_failed=has_failed
         )
-        check_at = None if wait is None else current_time + wait
+        check_at = None if wait_us is None else current_time + wait_us
         Payment.update(looks=Payment.looks + 1, look_at=check_at).where(
             Payment.payment_id == payment.payment_id
         ).execute()
-        if wait is None:
+        if wait_us is None:
             _flag_if_unresolved(payment, reasons.ResultOverdue())
     return [payment.payment_id for payment in due]
 
@@ -427,8 +427,8 @@ def give_up_on_other_modes(mode: str, limit: int) -> None:
     """Flag old payments from other modes for review, because this gateway can't check them with Campay."""
     if not _is_any_due(now()):
         return
-    old = Payment.created_at <= confirmed_now() - states.GIVE_UP_US
-    query = Payment.select().where((Payment.look_at <= now()) & (Payment.mode != mode) & old)
+    is_overdue = Payment.created_at <= confirmed_now() - states.GIVE_UP_US
+    query = Payment.select().where((Payment.look_at <= now()) & (Payment.mode != mode) & is_overdue)
     for payment in list(locked(query.limit(limit))):
         Payment.update(look_at=None).where(Payment.payment_id == payment.payment_id).execute()
         if payment.state == PaymentState.PENDING:
