@@ -100,6 +100,7 @@ class PaymentReconciler:
         """
         is_open = payment.state == PaymentState.PROCESSING
         has_scheduled_check = payment.look_at is not None
+        # A failed or cancelled payment is still credited if its money arrives late.
         may_still_complete = payment.state in CREDITABLE and (is_open or has_scheduled_check)
         if not may_still_complete:
             return
@@ -119,6 +120,7 @@ class PaymentReconciler:
 
     async def poll_due(self) -> None:
         """Check every due payment with Campay. Called on every maintenance run."""
+        # Payments made with another Campay account, such as the demo one, can't be checked. Flag the old ones.
         await self._db.run(payments.give_up_on_other_modes, self._mode, DUE_BATCH_SIZE)
         if self._campay is None:
             return
@@ -154,7 +156,11 @@ class PaymentReconciler:
     async def record_webhook(
         self, payment_id: str, reference: str, method: str, field_names: list[str], *, is_refused: bool
     ) -> None:
-        """Record a webhook call for a payment, ignoring unknown payments. Raises: DatabaseUnavailable."""
+        """Record a webhook call for a payment, for admins to see. Ignore unknown payments.
+
+        `reference` is Campay's transaction ID. `method` and `field_names` describe the HTTP request, and `is_refused`
+        is whether we rejected it. Raises: DatabaseUnavailable.
+        """
         payment = await self._db.read(payments.find_for_webhook, payment_id, reference)
         if payment is None:
             return
@@ -170,7 +176,7 @@ class PaymentReconciler:
         """
         payment = await self._db.read(payments.get_payment, payment_id)
         if payment.state in CREDITABLE and not payment.reference:
-            # Forget the last wide search to force a new one.
+            # We don't have Campay's transaction ID. Search the surrounding days too, even if that was done recently.
             self._age_at_wide_search.pop(payment_id, None)
             await self._search_history(payment)
         await self.poll(payment_id)
@@ -225,7 +231,7 @@ class PaymentReconciler:
         if payment.state not in CREDITABLE:
             return
         if not payment.reference:
-            # This includes unclear payments that an admin has closed, because their money may still arrive.
+            # This includes payments that an admin closed with no known outcome, because their money may still arrive.
             await self._search_history(payment)
             return
         record = await self._get_client(payment).get_transaction(payment.reference)
@@ -251,12 +257,14 @@ class PaymentReconciler:
         The range has an extra day at each end, because Campay may use a different time zone. It also extends further
         back, in case the clock was ahead when the payment started.
         """
+        # `earliest_now` is the current time without any unconfirmed forward jumps of the clock.
         current_time = datetime.fromtimestamp(await self._db.read(earliest_now) / 1_000_000, UTC)
         age = current_time - started
         last_age = self._age_at_wide_search.get(payment.payment_id)
         # The age decreases if a wrong clock is set back, which also calls for a new search.
         if last_age is not None and abs(age - last_age) < WIDE_SEARCH_INTERVAL:
             return None
+        # `GIVE_UP_US` is how long a payment is polled for.
         search_margin = timedelta(microseconds=GIVE_UP_US) + DAY
         reference = await self._get_client(payment).find(
             payment.payment_id, min(started, current_time) - search_margin, started + search_margin
@@ -271,6 +279,7 @@ class PaymentReconciler:
         If that record has a different amount or currency, the payment is flagged for admin review.
         """
         record = await self._get_client(payment).get_transaction(reference)
+        # `reference` is Campay's ID for the transaction, and `external_reference` is ours.
         if record and record.reference == reference and record.external_reference == payment.payment_id:
             await self._record_reference(payment, record)
 
@@ -321,6 +330,7 @@ class PaymentReconciler:
                 await self._db.run(payments.clear_flag, payment.payment_id)
             case PaymentVerdict.FAIL:
                 await self._db.run(payments.fail, payment.payment_id, reasons.from_campay_reason(record.reason))
+            # The record doesn't match this payment, or has a status that we don't recognise.
             case PaymentVerdict.FOREIGN if mismatch:
                 await self._flag(payment, reasons.CampayRecordMismatch(difference=mismatch))
 

@@ -88,6 +88,7 @@ class CustomerPayments:
         digest_key: str,
     ) -> None:
         self._db = database
+        # Encrypts phone numbers, and hashes them for rate limits.
         self._key = digest_key.encode()
         self._payments_per_hour = config.limits.payments_per_hour
         self._default_settings = from_config(config)
@@ -96,6 +97,7 @@ class CustomerPayments:
         # The Campay account's mode (see `config.Campay.mode`), or "" if there's no account.
         self.mode = campay.mode if campay else ""
         campay_provider = CampayProvider(database, campay, reconciler, config, self._key)
+        # The phone number prefixes of each mobile network.
         self.prefixes = campay_provider.prefixes
         self._providers: list[PaymentProvider] = [campay_provider, TransferProvider(database, self._key)]
 
@@ -136,6 +138,7 @@ class CustomerPayments:
         renewal = await self._db.read(plans.find_purchase_to_renew, caller.account_id)
         last_phone = decrypt_text(self._key, caller.account_id, plan.sealed_phone)
         shortage = await self._db.read(get_shortage, caller.account_id, waiting_bytes)
+        # The customer says that they have paid for a renewal by transfer, and an admin has yet to review it.
         is_renewal_claimed = bool(await self._db.read(plans.list_claimed_renewals, caller.account_id))
         offers = await self.list_offers()
         return Storefront(
@@ -171,12 +174,14 @@ class CustomerPayments:
         """Start a payment. Return it, and whether an earlier request with this `request_id` started it.
 
         `agreed_xaf` is the price that the customer agreed to, or 0 to accept any. `quantity` is the number of units of
-        the tier. `currency` is the currency in which the customer saw the price (see `check_client_currency`, whose
-        errors are also raised). `provider`, `phone` and `place_id` specify how the customer pays (see `PaymentChoice`).
-        With `is_gift`, the customer buys a voucher.
+        the tier. `currency` is the currency in which the customer saw the price ("" from older clients). With
+        `is_gift`, the customer buys a voucher.
+
+        `provider` is the payment method, and `phone` is the payer's number. For a direct transfer, `place_id` picks the
+        seller's payment number, and `check_phone` rejects an invalid `phone` (older clients may send anything).
 
         Raises: NotSelling, PaymentsOff, TierUnknown, InvalidField, PriceChanged, RequestIdReused, TooManyPayments,
-        SoldOut, and anything that the provider raises.
+        SoldOut, CurrencyUnsupported, CurrencyChanged, and anything that the provider raises.
         """
         settings = await self.settings()
         # A retry must find its payment, even if an admin has since changed the tier or stopped selling.
@@ -258,7 +263,10 @@ class CustomerPayments:
             await provider.close()
 
     async def _find_provider(self, method: str, settings: SiteSettings) -> tuple[PaymentProvider, str]:
-        """Return the provider for a payment method, and its mode. Raises: PaymentsOff, InvalidField."""
+        """Return the provider for a payment method, and its mode, such as "production" or "transfer".
+
+        A provider with an empty mode can't currently take money. Raises: PaymentsOff, InvalidField.
+        """
         usable_methods: list[str] = []
         for provider in self._providers:
             mode = await provider.mode(settings)
@@ -272,6 +280,8 @@ class CustomerPayments:
 
     async def get_offer(self, tier_id: str, quantity: int = 1, mode: str = "") -> StorageOffer:
         """Return the offer for `quantity` units of a tier, with the amount charged in `mode`.
+
+        The "demo" and "sandbox" modes cap the charge. Any other mode, including "", charges the full price.
 
         Raises: NotSelling, TierUnknown, InvalidField.
         """

@@ -78,8 +78,8 @@ class CampayClient:
     call normally makes one request, or up to four if the token has to be renewed. Cancelling the caller doesn't stop
     the work.
 
-    `on_answer`: see `CampayTransport`. `needs_plain_ids` returns whether the server could still roll back to a release
-    that only recognises its payments if their IDs were sent without hyphens.
+    `on_answer` is called with each request's path and response. `needs_plain_ids` returns whether the server could
+    still roll back to a release that only recognises its payments if their IDs were sent without hyphens.
 
     Raises: SettingsWrong if the trusted certificates can't be read.
     """
@@ -95,6 +95,7 @@ class CampayClient:
 
         self.mode = settings.mode
         self._needs_plain_ids = needs_plain_ids
+        # Removed from Campay's error messages before they're shown or logged.
         self._secrets = (settings.password, settings.username)
         self._transport = CampayTransport(settings, on_answer)
         self._token = CampayToken(self._transport, settings.username, settings.password)
@@ -177,6 +178,7 @@ class CampayClient:
         """
         first_day = since.astimezone(UTC).date()
         day_count = max(1, (until.astimezone(UTC).date() - first_day).days + 1)
+        # For a very long range, each request covers several days, to avoid flooding Campay.
         days_per_request = math.ceil(day_count / MAX_HISTORY_REQUESTS)
         by_reference = {}
         for offset in range(0, day_count, days_per_request):
@@ -221,6 +223,7 @@ class CampayClient:
         code = responses.find_error_code(response.body, response.text)
         if code:
             raise responses.to_error(code, self._format_error_message(response))
+        # Wrong settings or rate limiting: Campay hasn't started a payment.
         if response.status in NON_CUSTOMER_ERROR_STATUSES:
             raise MobileMoneyDown(reason=self._format_error_message(response))
         # A 408 may come from a proxy that gave up waiting for Campay, so it doesn't prove that the request was
@@ -299,7 +302,7 @@ class CampayToken:
     def get(self, rejected_token: str = "") -> str:
         """Return a valid token. `rejected_token`: a token that Campay has rejected.
 
-        Raises: NoCampayResponse, with `was_sent` false.
+        Raises: NoCampayResponse, with `was_sent` false, because the request that needs the token hasn't been sent.
         """
         requested_at = time.monotonic()
         with self._lock:
@@ -332,6 +335,7 @@ class CampayToken:
             raise NoCampayResponse("the response has no valid token", was_sent=True)
         expires_in_s = responses.parse_rounded_down(body.get("expires_in"))
         lifetime_s = min(float(expires_in_s or DEFAULT_TOKEN_LIFETIME_S), MAX_TOKEN_LIFETIME_S)
+        # Renew shortly before expiry, but use at least nine tenths of a short lifetime.
         return token, started + lifetime_s - min(RENEWAL_MARGIN_S, lifetime_s / 10)
 
     def _format_error_message(self, response: CampayResponse) -> str:

@@ -78,6 +78,7 @@ def parse_rounded_down(value: object) -> int | None:
         amount = Decimal(str(value))
     except InvalidOperation:
         return None
+    # `adjusted` is the power of ten. Without a limit, 1e999999999 would become an integer with a billion digits.
     if not amount.is_finite() or amount.adjusted() >= MAX_DIGITS:
         return None
     return int(amount.to_integral_value(ROUND_FLOOR))
@@ -119,6 +120,7 @@ def extract_message(body: Any, text: str, secrets: Iterable[str] = ()) -> str:
     Anything that could be a phone number is masked, and `secrets` are removed.
     """
     if isinstance(body, dict):
+        # Prefer the usual message fields, and fall back to the first string in any field.
         candidates = [message for key in MESSAGE_FIELDS for message in _iter_strings(body.get(key))]
         message = next(iter(candidates), "") or next(_iter_strings(list(body.values())), "")
     elif body is not None:
@@ -147,6 +149,7 @@ def parse_record(body: Any) -> CampayRecord | None:
     """Parse a transaction record. Return None if the response isn't one."""
     if not isinstance(body, dict) or not _get_string(body, "reference") or not _get_string(body, "status"):
         return None
+    # To Campay, the "operator" is the mobile network. This is the ID in its SMS to the payer.
     sms_transaction_id = _get_string(body, "operator_reference")
     return CampayRecord(
         reference=_get_string(body, "reference"),
@@ -182,6 +185,7 @@ def find_payment(entries: Iterable[dict[str, Any]], payment_id: str) -> str | No
     entries = list(entries)
     whole_word = re.compile(rf"(?<![\w-]){re.escape(payment_id)}(?![\w-])")
     by_external_reference = [entry for entry in entries if _get_payment_id(entry) == payment_id]
+    # Campay's history doesn't always show the external reference, so our descriptions contain the ID too.
     by_description = [entry for entry in entries if whole_word.search(str(entry.get("description")))]
     for entry in by_external_reference + by_description:
         reference = get_entry_reference(entry)
@@ -203,6 +207,7 @@ def parse_transactions(entries: Iterable[dict[str, Any]]) -> list[CampayHistoryE
                 at=_parse_timestamp(_get_string(entry, "datetime")),
                 phone=get_text(entry, "phone_number"),
                 provider=PROVIDERS.get(_get_string(entry, "operator").lower(), ""),
+                # Drop the payment ID that we append to our descriptions.
                 description=sanitise_text(_get_string(entry, "description").partition(ID_PREFIX)[0]),
             )
             transactions.append(transaction)

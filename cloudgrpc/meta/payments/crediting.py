@@ -37,6 +37,7 @@ def complete(payment_id: str, account_id: str) -> bool:
         state=PaymentState.COMPLETED,
         is_unclear=False,
         reason="",
+        # Clear the admin review flag and stop polling Campay.
         attention="",
         look_at=None,
         completed_at=now(),
@@ -45,6 +46,7 @@ def complete(payment_id: str, account_id: str) -> bool:
     payment = Payment.get_by_id(payment_id)
     if not payment.is_gift:
         _grant_storage(payment, account)
+    # Test payments (sandbox and demo) don't use up a receipt number.
     if payment.amount_xaf and payment.mode in REAL_MODES:
         payment.receipt_number = receipt_numbers.get_highest() + 1
     payment.save(only=[Payment.from_at, Payment.until_at, Payment.receipt_number])
@@ -61,12 +63,14 @@ def _grant_storage(payment: Payment, account: Account) -> None:
         payment=payment_id,
         account_id=account_id,
         storage_bytes=payment.storage_bytes,
+        # Time-limited purchases must stay in order, even if the clock went back.
         granted_at=plans.compute_next_granted_at(account_id) if payment.days else payment.completed_at,
         is_timed=bool(payment.days),
         # On a grant, this means storage from a free voucher. It's unrelated to `Payment.is_gift`.
         is_gift=not payment.amount_xaf,
     )
     if payment.days:
+        # Recalculate the plan and quota, to find out when this purchase starts and ends.
         periods = plans.settle(account_id)
         period = next(candidate for candidate in periods if candidate.purchase.payment_id == payment_id)
         payment.from_at = period.from_at
@@ -82,6 +86,7 @@ def _grant_storage(payment: Payment, account: Account) -> None:
 
 
 def _build_receipt(payment: Payment) -> PaymentReceipt:
+    # 0 stands for a missing value: a test payment has no number, and permanent storage has no period.
     return PaymentReceipt(
         number=payment.receipt_number or 0,
         paid_at=payment.completed_at or 0,
@@ -97,6 +102,7 @@ def _build_receipt(payment: Payment) -> PaymentReceipt:
 
 def _build_gift_receipt(payment: Payment) -> GiftReceipt:
     return GiftReceipt(
+        # A test payment has no receipt number.
         number=payment.receipt_number or 0,
         paid_at=payment.completed_at or 0,
         tier_name=payment.tier_name,

@@ -71,8 +71,9 @@ def begin(
 ) -> tuple[Payment, bool]:
     """Return a payment for this order, and whether it's new.
 
-    A customer can only have one open payment and one unclaimed gift per tier, and one payment per `request_id`. If a
-    matching payment already exists, it's returned. `rules` are the rate limits for new payments.
+    A customer can only have one open payment and one open gift per tier, and one payment per `request_id`. If a
+    matching payment already exists, it's returned. A gift stops counting once the customer reports its transfer as
+    sent. `rules` are the rate limits for new payments.
 
     `overcommit_policy` is the policy that limits the sum of all quotas. A new payment is only recorded as pending. The
     caller must call `mark_requested` before asking Campay to collect the money.
@@ -95,6 +96,7 @@ def begin(
     else:
         check_available(caller.account_id, offer.storage_bytes, offer.days, overcommit_policy)
     is_renewable = bool(offer.days) and not offer.is_gift
+    # `place` is the seller's payment number, for a customer who sends the money directly instead of through Campay.
     is_transfer = order.place is not None
     if is_renewable and not is_transfer:
         locked(Account.select(Account.account_id).where(Account.account_id == caller.account_id)).execute()
@@ -124,7 +126,7 @@ def begin(
         state=PaymentState.PENDING,
         place_name=order.place.name if order.place else "",
         place_number=order.place.number if order.place else "",
-        # If the payment is still pending by then, its gateway crashed before contacting Campay.
+        # The first status check. If the payment is still pending by then, its gateway crashed before contacting Campay.
         look_at=None if order.mode == TRANSFER else now() + states.NEVER_SENT_US,
         created_at=now(),
     )
@@ -247,6 +249,7 @@ def record_reference(
         is_unclear=False,
         # Clear the reason why the payment was unclear, but keep the reason why it failed.
         reason=Case(None, [(Payment.state == PaymentState.FAILED, Payment.reason)], ""),
+        # Clear the admin review flag and schedule the next poll.
         attention="",
         look_at=now() + wait_us,
     )
@@ -255,7 +258,8 @@ def record_reference(
 def mark_rejected(payment_id: str, reason: reasons.PaymentFailureReason) -> bool:
     """Record that Campay rejected the collection request.
 
-    A payment that was cancelled in the meantime stays cancelled.
+    Return False unless the payment was still waiting for Campay's response (`is_unclear`). A payment that was cancelled
+    in the meantime stays cancelled.
     """
     return change(
         payment_id,
@@ -266,6 +270,7 @@ def mark_rejected(payment_id: str, reason: reasons.PaymentFailureReason) -> bool
         state=state_unless_cancelled(PaymentState.FAILED),
         is_unclear=False,
         reason=reason,
+        # No money can arrive, so stop polling Campay.
         look_at=None,
     )
 
@@ -281,6 +286,7 @@ def mark_unclear(payment_id: str, reason: str) -> bool:
         is_unclear,
         kinds.PaymentUnclearEvent,
         reason=reason,
+        # Make the next check with Campay due immediately.
         look_at=now(),
     )
 
@@ -289,6 +295,7 @@ def fail_if_unsent(payment_id: str) -> bool:
     """Mark a stale pending payment as failed, because its gateway crashed before contacting Campay."""
     return change(
         payment_id,
+        # A direct transfer never goes to Campay: it's pending while the customer sends the money.
         (Payment.mode != TRANSFER)
         & (Payment.state == PaymentState.PENDING)
         & (Payment.created_at <= now() - states.NEVER_SENT_US),
@@ -327,6 +334,7 @@ def fail(payment_id: str, reason: reasons.PaymentFailureReason) -> bool:
         state=PaymentState.FAILED,
         is_unclear=False,
         reason=reason,
+        # Clear the admin review flag, and keep polling slowly in case of a late success.
         attention="",
         look_at=now() + states.SLOW_POLL_US,
     )
@@ -337,6 +345,7 @@ def flag(payment_id: str, review_reason: reasons.PaymentReviewReason, *, is_fall
 
     With `is_fallback`, a payment that's already flagged keeps its existing, more specific reason.
     """
+    # `attention` is the current reason for review, or "" if there is none.
     needs_flag = Payment.attention == "" if is_fallback else Payment.attention != str(review_reason)
     return change(
         payment_id,
@@ -407,6 +416,7 @@ def take_due(mode: str, interval_us: int, limit: int) -> list[str]:
     if not _is_any_due(now()):
         return []
     current_time = now()
+    # `look_at` is when a payment's next check is due, and `looks` counts its checks so far.
     query = Payment.select().where((Payment.look_at <= current_time) & (Payment.mode == mode)).order_by(Payment.look_at)
     due = list(locked(query.limit(limit)))
     for payment in due:
@@ -424,9 +434,13 @@ def take_due(mode: str, interval_us: int, limit: int) -> list[str]:
 
 
 def give_up_on_other_modes(mode: str, limit: int) -> None:
-    """Flag old payments from other modes for review, because this gateway can't check them with Campay."""
+    """Flag old payments from other modes for review, and stop scheduling checks for them.
+
+    `mode` is that of this gateway's Campay account, such as "production", which can't see payments in other modes.
+    """
     if not _is_any_due(now()):
         return
+    # Use the confirmed time, so that a wrong clock can't make the gateway give up early.
     is_overdue = Payment.created_at <= confirmed_now() - states.GIVE_UP_US
     query = Payment.select().where((Payment.look_at <= now()) & (Payment.mode != mode) & is_overdue)
     for payment in list(locked(query.limit(limit))):
@@ -442,6 +456,7 @@ def _compute_polling_age_us(payment: Payment, current_time: int) -> int:
     The age stays below `GIVE_UP_US` unless `confirmed_now` agrees, so that a wrong clock can't make the gateway give up
     on the payment.
     """
+    # `confirmed_now` is 0 while the clock isn't trusted, so the capped age wins.
     confirmed_age_us = confirmed_now() - payment.created_at
     capped_age_us = min(current_time - payment.created_at, states.GIVE_UP_US - 1)
     return int(max(confirmed_age_us, capped_age_us))
@@ -489,7 +504,7 @@ def _find_by_request(caller: Caller, request_id: str | None) -> Payment | None:
 
 
 def _record_joined_request(payment: Payment, request_id: str | None) -> None:
-    """Record that a request was given this payment.
+    """Record that a purchase request reused this open payment instead of starting its own.
 
     Otherwise, retrying the request after the payment has finished would start a new one.
     """
@@ -523,7 +538,8 @@ def _find_open(caller: Caller, order: PaymentOrder) -> Payment | None:
 def is_same_product(tier_id: str, *, is_gift: bool) -> Any:
     """Return an SQL condition for payments that buy the same thing. A customer can only have one open per mode.
 
-    It excludes gifts whose transfer has been claimed, so that someone can buy gifts for both parents in one evening.
+    It excludes gifts whose transfer the customer has reported as sent (which sets `transaction_key`), so that someone
+    can buy gifts for both parents in one evening.
     """
     is_of_tier = Payment.tier_id == tier_id
     if is_gift:

@@ -76,6 +76,7 @@ class CampayProvider:
         """
         number = phones.normalise(choice.phone)
         phones.check_network(number, choice.method, self.prefixes)
+        # The rate limit's name is stored in the database, so it contains a hash instead of the number.
         digest = hmac.new(self._key, f"phone:{number}".encode(), hashlib.sha256).hexdigest()
         return Terms(
             masked_phone=phones.mask(number),
@@ -119,7 +120,7 @@ class CampayProvider:
             task.exception()
 
     async def _collect(self, campay: CampayClient, payment: Payment, phone: str) -> None:
-        """Send a collection request to Campay and record the outcome: a reference, a rejection or unclear.
+        """Send a collection request to Campay and record the outcome: accepted, rejected or unknown.
 
         The payment is marked as requested in the database first, so that only one caller ever sends the request.
         """
