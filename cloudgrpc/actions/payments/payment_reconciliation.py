@@ -290,11 +290,12 @@ class PaymentReconciler:
 
         `peer` and `operator` are set if an admin entered the reference manually.
         """
+        no_ussd_code = ""
         is_recorded = await self._db.run(
             payments.record_reference,
             payment.payment_id,
             record.reference,
-            "",
+            no_ussd_code,
             self._fast_poll_us,
             peer=peer,
             operator=operator,

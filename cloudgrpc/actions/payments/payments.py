@@ -213,8 +213,9 @@ class CustomerPayments:
             terms.payer,
         )
         rate_limits = [per_hour(f"payments of {caller.account_id}", self._payments_per_hour), *terms.rate_limits]
+        client_info = VISITOR.get()
         payment, is_new = await self._db.run(
-            payments.begin, caller, order, self._overcommit_policy, rate_limits, VISITOR.get()
+            payments.begin, caller, order, self._overcommit_policy, rate_limits, client_info
         )
         # An existing payment can also be pending, if its caller disconnected or its gateway crashed before starting it.
         # A retry may specify a different provider from the first attempt, and that provider must not start the payment.

@@ -229,7 +229,7 @@ class CampayClient:
         # A 408 may come from a proxy that gave up waiting for Campay, so it doesn't prove that the request was
         # rejected.
         if 400 <= response.status < 500 and response.status != 408:
-            raise responses.to_error("", self._format_error_message(response))
+            raise responses.to_error(code="", message=self._format_error_message(response))
         raise CollectOutcomeUnknown(
             f"HTTP {response.status} response has no reference: {self._format_error_message(response)}"
         )

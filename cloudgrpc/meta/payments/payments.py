@@ -188,16 +188,16 @@ def find_accepted_offer(caller: Caller, tier_id: str, request_id: str | None) ->
     if payment is None or payment.tier_id != tier_id:
         return None
     return StorageOffer(
-        tier_id,
-        payment.tier_name,
-        "",
-        payment.storage_bytes,
-        payment.price_xaf,
-        payment.amount_xaf,
-        payment.days,
-        payment.quantity,
-        payment.currency,
-        payment.is_gift,
+        tier_id=tier_id,
+        name=payment.tier_name,
+        description="",
+        storage_bytes=payment.storage_bytes,
+        price_xaf=payment.price_xaf,
+        amount_xaf=payment.amount_xaf,
+        days=payment.days,
+        quantity=payment.quantity,
+        currency=payment.currency,
+        is_gift=payment.is_gift,
     )
 
 
