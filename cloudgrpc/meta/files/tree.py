@@ -356,8 +356,8 @@ def resolve_entry(principal: Principal, entry_id: str, what: str = "File") -> Ac
     # The chain runs from the entry upwards. `top_index` is the position of the user's root folder or the shared entry.
     # The names above that are `hidden` from the user.
     permission, share_id, top_index = _find_best_permission(principal, entry.account_id, chain)
-    is_blocked_for_person = entry.account_id != principal.account_id and entry.blocked_at is not None
-    if not is_live or not permission or is_blocked_for_person:
+    is_other_owner_blocked = entry.account_id != principal.account_id and entry.blocked_at is not None
+    if not is_live or not permission or is_other_owner_blocked:
         raise Missing(what=f"{what} {entry_id}")
     # Skip the root folder, which has no name.
     names = [row.name for row in chain[:-1]]

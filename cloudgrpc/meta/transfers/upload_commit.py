@@ -326,11 +326,11 @@ def _validate(
     `chunks` is None if a chunk is missing. `keep` is the maximum number of versions per file.
     """
     if upload.link_id:
-        name = visitor_uploads.check_upload(
+        free_name = visitor_uploads.check_upload(
             upload.link_id, upload.upload_id, upload.parent_id, upload.name, upload.size_bytes
         )
         # Don't record the owner as the author of a file that a visitor uploaded.
-        upload = replace(upload, name=name, email="")
+        upload = replace(upload, name=free_name, email="")
     # A symbolic link's content must be its target.
     if upload.link_target:
         FileAttributes(link_target=upload.link_target).check_content(upload.size_bytes, stored_upload.digest)
@@ -477,7 +477,7 @@ def _add_version(checked: _CheckedUpload, committed_at: int) -> tuple[str, int]:
     upload = checked.upload
     target = checked.target
     version_id = checked.version_id
-    mode, is_foreign = _resolve_mode(upload, target)
+    mode, is_mode_set_by_non_owner = _resolve_mode(upload, target)
     entry_id, number = _set_newest_version(upload, target, version_id, committed_at)
     new_versions.add_uploaded(
         version_id=version_id,
@@ -494,7 +494,7 @@ def _add_version(checked: _CheckedUpload, committed_at: int) -> tuple[str, int]:
         modified_ns=upload.modified_ns,
         creation_s=upload.creation_s,
         mode=mode,
-        is_foreign=is_foreign,
+        is_foreign=is_mode_set_by_non_owner,
         link_target=upload.link_target,
         wrapped_key=upload.wrapped_key,
         is_extra=False,
@@ -562,9 +562,9 @@ def _resolve_mode(upload: OpenUpload, target: UploadTarget) -> tuple[int | None,
     An upload that has none may inherit the previous version's, so that a private file stays private.
     """
     if target.existing_id:
-        mode, link_target, is_foreign = queries.get_latest_mode(target.existing_id) or (None, "", False)
+        mode, link_target, is_by_non_owner = queries.get_latest_mode(target.existing_id) or (None, "", False)
         if inherits_mode(upload.mode, upload.link_target, link_target):
-            return mode, bool(is_foreign)
+            return mode, bool(is_by_non_owner)
     return upload.mode, not upload.is_by_owner
 
 

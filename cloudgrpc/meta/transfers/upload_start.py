@@ -60,7 +60,7 @@ class _ValidatedUpload:
     target: UploadTarget
     claim: quota.QuotaClaim
     wrapped_key: str
-    seal: ContentCipher | None
+    cipher: ContentCipher | None
 
 
 def begin_all(
@@ -218,8 +218,8 @@ def _validate(
     earlier = find_earlier(request)
     name = request.name
     if earlier is not None:
-        if result := earlier.answer():
-            return result
+        if committed_result := earlier.answer():
+            return committed_result
         if earlier.is_resumable:
             raise RequestIdReused
     if request.link_id:
@@ -273,7 +273,7 @@ def _insert_upload(
         wrapped_key=validated.wrapped_key,
     )
     uploads.plan_chunks(upload.upload_id, upload.planned)
-    return StartedUpload(validated.seal)
+    return StartedUpload(validated.cipher)
 
 
 @prepared.rows(UploadRow)
