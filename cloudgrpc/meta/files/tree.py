@@ -67,7 +67,7 @@ def is_confined(principal: Principal) -> bool:
 def is_history_disabled(principal: Principal, owner_id: str) -> bool:
     """Return whether anything the user deletes or replaces in a drive is deleted permanently.
 
-    This is true for a backup key, but only in its owner's drive.
+    This is true for an access key created for backups, but only in the drive of the key's owner.
     """
     return principal.key is not None and principal.key.is_for_backups and principal.account_id == owner_id
 
@@ -352,6 +352,7 @@ def resolve_entry(principal: Principal, entry_id: str, what: str = "File") -> Ac
     if not chain:
         raise Missing(what=f"{what} {entry_id}")
     entry = chain[0]
+    # Deleting an entry clears its parent, so the chain of a deleted entry never reaches the root folder.
     is_live = chain[-1].entry_id == entry.root_id
     # The chain runs from the entry upwards. `top_index` is the position of the user's root folder or the shared entry.
     # The names above that are `hidden` from the user.
@@ -388,8 +389,9 @@ def resolve_entry(principal: Principal, entry_id: str, what: str = "File") -> Ac
 def find_trashed_root(principal: Principal, entry_id: str) -> str | None:
     """Return the ID of the entry that was moved to the trash: either this entry or one of its ancestors.
 
-    Return None if the entry isn't in the user's trash.
+    Return None if the entry isn't in the user's trash, or they're using a folder-restricted key, which can't see it.
     """
+    # `email` and `moment` only select shares and ownership transfers, which don't matter here.
     chain = _list_ancestors(entry_id=replace_nul(entry_id), email="", moment=0)
     if not chain or chain[0].account_id != principal.account_id or is_confined(principal):
         return None
@@ -408,11 +410,13 @@ def get_owner_path(entry_id: str) -> str:
     Only the owner may see this path. Components that are no longer known are omitted, but the entry's own name is
     always included.
     """
+    # `email` and `moment` only select shares and ownership transfers, which don't matter here.
     chain = _list_ancestors(entry_id, email="", moment=0)
     top_id = chain[-1].entry_id
     names = [row.name for row in reversed(chain)]
     root_id = chain[0].root_id
     if top_id == root_id:
+        # Skip the root folder, which has no name.
         return "/" + "/".join(names[1:])
     # The topmost entry was deleted and has no parent, so use the path that was saved when it was trashed.
     former_parent_path: str = Entry.get_by_id(top_id).trashed_path
@@ -451,7 +455,11 @@ def find_live_child(parent_id: str, name: str) -> ChildEntry | None:
 
 
 def resolve_own_child(folder: AccessibleEntry, name: str) -> AccessibleEntry | None:
-    """Look up a child of one of the user's own folders like `resolve_entry`, without walking up the tree again."""
+    """Look up a child of one of the user's own folders like `resolve_entry`, without walking up the tree again.
+
+    The child inherits the folder's access: the same leading path components are `hidden` from the user, and an
+    ownership transfer of the folder includes the child. Raises: OwnerOnly for a child of someone else's folder.
+    """
     child = find_live_child(folder.entry_id, name)
     if child is None:
         return None
@@ -542,6 +550,7 @@ def _count_descendants_per_batch(ids: Sequence[str], limit: int) -> Any:
 def measure_subtree(entry_id: str) -> tuple[int, int]:
     """Return the number of levels under an entry, and the length in bytes of the longest path under it."""
     folders = subfolders_cte(Entry.entry_id == entry_id)
+    # Each child adds one level to its folder's depth (`step`), and its name and a slash to its folder's path.
     length = folders.c.length + text_bytes(Entry.name) + 1
     query = select_entries(folders, fn.MAX(folders.c.step + 1), fn.MAX(length), by=Entry.parent)
     ((height, longest),) = rows(query)
@@ -567,9 +576,10 @@ def sum_subtree_bytes(roots: Any) -> dict[str, int]:
 
 
 def subfolders_cte(roots: Any) -> Any:
-    """Return a CTE like `subtree_cte`, but with only folders. This is faster, because there are few folders.
+    """Return a recursive CTE of the folders that match the condition `roots`, and all their subfolders.
 
-    The columns are entry_id, top_id, step and length (the length in bytes of the path below the top entry).
+    This is faster than `subtree_cte`, because there are few folders. The columns are entry_id, top_id (the folder that
+    matched `roots`), step (the depth below it) and length (the path below it in bytes, with one slash per name).
     """
     first = Entry.select(Entry.entry_id, Entry.entry_id, Value(0), Value(0)).where(roots & (Entry.kind == "folder"))
     cte = first.cte("folders", recursive=True, columns=("entry_id", "top_id", "step", "length"))

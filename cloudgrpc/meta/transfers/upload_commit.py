@@ -126,7 +126,10 @@ class OpenUpload:
 
     @property
     def claim(self) -> quota.QuotaClaim:
-        """The quota that this upload reserved, with its credit for the previous versions that it should prune."""
+        """The quota that this upload reserved.
+
+        Its credit is the space it expects to free by pruning previous versions of the file `credited_id`.
+        """
         return quota.QuotaClaim(
             self.owner_id,
             self.name,
@@ -218,6 +221,7 @@ def commit(
 ) -> UploadResult:
     """Call `commit_all` for a single upload, and raise the error if it fails.
 
+    `stored` has the final chunks, which haven't been recorded yet. `quorum` nodes must have acknowledged each chunk.
     `keep` is the maximum number of versions per file, including the new one. `checksums` has the SHA-1 and MD5 for
     WebDAV clients, or is "" if they haven't been computed yet. `claimed_by` is the account or access key that reported
     `digest`, or "" if the gateway computed it.
@@ -233,12 +237,16 @@ def commit_one(stored_upload: StoredUpload, keep: int) -> UploadResult:
 
 
 def _authorise_uploader(upload: OpenUpload | None, find_key_holder: Callable[[str], Principal]) -> OpenUpload:
-    """Check that the upload is open and its uploader is still authorised, and apply its access key's scope."""
+    """Check that the upload is open and its uploader is still authorised, and apply its access key's scope.
+
+    `upload` is None if it's no longer open or its lease has expired.
+    """
     if upload is None:
         raise UploadEnded
     check_enabled(upload.disabled_at, upload.disabled_reason)
     if upload.key_id:
         holder = find_key_holder(upload.key_id)
+        # A key that is restricted to one folder has that folder as its root.
         upload.root_id = holder.root_id
         upload.key = holder.key
     return upload
@@ -247,7 +255,8 @@ def _authorise_uploader(upload: OpenUpload | None, find_key_holder: Callable[[st
 def _load_chunks(stored_uploads: Sequence[StoredUpload]) -> dict[str, list[StoredChunk] | None]:
     """Return each upload's chunks in order, or None for an upload with a gap.
 
-    Acknowledgements from removed nodes are ignored, and chunks with too few copies are flagged for repair.
+    A node acknowledges a chunk once it's on its disk. Acknowledgements from removed nodes are ignored, and chunks with
+    too few copies are flagged for repair.
     """
     chunk_rows = _list_chunk_rows([stored_upload.upload_id for stored_upload in stored_uploads])
 
@@ -277,7 +286,10 @@ def _load_chunks(stored_uploads: Sequence[StoredUpload]) -> dict[str, list[Store
 def _flag_under_replicated(
     chunks_by_upload: Mapping[str, Sequence[StoredChunk] | None], healthy_node_ids: set[str], expected_copies: int
 ) -> None:
-    """Ask the audit to recount chunks that have too few copies on healthy nodes, so that they're repaired soon."""
+    """Ask the audit to recount chunks that have too few copies on healthy nodes, so that they're repaired soon.
+
+    An upload maps to None if it's missing a chunk, and is skipped.
+    """
     under_replicated_ids = []
     for upload_chunks in chunks_by_upload.values():
         for chunk in upload_chunks or ():
@@ -300,6 +312,7 @@ def _order_chunks(
         if position not in rows_by_position:
             return None
         row = rows_by_position[position][0]
+        # An unacknowledged chunk has one row, with no node or length. Its "" is filtered out below.
         acknowledged_by = tuple(ack.node_id or "" for ack in rows_by_position[position])
         chunk = final_chunks.pop(row.chunk_id, None) or StoredChunk(
             row.chunk_id, row.length or 0, row.checksum, acknowledged_by, row.saved_bytes
@@ -326,6 +339,7 @@ def _validate(
     `chunks` is None if a chunk is missing. `keep` is the maximum number of versions per file.
     """
     if upload.link_id:
+        # An upload through a public link must not overwrite anything, so it may get a different name.
         free_name = visitor_uploads.check_upload(
             upload.link_id, upload.upload_id, upload.parent_id, upload.name, upload.size_bytes
         )
@@ -337,7 +351,9 @@ def _validate(
     try:
         target = targets.find(upload, upload.parent_id, upload.name)
     except Missing as error:
+        # The destination was deleted, or the uploader lost access to it.
         raise UploadEnded from error
+    # An expected version given with the commit overrides the one given when the upload began.
     target.check_version(
         upload.expected_version if stored_upload.expected_version is None else stored_upload.expected_version
     )
@@ -422,12 +438,15 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
     queries.delete_upload_chunks(list(added_versions))
     for item in checked:
         bytes_by_owner[item.upload.owner_id] += item.upload.size_bytes
+        # A JSON file may be a sidecar file, with the metadata of a photo that was uploaded earlier.
         photo_dates.queue_if_sidecar(
             item.upload, item.upload.parent_id, item.target.owner_path, is_by_owner=item.upload.is_by_owner
         )
     for owner_id, size_bytes in bytes_by_owner.items():
         quota.commit_reservation(owner_id, size_bytes)
     devices.record_stored([_describe_stored_file(item.upload) for item in checked], committed_at)
+    # Many editors save by moving or deleting a document and uploading a new file at the freed name. Check only once
+    # per access key whether it has freed any name.
     earliest_started_at = min((item.upload.created_at for item in checked), default=committed_at)
     has_freed_name = cache(lambda key_id: freed_names.has_any(key_id, earliest_started_at))
     responses = {
@@ -450,6 +469,8 @@ def _repay_overdrafts(checked: Sequence[_CheckedUpload], responses: Mapping[str,
     expected to free, and `is_overdrawn` means that pruning freed too little. Only the owner may exceed the quota.
     """
     for item in checked:
+        # The drive's `auto_free` setting decides which call has an effect. If it's off, only this file's previous
+        # versions are deleted. If it's on, space is freed from the whole drive.
         if item.is_overdrawn:
             auto_free.free_file_versions(item.upload.owner_id, responses[item.upload.upload_id].file_id)
         if item.upload.credit_bytes and item.upload.claim.is_by_owner:
@@ -465,6 +486,7 @@ def _describe_stored_file(upload: OpenUpload) -> devices.StoredFile:
         name=upload.name,
         mime_type=upload.mime_type,
         size_bytes=upload.size_bytes,
+        # Whether a file with this name was previously rejected from one of the uploader's devices.
         was_missing=upload.was_missing,
     )
 
@@ -489,6 +511,7 @@ def _add_version(checked: _CheckedUpload, committed_at: int) -> tuple[str, int]:
         mime_type=upload.mime_type,
         created_at=committed_at,
         made_by=upload.email,
+        # Who reported the digest, or "" if the gateway computed it.
         claimed_by=checked.claimed_by,
         checksums=checked.stored_checksums,
         modified_ns=upload.modified_ns,
@@ -497,9 +520,11 @@ def _add_version(checked: _CheckedUpload, committed_at: int) -> tuple[str, int]:
         is_foreign=is_mode_set_by_non_owner,
         link_target=upload.link_target,
         wrapped_key=upload.wrapped_key,
+        # Extra versions are previous ones that are kept beyond the version limit.
         is_extra=False,
     )
     media.add(upload, version_id, committed_at)
+    # A deduplicated upload reuses another version's chunks, so it only needs extents, which link a version to chunks.
     if not checked.is_deduplicated:
         _add_chunks(checked.chunks, committed_at, is_sealed=bool(upload.wrapped_key))
     for position, chunk in enumerate(checked.chunks):
@@ -517,6 +542,7 @@ def _merge_with_save(
     recently moved or deleted any file. Most new files aren't part of such a save, and don't need a query here.
     """
     upload = checked.upload
+    # A placeholder is an empty version that only reserves a new name.
     is_save_step = checked.version_write.is_placeholder or (
         upload.key_id and (is_temporary(upload.name) or has_freed_name(upload.key_id))
     )
@@ -537,11 +563,12 @@ def _mark_committed(checked: _CheckedUpload, result: UploadResult) -> None:
     queries.mark_committed(upload.upload_id, entry_id, result.chunks_stored, checked.stored_digest, version=number)
     if not upload.link_id:
         uploaded = kinds.FileUploaded(path=target.owner_path, file_id=entry_id, version=number, bytes=upload.size_bytes)
+        # `seen_path` is the path as the uploader sees it, and `change` is the entry for the folder's history.
         record(uploaded, upload, target.owner_id, target.seen_path, change=target.change(entry_id, number))
 
 
 def _run_post_commit(checked: _CheckedUpload, result: UploadResult, keep: int) -> None:
-    """Count an upload through a link and notify the owner. For other uploads, prune versions to `keep`.
+    """Count a public link upload and notify the owner. For other uploads, prune the file to `keep` versions.
 
     An upload through a link always creates a new file, so there's nothing to prune.
     """
@@ -559,7 +586,8 @@ def _run_post_commit(checked: _CheckedUpload, result: UploadResult, keep: int) -
 def _resolve_mode(upload: OpenUpload, target: UploadTarget) -> tuple[int | None, bool]:
     """Return the new version's permission bits, and whether someone other than the drive's owner set them.
 
-    An upload that has none may inherit the previous version's, so that a private file stays private.
+    An upload that has none may inherit the previous version's, so that a private file stays private. Nothing is
+    inherited if either version is a symbolic link.
     """
     if target.existing_id:
         mode, link_target, is_by_non_owner = queries.get_latest_mode(target.existing_id) or (None, "", False)
@@ -608,6 +636,7 @@ def _lock_open_uploads(ids: Sequence[str], moment: int) -> Any:
             Upload.size_bytes,
             Upload.expected_version,
             Upload.credit_bytes,
+            # Until the commit, this is the file whose previous versions should be pruned to free `credit_bytes`.
             Upload.entry_id.alias("credited_id"),
             Upload.link_id,
             Upload.key_id,
@@ -625,6 +654,7 @@ def _lock_open_uploads(ids: Sequence[str], moment: int) -> Any:
             Account.root_id,
             Account.disabled_at,
             Account.disabled_reason,
+            # Whether a file with this name was previously rejected from one of the uploader's devices.
             fn.EXISTS(
                 MissingFile.select(MissingFile.name).where(
                     MissingFile.account == Upload.actor_id, MissingFile.name == Upload.name

@@ -86,7 +86,11 @@ def begin_all(
 def begin(
     upload_id: str, request: UploadRequest, planned: Sequence[PlannedChunk], lease_us: int, limits: DriveLimits
 ) -> UploadResult | StartedUpload:
-    """Call `begin_all` for a single upload, and raise the error if it fails."""
+    """Call `begin_all` for a single upload, and raise the error if it fails.
+
+    `planned` has the IDs of the first chunks to send. The upload expires after `lease_us` unless its lease is renewed.
+    A retry of an upload that has already been committed gets the original `UploadResult`.
+    """
     (result,) = begin_all([PlannedUpload(upload_id, request, planned)], lease_us, limits)
     if isinstance(result, CloudError):
         raise result
@@ -107,10 +111,11 @@ def lock_drives(requests: Sequence[UploadRequest]) -> list[CloudError | None]:
 
 
 def load_earlier_uploads(requests: Sequence[UploadRequest]) -> Callable[[UploadRequest], UploadRow | None]:
-    """Return a function that finds a request's earlier upload, matching on the uploader and request_id.
+    """Return a function that finds the upload that a request is retrying, by uploader and request_id.
 
     The function raises RequestIdReused if the earlier upload had a different name, size or folder.
     """
+    # `stored_request_id` is the client's `request_id`, prefixed with the ID of its access key, if any.
     rows_by_request = {
         (actor_id, row.request_id): row
         for actor_id in {request.principal.account_id for request in requests}
@@ -190,7 +195,9 @@ def _find_item_limit_errors(validated: Sequence[_ValidatedUpload]) -> dict[str, 
     additions = [
         quota.ItemAddition(
             item.claim.owner_id,
+            # The file or version that the commit will add, plus one open upload.
             item.target.items + NEW_UPLOAD,
+            # An upload has credit if its commit is expected to free space by pruning a previous version.
             replaces_version=item.claim.credit_bytes > 0,
             actor_id=item.upload.request.principal.account_id,
             is_by_owner=item.claim.is_by_owner,
@@ -223,7 +230,8 @@ def _validate(
         if earlier.is_resumable:
             raise RequestIdReused
     if request.link_id:
-        # The attempt being replaced mustn't count against the link's limits.
+        # An upload through a public link gets a name that overwrites nothing. The attempt being replaced mustn't count
+        # against the link's limits.
         replaced_id = earlier.upload_id if earlier else ""
         name = visitor_uploads.check_upload(request.link_id, replaced_id, request.parent_id, name, request.size_bytes)
     target = targets.find(request.principal, request.parent_id, name)
@@ -242,7 +250,8 @@ def _insert_upload(
     """Insert an upload whose quota is reserved, and record its first chunks before they're sent.
 
     `claim` is the granted reservation. While the upload is open, `entry_id` is the file whose previous versions the
-    reservation counts on pruning. `key_id` and `shell_id` identify the uploading device.
+    reservation counts on pruning. `key_id` (an access key) and `shell_id` (a command-line or library session) identify
+    the uploading device.
     """
     upload = validated.upload
     request = validated.upload.request
@@ -254,11 +263,13 @@ def _insert_upload(
         name=request.name,
         mime_type=request.mime_type,
         size_bytes=request.size_bytes,
+        # Request IDs are unique per uploader, so a missing one must be null rather than "".
         request_id=request.stored_request_id or None,
         lease_until_at=started_at + lease_us,
         created_at=started_at,
         expected_version=request.expected_version,
         is_resumable=upload.is_resumable,
+        # Lets the client recognise the local file that it was uploading.
         fingerprint=upload.fingerprint,
         credit_bytes=claim.credit_bytes,
         entry_id=get_credited_file_id(validated.target, claim),

@@ -160,7 +160,7 @@ def unwrap_single(outcomes: Sequence[T | CloudError]) -> T:
 def record_progress(
     upload_id: str, stored: Sequence[StoredChunk], planned: Sequence[PlannedChunk], lease_us: int
 ) -> None:
-    """Record the acknowledgements for stored chunks, plan the next chunks, and renew the lease.
+    """Record which nodes have the `stored` chunks and the IDs of the `planned` next ones, and renew the lease.
 
     If there are already chunks at the planned positions, the client is resending them. The old chunks become orphans
     and are deleted later.
