@@ -643,21 +643,23 @@ def _find_best_permission(principal: Principal, owner_id: str, chain: Sequence[_
     entry, or to the user's own root folder. The permission is "" if the user has no access. A link visitor has the
     owner's account ID but no email address.
     """
+    no_access = "", "", 0
     if owner_id == principal.account_id:
         # For a link visitor or a folder-restricted key, the linked entry or folder is the root, and nothing outside it
         # is accessible.
         root_levels = [level for level, row in enumerate(chain) if row.entry_id == principal.root_id]
         # A visitor's root may be an album, in which case they can access the album's members.
-        if not root_levels and not principal.email:
+        is_link_visitor = not principal.email
+        if not root_levels and is_link_visitor:
             is_member = (AlbumMember.album == principal.root_id) & AlbumMember.entry.in_(
                 [row.entry_id for row in chain]
             )
             members = rows(AlbumMember.select(AlbumMember.entry).where(is_member))
             root_levels = [level for level, row in enumerate(chain) if (row.entry_id,) in members]
-        return ("own", "", root_levels[-1]) if root_levels else ("", "", 0)
+        return ("own", "", root_levels[-1]) if root_levels else no_access
     shares = [(row.permission == "write", level, row.share_id) for level, row in enumerate(chain) if row.share_id]
     if not shares or is_confined(principal):
-        return "", "", 0
+        return no_access
     # Prefer a share with write access. Break ties with the share highest in the tree, so that the user sees the longest
     # path.
     is_write, level, share_id = max(shares)

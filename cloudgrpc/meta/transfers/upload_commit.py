@@ -204,7 +204,8 @@ def commit_all(stored_uploads: Sequence[StoredUpload], keep: int) -> list[Upload
             else:
                 checked.append(result)
         outcomes |= _apply_item_limits(checked)
-        outcomes |= _write_versions([item for item in checked if item.upload.upload_id not in outcomes], keep)
+        within_limits = [item for item in checked if item.upload.upload_id not in outcomes]
+        outcomes |= _write_versions(within_limits, keep)
     return [outcomes[item.upload_id] for item in stored_uploads]
 
 

@@ -232,7 +232,8 @@ def _write_acks(upload_id: str, stored: Sequence[StoredChunk]) -> None:
     Raises: UploadEnded if a chunk no longer belongs to the upload.
     """
     for chunk in stored:
-        if not queries.fill(upload_id, chunk.chunk_id, chunk.length, chunk.checksum, chunk.saved_bytes):
+        was_updated = queries.fill(upload_id, chunk.chunk_id, chunk.length, chunk.checksum, chunk.saved_bytes)
+        if not was_updated:
             raise UploadEnded
         for node_id in chunk.node_ids:
             queries.insert_ack(chunk.chunk_id, node_id)
