@@ -64,12 +64,12 @@ class MemoryBudget:
             return FairSemaphore(capacity, min(chunks_per_account * CHUNK_BYTES, capacity * 5 // 6))
 
         # Nothing waits for this pool, because bytes that don't fit are spooled to disk.
-        self.arriving = create_pool(5, 8)
-        self.small = create_pool(1, 1)
-        self.to_nodes = create_pool(3, MAX_CHUNKS_PER_ACCOUNT)
-        self.to_slow_nodes = create_pool(2, 3)
-        self.from_nodes = create_pool(3, MAX_CHUNKS_PER_ACCOUNT)
-        self.from_slow_nodes = create_pool(2, 3)
+        self.arriving = create_pool(sixteenths=5, chunks_per_account=8)
+        self.small = create_pool(sixteenths=1, chunks_per_account=1)
+        self.to_nodes = create_pool(sixteenths=3, chunks_per_account=MAX_CHUNKS_PER_ACCOUNT)
+        self.to_slow_nodes = create_pool(sixteenths=2, chunks_per_account=3)
+        self.from_nodes = create_pool(sixteenths=3, chunks_per_account=MAX_CHUNKS_PER_ACCOUNT)
+        self.from_slow_nodes = create_pool(sixteenths=2, chunks_per_account=3)
         self.spooled = FairSemaphore(MAX_SPOOLED_CHUNKS, MAX_SPOOLED_PER_SENDER)
         self.visitor_spooled = FairSemaphore(MAX_SPOOLED_CHUNKS, MAX_SPOOLED_FOR_VISITORS)
 

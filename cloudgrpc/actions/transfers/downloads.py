@@ -136,12 +136,14 @@ class _ChunkReader:
     is_proof: bool
     buffer: DownloadBuffer | None = None
 
-    async def hold(self, earlier: int = 0) -> bool:
+    async def hold(self, held_chunk_count: int = 0) -> bool:
         """Start or join the chunk's fetch. Return False if it's a read-ahead that has to wait.
 
-        `earlier` is the number of chunks that the download already holds.
+        `held_chunk_count` is the number of chunks that the download already holds.
         """
-        self.buffer = await self.fetches.acquire(self.record, self.priority, is_proof=self.is_proof, earlier=earlier)
+        self.buffer = await self.fetches.acquire(
+            self.record, self.priority, is_proof=self.is_proof, earlier=held_chunk_count
+        )
         return self.buffer is not None
 
     def close(self) -> None:
@@ -323,7 +325,7 @@ class Downloads:
                     reader = _ChunkReader(
                         self.fetches, chunks.name, next_record, priority, is_proof=not chunks.priority
                     )
-                    if not await reader.hold(len(readers)):
+                    if not await reader.hold(held_chunk_count=len(readers)):
                         break
                     readers.append(reader)
                     if next_record := await anext(records, None):

@@ -94,14 +94,14 @@ class ChunkFetches:
         held_chunk_count: int,
     ) -> DownloadBuffer | None:
         """Start a fetch that will try `stores` in order. Return None for a read-ahead that has to wait."""
-        lane = stores[0].line.inward if stores else None
-        is_lagging = lane is not None and lane.is_slow and record.length >= MIN_MEASURED_BYTES
+        download_lane = stores[0].line.inward if stores else None
+        is_lagging = download_lane is not None and download_lane.is_slow and record.length >= MIN_MEASURED_BYTES
         if not held_chunk_count:
             # The client needs this chunk next, so the fetch waits for memory instead of giving up.
             return DownloadBuffer(self._context, record.length, fetch, share=None, is_lagging=is_lagging)
 
         # Reading far ahead on a congested connection would make other downloads wait behind this one.
-        if held_chunk_count > 1 and lane is not None and lane.estimate_duration_s() >= LAG_S:
+        if held_chunk_count > 1 and download_lane is not None and download_lane.estimate_duration_s() >= LAG_S:
             return None
         share = self._context.budget.try_reserve_prefetch(record.length, is_lagging=is_lagging)
         if share is None:

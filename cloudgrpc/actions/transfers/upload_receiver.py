@@ -294,12 +294,12 @@ class UploadReceiver:
         except BaseException:
             with suppress(CloudError):
                 try:
-                    await self._write_acks([])
+                    await self._write_acks(newly_planned=[])
                 finally:
                     # Delete the unsent IDs even if the request has been cancelled in the meantime.
                     await self._db.run(unused_chunks.delete_unsent, sorted(self._range.unsent))
             raise
-        await self._write_acks([])
+        await self._write_acks(newly_planned=[])
 
     async def _receive_all(self, send_tasks: asyncio.TaskGroup) -> None:
         """Read each chunk from the client, and store it in the background while the next one arrives."""
@@ -420,8 +420,8 @@ class UploadReceiver:
         finally:
             self._chunks_in_flight -= 1
         self.quorum = min(self.quorum, copies.quorum)
-        saved = compute_saved_bytes(self._cipher, chunk, length)
-        self.pending_acks.append(StoredChunk(chunk.chunk_id, length, chunk.checksum, copies.node_ids, saved))
+        saved_bytes = compute_saved_bytes(self._cipher, chunk, length)
+        self.pending_acks.append(StoredChunk(chunk.chunk_id, length, chunk.checksum, copies.node_ids, saved_bytes))
 
 
 def plan_chunk(position: int) -> PlannedChunk:

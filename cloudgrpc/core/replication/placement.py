@@ -109,9 +109,9 @@ def rank_candidates(
         return node.is_suspect, node.is_crowded, -math.log(draw) / weight
 
     copies_by_zone = Counter(taken)
-    rounds = []
+    nodes_with_round = []
     for node, _ in sorted(suitable, key=rank):
-        rounds.append((node, copies_by_zone[node.zone_key]))
+        nodes_with_round.append((node, copies_by_zone[node.zone_key]))
         copies_by_zone[node.zone_key] += 1
     # The sort is stable, so it preserves the random order within each round.
-    return [node for node, _ in sorted(rounds, key=lambda pair: (pair[0].is_suspect, pair[1]))]
+    return [node for node, _ in sorted(nodes_with_round, key=lambda pair: (pair[0].is_suspect, pair[1]))]
