@@ -61,6 +61,7 @@ class ReplicatedStore:
         Raises: same as `ChunkStore.put`; QuorumMissed if too few stores accepted the chunk.
         """
         check_chunk(chunk)
+        # The concurrent writes share this iterator, so each one takes a different store.
         candidates = iter(self._stores)
         results = await _gather(self._put_one_copy(chunk, candidates) for _ in range(self._wanted))
         holders = tuple(name for names in results for name in names)
@@ -154,6 +155,7 @@ async def get_first_intact(
                     failures.append(_as_unavailable(store.name, error))
     finally:
         await _cancel(pending)
+    # Every store failed. Raise the most hopeful error, because an unreachable store may still have the chunk.
     raise min(failures, key=_rank_error, default=ChunkMissing(chunk_id=chunk_id))
 
 

@@ -70,6 +70,7 @@ class MemoryBudget:
         self.to_slow_nodes = create_pool(sixteenths=2, chunks_per_account=3)
         self.from_nodes = create_pool(sixteenths=3, chunks_per_account=MAX_CHUNKS_PER_ACCOUNT)
         self.from_slow_nodes = create_pool(sixteenths=2, chunks_per_account=3)
+        # These two count chunks waiting on disk, not bytes.
         self.spooled = FairSemaphore(MAX_SPOOLED_CHUNKS, MAX_SPOOLED_PER_SENDER)
         self.visitor_spooled = FairSemaphore(MAX_SPOOLED_CHUNKS, MAX_SPOOLED_FOR_VISITORS)
 
@@ -102,7 +103,10 @@ class MemoryBudget:
 
     @contextmanager
     def demote_if_slow(self, share: Share) -> Iterator[None]:
-        """Move a reservation to the pool for slow nodes if the `with` block waits too long for a node."""
+        """Move a reservation to the pool for slow nodes if the `with` block waits too long for a node.
+
+        This frees its memory for transfers with fast nodes. `share.turns` is the pool that it's currently in.
+        """
 
         async def demote_after_delay() -> None:
             await asyncio.sleep(LAGGING_S)

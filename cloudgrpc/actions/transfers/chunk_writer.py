@@ -54,6 +54,8 @@ class ChunkWriter:
     async def admit(self, lengths: Mapping[str, int]) -> set[str]:
         """Wait until the owners of these planned chunks are within their limit for unused chunks.
 
+        Unused chunks are waiting to be deleted, but still take up disk space. `lengths` maps chunk IDs to their sizes.
+
         Return the IDs of the chunks that the database still lists as planned. The others must not be stored, because
         there would be no record of them.
 
@@ -72,6 +74,7 @@ class ChunkWriter:
                 if is_last_attempt:
                     raise TooMuchDeleted
                 await asyncio.sleep(RETRY_S)
+        # Count these chunks towards each owner's next check.
         for chunk_id, owner in owners.items():
             self._bytes_since_check[owner.account_id] += max(lengths[chunk_id], MIN_COUNTED_CHUNK_BYTES)
         return set(owners)
@@ -84,13 +87,14 @@ class ChunkWriter:
         owner = await self._db.quick_read(unused_chunks.get_upload_owner, upload_id)
         if not await self._trim_if_due(owner):
             return False
+        # Count these bytes towards the owner's next check for unused chunks.
         self._bytes_since_check[owner.account_id] += max(length, MIN_COUNTED_CHUNK_BYTES)
         return True
 
     async def store(self, chunk: ChunkData, placement: ChunkPlacement | None = None) -> StoredCopies:
         """Choose nodes and send the chunk to all of them concurrently, replacing any node that fails.
 
-        Pass `placement` if the nodes have already been chosen.
+        Pass `placement` if the nodes have already been chosen. If the nodes are full, retry while space can be freed.
 
         Raises: NodesTooFew, PoolFull, QuorumMissed.
         """
@@ -101,6 +105,7 @@ class ChunkWriter:
             except PoolFull:
                 if clock.monotonic() >= deadline or not await self._reclaiming.free_space():
                     raise
+            # Choose the nodes again, because their free space may have changed.
             placement = None
             await asyncio.sleep(RETRY_S)
 
@@ -133,16 +138,18 @@ class ChunkWriter:
             if self._is_check_due(owner):
                 if not await self._reclaiming.trim(owner.account_id, owner.quota_bytes):
                     return False
+                # The owner is within the limit, so start counting towards the next check.
                 del self._bytes_since_check[owner.account_id]
             return True
 
     async def _send(self, chunk: ChunkData, placement: ChunkPlacement) -> StoredCopies:
         """Send a chunk to the chosen nodes, and subtract its size from their free space.
 
-        If the quorum was only missed because of full disks, raise the error from `placement_error`. If that error is
-        PoolFull, `store` can free up space and retry.
+        If the quorum was only missed because of full disks, raise an error that says why no other node could take the
+        chunk. If it's PoolFull, `store` can free up space and retry.
         """
         nodes = self._nodes
+        # Read these before sending: a later heartbeat may already count the chunk, which mustn't be subtracted twice.
         heartbeat_times = {store.name: nodes.last_heartbeat_at(store.name) for store in placement.stores}
         failures: list[CloudError] = []
 

@@ -105,7 +105,7 @@ class DownloadBuffer:
             self._files.close()
 
     async def _run(self, fetch: Callable[[], Awaitable[Bytes]], *, is_lagging: bool) -> None:
-        """Reserve memory, fetch the chunk, wake the readers, and later spill the chunk if it is large."""
+        """Reserve memory, fetch the chunk, wake the readers, and later move a large chunk to disk to free memory."""
         share = self._reservation or await self._budget.reserve_download(self._length, is_lagging=is_lagging)
         self._reservation = share
         try:
@@ -123,6 +123,7 @@ class DownloadBuffer:
             await self._wait_for_fast_readers()
             await self._spill()
         else:
+            # The fetch failed, or the chunk is small enough to keep outside the memory budget.
             self._release_memory()
 
     async def _wait_for_fast_readers(self) -> None:
@@ -130,6 +131,7 @@ class DownloadBuffer:
         for _ in range(round(MAX_IN_MEMORY_S / IDLE_S)):
             self._was_read = False
             await asyncio.sleep(IDLE_S)
+            # `turns` is the memory pool that the reservation came from.
             is_memory_wanted = self._reservation and self._reservation.turns.waiting
             if is_memory_wanted and not self._was_read:
                 return
@@ -142,6 +144,7 @@ class DownloadBuffer:
                 await spool.write(piece)
             self._spool = spool
         self._release_memory()
+        # If the write failed, borrow from the pool for slow nodes, which fast downloads don't wait for.
         self._reservation = None if self._spool else self._budget.try_reserve_prefetch(self._length, is_lagging=True)
         if not self._reservation:
             self._pieces = ()

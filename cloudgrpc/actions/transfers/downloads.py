@@ -95,6 +95,7 @@ class OpenDownload:
         Caching every chunk would slow down large downloads.
         """
         # A link's visitors tend to arrive in bursts, and they all want the same chunks.
+        # A download has a payer if it counts against an allowance for public traffic.
         is_public = isinstance(self.reader, VisitorPrincipal) or self.payer is not None
         if is_public:
             return CachePriority.CONTENT
@@ -202,6 +203,7 @@ class Downloads:
         remaining = file.size_bytes - offset
         if remaining < 0:
             raise InvalidField(field="offset", reason=f"is past the end of the file ({file.size_bytes} bytes)")
+        # The payer is whose traffic allowance the download counts against, if any.
         payer = await self.access_check.admit(principal, file)
         return OpenDownload(principal, file, offset, remaining if length is None else min(length, remaining), payer)
 
@@ -220,6 +222,7 @@ class Downloads:
             return
         file = opened.file
         offset = opened.offset
+        # This is 0 except for the small copy of a video, whose chunks are numbered from a later position.
         first_position = opened.first_position
         piece_bytes = PIECE_BYTES
         page = functools.partial(chunk_lists.list_chunks, file.version_id, cipher=file.seal)
@@ -232,6 +235,7 @@ class Downloads:
                 chunk_offset = (reader.record.position - first_position) * CHUNK_BYTES
                 while offset < min(opened.end, chunk_offset + reader.record.length):
                     data = await reader.read(offset - chunk_offset, min(piece_bytes, opened.end - offset))
+                    # Stop if access is revoked or the traffic allowance runs out during the download.
                     await recheck.admit(len(data))
                     self.access_check.count(opened.payer, len(data), has_more=offset + len(data) < opened.end)
                     started_at = clock.monotonic()
@@ -243,9 +247,10 @@ class Downloads:
                     offset += len(data)
 
     async def read_small(self, opened: OpenDownload) -> bytes | None:
-        """Return the range's bytes if the file is at most `SLOW_PIECE_BYTES` long, otherwise None.
+        """Return the requested range of a small file in one piece, or None if the caller must stream it with `send`.
 
-        A stalled client may keep that much in the gateway's memory anyway.
+        The file's first chunk must have been looked up when it was opened. The size limit is `SLOW_PIECE_BYTES`,
+        because a stalled client may keep that much in the gateway's memory anyway.
 
         Raises: the same errors as `send`.
         """
@@ -322,10 +327,12 @@ class Downloads:
             while next_record or readers:
                 while next_record and len(readers) < window:
                     priority = chunks.priority(next_record) if chunks.priority else None
+                    # A caller that gives no cache priority wants proof that the nodes store each chunk.
                     reader = _ChunkReader(
                         self.fetches, chunks.name, next_record, priority, is_proof=not chunks.priority
                     )
                     if not await reader.hold(held_chunk_count=len(readers)):
+                        # There's no spare memory or bandwidth to read further ahead.
                         break
                     readers.append(reader)
                     if next_record := await anext(records, None):
@@ -339,6 +346,7 @@ class Downloads:
                         async with asyncio.timeout(MAX_IN_MEMORY_S):
                             await buffer.settled.wait()
                     if not buffer.settled.is_set():
+                        # The chunk still hasn't arrived, so try to start more fetches before waiting again.
                         continue
                 yield readers[0]
                 # If the chunk is no longer in memory, the client is slower than the nodes and doesn't need extra
@@ -354,6 +362,7 @@ class Downloads:
     async def _iter_chunk_records(self, chunks: FileChunks, position: int) -> AsyncGenerator[VersionChunk]:
         """Yield the chunks' database records from `position` onwards, reading them in pages. Raises: Missing."""
         while position < chunks.count:
+            # The query returns the chunks after the given position.
             page = await self._db.quick_read(chunks.page, position - 1, min(CHUNKS_PER_QUERY, chunks.count - position))
             if not page:
                 raise Missing(what=chunks.name)

@@ -93,7 +93,11 @@ class ChunkFetches:
         stores: list[NodeClient],
         held_chunk_count: int,
     ) -> DownloadBuffer | None:
-        """Start a fetch that will try `stores` in order. Return None for a read-ahead that has to wait."""
+        """Start a fetch that will try `stores` in order. Return None for a read-ahead that has to wait.
+
+        It's a read-ahead if the download already holds chunks. `stores` is empty if the chunk is cached.
+        """
+        # The queue of transfers from the first node. If it is slow, a large chunk uses the memory pool for slow nodes.
         download_lane = stores[0].line.inward if stores else None
         is_lagging = download_lane is not None and download_lane.is_slow and record.length >= MIN_MEASURED_BYTES
         if not held_chunk_count:
@@ -115,6 +119,7 @@ class ChunkFetches:
             return cached
 
         def cache_if_worthwhile(chunk: ChunkData, store: NodeClient) -> None:
+            # Without a priority, the chunk is only worth caching if fetching it again would be slow.
             if priority is not None or store.line.inward.is_slow:
                 self._cache.put(chunk, priority or CachePriority.CONTENT)
 
@@ -122,7 +127,7 @@ class ChunkFetches:
 
     async def _read_cache(self, record: VersionChunk, priority: CachePriority) -> Bytes | None:
         """Return the decrypted chunk if the cache has an intact copy, and raise its priority to `priority`."""
-        # The cache only contains encrypted chunks.
+        # The cache only contains encrypted chunks, and `seal` is the chunk's cipher.
         if not record.seal:
             return None
         data = await self._cache.get(record.chunk_id)
@@ -156,12 +161,17 @@ class ChunkFetches:
         try:
             return await self._fetch_from(untried, record, on_verified)
         except (ChunkMissing, ChunkCorrupt):
+            # The original nodes may only be unreachable, so bad new copies don't prove that the chunk is lost.
             raise first_error from None
 
     async def _fetch_from(
         self, replicas: Iterable[ChunkReplica], record: VersionChunk, on_verified: OnVerified
     ) -> Bytes:
-        """Fetch the chunk from the first of these nodes that delivers an intact copy."""
+        """Fetch the chunk from the first of these nodes that delivers an intact copy.
+
+        If a node lags, the next one is asked too. `line.inward` is the queue of transfers from a node to the gateway.
+        """
+        # The nodes whose copy has the right checksum but can't be decrypted.
         intact_node_ids: set[str] = set()
         reads_by_node: dict[str, ReplicaRead] = {}
 
@@ -205,6 +215,7 @@ async def _fetch_and_decrypt(
     Raises: ChunkCorrupt if the copy doesn't match or can't be decrypted.
     """
     if record.seal is None:
+        # The chunk has no cipher, so it's stored unencrypted.
         chunk = require_checksum(await store.get(record.chunk_id), record.checksum)
         plaintext = memoryview(chunk.data)
         return [plaintext[start : start + PIECE_BYTES] for start in range(0, len(plaintext), PIECE_BYTES)]

@@ -55,13 +55,15 @@ class ReadAhead:
     async def content(self, file: File, record: VersionChunk) -> bytes | None:
         """Return a small file's verified content from prefetched chunks, or None if the caller must fetch it.
 
-        `record` is its first chunk. Each read earns the folder credit: the number of chunks that it may prefetch.
+        `record` is its first chunk. Each read earns the folder credit: the number of chunks that it may prefetch. So
+        prefetching only starts once a client has read several files from the same folder.
         """
         if file.size_bytes > MAX_FILE_BYTES or not file.parent_id:
             return None
         folder = self._get_or_track_folder(file.parent_id)
         folder.credit = min(folder.credit + CREDIT_PER_READ, BATCH_FILES)
         if record.chunk_id not in folder.chunks:
+            # Give up quickly, so that an unresponsive node doesn't delay files stored on other nodes.
             with suppress(TimeoutError):
                 async with asyncio.timeout(PREFETCH_TIMEOUT_S), folder.prefetch_lock:
                     # Another request may have fetched the chunk while we waited for the lock.
@@ -79,7 +81,10 @@ class ReadAhead:
         return self._folders[folder_id]
 
     async def _prefetch_from(self, file: File, folder: _ReadAheadFolder) -> None:
-        """Spend the folder's credit on fetching `file` and the small files after it, keeping the newest chunks."""
+        """Fetch `file` and the small files after it in one batch, dropping the oldest prefetched chunks if necessary.
+
+        This uses up `folder.credit`, the number of chunks that earlier reads have allowed it to prefetch.
+        """
         count = folder.credit
         folder.credit = 0
         records = await self._db.quick_read(small_downloads.find_first_chunks_from, file, count)

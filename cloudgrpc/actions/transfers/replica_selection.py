@@ -37,9 +37,11 @@ class ReplicaRead:
     def lags_behind(self, other: TransferLane) -> bool:
         """Return whether it's worth asking another node as well. It isn't if both are equally slow."""
         expected_s = self._lane.estimate_duration_s()
+        # The estimate shrinks as the connection's queue empties, so judge the elapsed time against the longest one.
         self._longest_estimate_s = max(self._longest_estimate_s, expected_s)
         is_overdue = clock.monotonic() - self._began_at > 2 * self._longest_estimate_s + LAG_S
         if is_overdue:
             self._lane.record_lag()
             return True
+        # The read isn't overdue, so only ask the other node if the wait is long and it would be over twice as fast.
         return expected_s > 2 * max(other.estimate_duration_s(self._length), LAG_S)

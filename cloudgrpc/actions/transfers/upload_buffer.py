@@ -52,6 +52,7 @@ class UploadBuffer:
                 await self._collect(arriving, resources)
                 reservation = await self.budget.reserve_upload(self.length, self.account, is_lagging=self.is_lagging())
                 try:
+                    # If the chunk overflowed to disk, load it now that it has memory reserved.
                     if self._spool:
                         self._parts = await self._spool.read_all()
                 except BaseException:
@@ -71,6 +72,7 @@ class UploadBuffer:
         async for part in arriving:
             self._parts.append(part)
             is_over_budget = not self._spool and not memory.try_grow(len(part))
+            # A small chunk stays in memory, because the connection's buffer could hold that much anyway.
             if is_over_budget and self.length > MAX_UNSPOOLED_BYTES:
                 self._spool = await self._open_spool(resources)
             if self._spool:
@@ -79,7 +81,7 @@ class UploadBuffer:
                 memory.release()
 
     async def _open_spool(self, resources: ExitStack) -> SpoolFile:
-        """Wait for a spool slot and open a spool file.
+        """Open a temporary file (a spool) for the chunk, once the sender is within their limit on such files.
 
         Raises: TimeoutError if the sender's other chunks keep using all its slots, unless slow nodes are the cause.
         """

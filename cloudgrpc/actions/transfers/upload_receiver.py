@@ -153,6 +153,7 @@ class ByteReader:
         self._read = read
         self._count_bytes = count
         self._announced_bytes = announced
+        # The current request's User-Agent identifies phones, which may stay idle for longer.
         self._silence_s = get_idle_timeout_s(VISITOR.get().client, silence_s)
         self._wrong_size = wrong_size
         self._received_bytes = 0
@@ -198,7 +199,7 @@ class ByteReader:
 class UploadReceiver:
     """Receives one range of chunks.
 
-    `planned` contains the IDs already recorded for the first chunks. `seal` encrypts the chunks, or is None to store
+    `planned` contains the IDs already recorded for the first chunks. `cipher` encrypts the chunks, or is None to store
     them unencrypted. `content` is the running digest of all chunks before the range, which is continued here, or None
     if no digest is needed. `note` is called with the digest after each chunk.
     """
@@ -271,12 +272,13 @@ class UploadReceiver:
             lease_task.cancel()
 
     async def _keep_renewing_lease(self) -> None:
-        """Keep renewing the lease while the upload waits for nodes or memory, which can outlast a lease."""
+        """Stop the upload from expiring while it waits for nodes or memory, which can outlast its lease."""
         while True:
             # Sleep for a third of the lease.
             await asyncio.sleep(self._range.lease_us / 3_000_000)
             is_waiting_for_server = self._chunks_in_flight > 0 or not self._reader.is_waiting
             if is_waiting_for_server:
+                # With no stored or planned chunks, `record_progress` only renews the lease.
                 # A failure can be ignored here, because recording the next acknowledgement will hit the same error.
                 with suppress(CloudError):
                     await self._db.run(uploads.record_progress, self._range.upload_id, [], [], self._range.lease_us)
@@ -284,7 +286,8 @@ class UploadReceiver:
     async def run_and_record(self) -> None:
         """Receive and store the chunks, and save the upload's progress in the database even after an error.
 
-        Unlike `run`, this also records the first chunk IDs and the last acknowledgements.
+        Unlike `run`, this also records the IDs planned for the first chunks, and the acknowledgements (which nodes
+        store a chunk) that are still pending at the end.
         """
         try:
             await self._db.run(
@@ -292,6 +295,7 @@ class UploadReceiver:
             )
             await self.run()
         except BaseException:
+            # A failure to save progress mustn't hide the original error.
             with suppress(CloudError):
                 try:
                     await self._write_acks(newly_planned=[])
@@ -305,7 +309,8 @@ class UploadReceiver:
         """Read each chunk from the client, and store it in the background while the next one arrives."""
         for position in self._range.positions:
             if self._planned.empty():
-                # New chunk IDs are recorded with the acknowledgements, so bring that write forward.
+                # A chunk can't be sent until its ID is in the database. New IDs are recorded together with the
+                # acknowledgements of stored chunks, so bring that write forward.
                 self._write_acks_now.set()
             planned = await self._planned.get()
             length = self._range.range_length(range(position, position + 1))
@@ -320,6 +325,7 @@ class UploadReceiver:
             del parts, chunk
         await self._reader.expect_end()
         self._has_all_chunks = True
+        # Wake any task waiting to write acknowledgements, so that it can finish.
         self._write_acks_now.set()
 
     def _create_buffer(self, length: int) -> UploadBuffer:
@@ -331,6 +337,7 @@ class UploadReceiver:
             context.budget,
             length,
             account=visitor_queue_name(account_id) if is_guest else account_id,
+            # Each visitor is also limited by device, which comes from the current request.
             device=VISITOR.get().device if is_guest else None,
             is_lagging=context.nodes.is_congested,
             folder=context.spool_folder,
@@ -338,10 +345,11 @@ class UploadReceiver:
         )
 
     async def _read_and_admit(self, planned: PlannedChunk, length: int) -> AsyncIterator[memoryview]:
-        """Yield a chunk's bytes, then wait until the chunk is allowed to be stored."""
+        """Yield a chunk's bytes, then wait until the drive's owner is within their limit for unused chunks."""
         async for part in self._reader.parts(length):
             yield part
         if not await self._writer.admit({planned.chunk_id: length}):
+            # The chunk no longer belongs to an open upload.
             raise UploadEnded
         self._range.unsent.remove(planned.chunk_id)
 
@@ -357,6 +365,7 @@ class UploadReceiver:
             chunk = await asyncio.to_thread(self._digest_and_encrypt, planned, parts)
         if self._content is not None:
             self._on_digest(self._content)
+        # Subtracting `shift` turns the position recorded in the database back into the position in the file.
         if self._cipher and self._range.is_needed_for_preview(planned.position - self._range.shift):
             self._cache.put(chunk, CachePriority.CONTENT)
         return chunk
@@ -371,6 +380,7 @@ class UploadReceiver:
         """Store a chunk on nodes and release its memory. When due, write acknowledgements and plan more IDs."""
         storing = self._store(chunk, length)
         with reservation, self._context.budget.demote_if_slow(reservation):
+            # A resumable upload finishes storing the chunk even if the request is cancelled.
             await (_run_to_completion(storing) if self._range.is_kept else storing)
             # The bytes must be freed before another chunk gets their share of the budget.
             del chunk, storing
@@ -381,7 +391,7 @@ class UploadReceiver:
         if not self._is_ack_writer_waiting and await self._wait_until_write_due():
             self._next_ack_write_at = asyncio.get_running_loop().time() + RECEIPTS_EVERY_S
             self._write_acks_now.clear()
-            # Plan one new chunk for each stored one, to keep the same number of IDs ready.
+            # IDs are recorded before their chunks are sent. Create one per stored chunk, to keep the same number ready.
             newly_planned = self._range.plan(self._unplanned_positions[: len(self.pending_acks)])
             self._unplanned_positions = self._unplanned_positions[len(newly_planned) :]
             await self._write_acks(newly_planned)
@@ -419,6 +429,7 @@ class UploadReceiver:
             copies = await self._writer.store(chunk)
         finally:
             self._chunks_in_flight -= 1
+        # The required copy count can change during an upload, so remember the lowest.
         self.quorum = min(self.quorum, copies.quorum)
         saved_bytes = compute_saved_bytes(self._cipher, chunk, length)
         self.pending_acks.append(StoredChunk(chunk.chunk_id, length, chunk.checksum, copies.node_ids, saved_bytes))

@@ -54,7 +54,8 @@ class Uploads:
     ) -> UploadResult:
         """Store the bytes returned by `read` as the latest version of the requested file.
 
-        Nothing is kept if an error occurs. `commit` is the final transaction.
+        Nothing is kept if an error occurs. `commit` is the final transaction, which takes the stored upload and the
+        number of versions to keep.
 
         Raises: Missing, ReadOnlyShare, NameTaken, TooDeep, PathTooLong, VersionMoved, QuotaExceeded, RequestIdReused,
         UploadSizeWrong, ChecksumWrong, and anything `UploadReceiver.run` raises.
@@ -68,6 +69,7 @@ class Uploads:
             request.size_bytes,
             range(count_chunks(request.size_bytes)),
             self._lease_us,
+            # A single stream can't be resumed, so its chunks aren't kept if the connection is lost.
             is_kept=False,
             wrong_size=UploadSizeWrong,
             is_guest=bool(request.link_id),
@@ -92,6 +94,7 @@ class Uploads:
             return await run(commit, stored_upload, self._keep_versions)
         except BaseException as error:
             await run(uploads.abort_all, [upload_id], sorted(chunk_range.unsent))
+            # Overwrites rejected by a full drive still count towards ransomware detection.
             await rejected_overwrites.record(self._context.db, [(request, error)])
             if isinstance(error, UploadEnded):
                 # If it was aborted because a link, key or share was revoked, report that instead.

@@ -99,6 +99,7 @@ def rank_candidates(
     claiming a huge capacity gives no early advantage.
     """
     suitable = [(node, draw) for node, draw in zip(candidates, draws, strict=True) if node.free_bytes >= max(length, 1)]
+    # The cap for new nodes. Only the node that claims the largest free space can exceed it.
     second_largest_free_bytes = min(sorted(node.free_bytes for node, _ in suitable)[-2:], default=0)
 
     def rank(pair: tuple[PlacementCandidate, float]) -> tuple[bool, bool, float]:
@@ -108,6 +109,7 @@ def rank_candidates(
         weight = new_node_weight ** (1 - node.earned) * node.free_bytes**node.earned
         return node.is_suspect, node.is_crowded, -math.log(draw) / weight
 
+    # A node's round is the number of copies that its zone would already have when the node is tried.
     copies_by_zone = Counter(taken)
     nodes_with_round = []
     for node, _ in sorted(suitable, key=rank):
