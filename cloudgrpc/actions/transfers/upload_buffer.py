@@ -87,9 +87,9 @@ class UploadBuffer:
         """
         async with asyncio.timeout(None if self.is_lagging() else self.spool_wait_s):
             # Only link visitors have a device. They share one limit per account, and each device also has its own.
-            if self.device is not None:
+            is_visitor = self.device is not None
+            if is_visitor:
                 resources.enter_context(await self.budget.visitor_spooled.take(1, self.account))
-            resources.enter_context(
-                await self.budget.spooled.take(1, self.account if self.device is None else self.device)
-            )
+            sender = self.account if self.device is None else self.device
+            resources.enter_context(await self.budget.spooled.take(1, sender))
         return resources.enter_context(open_spool(self.folder, MIN_RESERVE_BYTES))
