@@ -243,10 +243,10 @@ def parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
         args.module = SANDBOX
         return _build_sandbox_parser().parse_args(args.words[1:], args)
     words = getattr(args, "words", [])
-    flags, others = flags_among(words)
+    flags, other_words = flags_among(words)
     # Move role flags that were typed after the subcommand, as in `shell ls --tls`, in front of it.
     if flags and "--" not in argv:
-        return parse_arguments([*argv[: -len(words)], *flags, *others])
+        return parse_arguments([*argv[: -len(words)], *flags, *other_words])
     # Reparse `admin status` as `admin --status`.
     if args.role == "admin" and _is_view_command(words) and "--" not in argv:
         return parse_arguments([*argv[: -len(words)], f"--{words[0]}", *words[1:]])
@@ -655,5 +655,5 @@ def _set_up_log(level: str) -> None:
         datefmt="%H:%M:%S",
     )
     # Debug messages from these libraries can contain query values, which may be secret.
-    for noisy in ("asyncio", "fido2", "peewee", "peewee.pool", "grpc"):
-        logging.getLogger(noisy).setLevel(max(logging.WARNING, logging.getLogger().level))
+    for library in ("asyncio", "fido2", "peewee", "peewee.pool", "grpc"):
+        logging.getLogger(library).setLevel(max(logging.WARNING, logging.getLogger().level))

@@ -101,15 +101,15 @@ def protect_case_clashes(
         return sort_steps(steps)
 
     moved = {step.origin.key for step in steps if step.action is SyncAction.MOVE and step.origin}
-    holding_unmoved_content: set[Key] = set()
+    keys_with_unmoved_content: set[Key] = set()
     for item in remote_items:
         if item.size and item.key not in moved:
-            holding_unmoved_content.update(item.key[:length] for length in range(len(item.key) + 1))
+            keys_with_unmoved_content.update(item.key[:length] for length in range(len(item.key) + 1))
 
     adjusted = []
     for step in steps:
         key = step.item.key
-        if key in reasons and key in holding_unmoved_content:
+        if key in reasons and key in keys_with_unmoved_content:
             adjusted.append(SyncStep(SyncAction.LEAVE, step.item, reason=reasons[key]))
         else:
             adjusted.append(step)

@@ -225,14 +225,14 @@ class DriveSide:
         Otherwise we'd miss an entry that moved into an already listed folder, and the sync would delete its local copy.
         If the folder keeps changing, `is_busy` stays set, which prevents deletions.
         """
-        lists = ListCache(places, top)
+        listing_cache = ListCache(places, top)
         for _ in range(MAX_PASSES):
             self._tree = RemoteTree()
-            walk_drive(places, top, RELATIVE_ROOT, self._tree, excludes, lists=lists, is_local=False)
-            self.is_busy = not self._is_target and lists.is_outdated()
+            walk_drive(places, top, RELATIVE_ROOT, self._tree, excludes, lists=listing_cache, is_local=False)
+            self.is_busy = not self._is_target and listing_cache.is_outdated()
             if not self.is_busy:
                 break
-        lists.save()
+        listing_cache.save()
 
     def _scan_items(self) -> Iterator[SyncItem]:
         """Yield the remote tree as comparable items, populating `places` along the way.

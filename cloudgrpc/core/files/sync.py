@@ -210,14 +210,14 @@ def reuse_existing_files(
     result = []
     for step in steps:
         item = step.item
-        same_content = None
+        identical_file = None
         if step.action is SyncAction.SEND and item.key in checksums:
-            same_content = reusable_by_checksum.get(checksums[item.key])
+            identical_file = reusable_by_checksum.get(checksums[item.key])
 
-        if same_content and item.key in move_origins:
+        if identical_file and item.key in move_origins:
             result.append(SyncStep(SyncAction.MOVE, item, move_origins[item.key]))
-        elif same_content and item.size >= min_copy_bytes:
-            result.append(SyncStep(SyncAction.COPY, item, same_content))
+        elif identical_file and item.size >= min_copy_bytes:
+            result.append(SyncStep(SyncAction.COPY, item, identical_file))
         elif item.key not in moved_away:
             # Keep all other steps, except the deletion of a file that is now being moved.
             result.append(step)

@@ -179,8 +179,8 @@ class SyncCommand:
         phrases += [
             f"{action} {render.count(step_counts[action], 'file')}" for action in REUSE_LABELS if step_counts[action]
         ]
-        deleted = step_counts[SyncAction.DELETE] + step_counts[SyncAction.CLEAR]
-        phrases += [f"delete {deleted:,}"] if deleted else []
+        delete_count = step_counts[SyncAction.DELETE] + step_counts[SyncAction.CLEAR]
+        phrases += [f"delete {delete_count:,}"] if delete_count else []
         print(f"Would {', '.join(phrases)}; {_summarise_unchanged(plan)}")
 
     def _print_result(
