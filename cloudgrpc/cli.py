@@ -110,6 +110,7 @@ EXIT_CODES = """exit codes:
 
 
 def main(argv: Sequence[str] | None = None) -> NoReturn:
+    """Prepare the process, run the role (the subcommand, such as `gateway`) and exit with its exit code."""
     # Disable garbage collection during imports. It would find nothing, and accounts for a seventh of import time.
     gc.disable()
     # No forked child uses gRPC, and its fork handlers sometimes crash one before it can start another program.
@@ -141,6 +142,7 @@ def _run_with_streams(argv: Sequence[str]) -> int:
                 sys.stdout.flush()
     except OutputFailed as error:
         _print_error(error)
+        # If the command had already failed, keep its exit code.
         return exit_code or error.exit_code
     return exit_code
 
@@ -152,12 +154,14 @@ def run(argv: Sequence[str]) -> int:
     try:
         if sys.platform == "win32" and args.module not in WINDOWS_MODULES:
             raise SystemUnsupported(role=" ".join([args.role, *getattr(args, "words", [])[:1]]))
+        # How the command was started. The defaults describe a run without sudo.
         args.invocation = Invocation()
         _enter_deployment(args)
         if args.role in service_user.ADMIN_ROLES:
             # When run as root on a machine installed by `setup`, restart the process as the service user.
             service_user.rerun_as_user(args, argv)
         if args.role in UTILITY_MODULES:
+            # Utilities such as `doctor` must work without valid settings, so they get a loader instead.
             return importlib.import_module(args.module).run(partial(_load_config, args), args) or Exit.OK
         config = _load_config(args)
         _set_up_log(config.logging.level)
@@ -173,7 +177,7 @@ def run(argv: Sequence[str]) -> int:
     except KeyboardInterrupt:
         return Exit.INTERRUPTED
     except BrokenPipeError:
-        # The program reading our output (such as `head`) has exited.
+        # The program reading our output (such as `head`) has exited. Discard the rest, so that flushing can't fail.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return Exit.OK
     except Exception as error:
@@ -183,7 +187,11 @@ def run(argv: Sequence[str]) -> int:
 
 
 def _enter_deployment(args: argparse.Namespace) -> None:
-    """Drop root privileges in the container image, and select the `serve` data folder if the command uses it."""
+    """Drop root privileges in the container image, and select the `serve` data folder if the command uses it.
+
+    `cloudgrpc serve` keeps its settings in its data folder. Other subcommands (`SERVED_ROLES`) use those settings too,
+    unless the user names a settings file.
+    """
     starts_serve = args.role == "serve" and not (args.check or args.replace_disk)
     if deployment.is_container():
         if starts_serve or args.role in {"gateway", "node"}:
@@ -218,7 +226,10 @@ def _resume_gc() -> None:
 
 
 def parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
-    """Parse the arguments and set `module` to the role's module.
+    """Parse the arguments and set `module` to the module that runs the role (the first argument, such as `admin`).
+
+    `args.words` contains the role's subcommand and its arguments, still unparsed. A `--` means that arguments must be
+    taken literally, so it turns off `~` expansion and reordering.
 
     Exits the process after --help or if the arguments are invalid.
     """
@@ -295,6 +306,7 @@ def _insert_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequen
 def _is_view_command(words: Sequence[str]) -> bool:
     """Return whether the arguments after `admin` name a report: one of `VIEWS`, or `user EMAIL`."""
     if len(words) > 1 and words[0] == "user":
+        # Match only `user EMAIL`, optionally followed by --json.
         return not words[1].startswith("-") and all(word == "--json" for word in words[2:]) and "@" in words[1]
     return bool(words) and words[0] in VIEWS
 
@@ -363,6 +375,7 @@ Add --help to any command for details.
 
 
 def _build_common_parser() -> argparse.ArgumentParser:
+    """Return a parent parser with the flags that the subcommands share."""
     common = argparse.ArgumentParser(add_help=False)
     common.add_argument("--config", metavar="FILE", type=Path, help="settings file (default: ./config.toml)")
     common.add_argument("--data-dir", metavar="DIR", help="data folder (default: ./cloudgrpc-data)")
@@ -472,6 +485,7 @@ def _choose_node_host(parser: argparse.ArgumentParser, args: argparse.Namespace)
 
 
 def _format_shell_commands() -> str:
+    """Return the shell's command names for --help, in one wrapped row for each heading."""
     rows = []
     for heading, keys in command_table.HEADINGS.items():
         names = ", ".join(name for key in keys for name in command_table.NAMES[key])
@@ -604,8 +618,10 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
     path = vars(args).get("config") or (
         Path(os.environ["CLOUDGRPC_CONFIG"]) if os.environ.get("CLOUDGRPC_CONFIG") else None
     )
+    # Clients read only the settings they need, as config.toml may belong to another project. None means all settings.
     scope = {MODULES["shell"]: scopes.SHELL, MODULES["admin"]: scopes.ADMIN}.get(args.module)
     given_keys: set[Key] = set()
+    # Under sudo on an installed server, read the files with the service user's permissions instead of root's.
     with args.invocation.as_service():
         loaded = config.load(
             path, flags=flags, folder=served_folder, tolerated=tolerated, given=given_keys, scope=scope
@@ -615,7 +631,10 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
 
 
 def _collect_setting_overrides(args: argparse.Namespace, served_folder: Path | None) -> dict[Key, object]:
-    """Return the settings that the command line overrides, keyed by (section, name)."""
+    """Return the settings that the command line overrides, keyed by (section, name).
+
+    `served_folder` is the data folder of `cloudgrpc serve`, or None if this command doesn't use one.
+    """
     flags: dict[Key, object] = {}
     options = vars(args)
     if served_folder or args.data_dir:
@@ -629,7 +648,9 @@ def _collect_setting_overrides(args: argparse.Namespace, served_folder: Path | N
     if args.role == "node" and "," in (args.gateway or ""):
         flags["node", "gateways"] = args.gateway
     elif args.role == "node" and args.gateway:
+        # Without a colon, the whole value ends up in `port`, and is used as the host too.
         host, _, port = args.gateway.rpartition(":")
+        # Clear any configured list of gateways, which would take priority over this address.
         flags |= {("gateway", "host"): host or port, ("gateway", "port"): port, ("node", "gateways"): ""}
     return flags
 
@@ -643,6 +664,7 @@ def _set_up_grpc(args: argparse.Namespace, config: Config) -> None:
         # The remaining roles print their own message when a connection fails.
         os.environ.setdefault("GRPC_VERBOSITY", "NONE")
     elif args.role != "demo-cluster" and ((config.data_folder / "certs").is_dir() or getattr(args, "join", None)):
+        # This gateway or node uses TLS: it has certificates, or is about to get one with --join.
         # gRPC reports failed TLS handshakes only in this trace, which servers/tls_failures.py reads.
         os.environ.setdefault("GRPC_TRACE", "handshaker")
 

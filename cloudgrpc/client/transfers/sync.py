@@ -105,8 +105,8 @@ class UploadSync:
     def transfer_items(self, items: Sequence[SyncItem], meter: Meter) -> Outcome:
         """Create the folders and upload the files in `items`, caching checksums for the next sync.
 
-        Folders that already exist on the server are given their IDs first. The empty key represents the top-level
-        folder.
+        Folders that already exist on the server are given their remote IDs first, so that the upload knows where to put
+        their contents.
         """
         tree = LocalTree()
         for key, folder in self.local.folders.items():
@@ -128,10 +128,14 @@ class UploadSync:
                 self.local.cache_checksum(file, checksum)
 
     def _set_remote_location(self, top: LocalFolder) -> None:
-        """Give the top-level folder its remote name and path, which may differ from the local ones."""
+        """Give the top-level folder its remote name and path, which may differ from the local ones.
+
+        If the remote folder doesn't exist yet, also record where to create it. `drive.parent` is only set in that case.
+        """
         top.name = self.drive.name
         top.drive_path = self.drive.path
         if self.drive.parent is not None:
+            # The upload creates each folder inside `parent.folder_id`, so a placeholder parent carries that ID.
             top.parent = LocalFolder(
                 top.path.parent, name="", parent=None, drive_path="", folder_id=self.drive.parent.entry_id
             )
@@ -154,6 +158,7 @@ class DownloadSync:
 
     def apply(self, steps: Sequence[SyncStep], meter: Meter) -> tuple[Outcome, Counter[SyncAction]]:
         """Run all steps except deletions. Return the outcome and the number of files updated."""
+        # These files already have the right content, and only need the remote modification time and mode.
         updated = _filter_items(steps, SyncAction.UPDATE)
         for item in updated:
             restore(self.local.files[item.key].path, item.attributes)
@@ -164,7 +169,7 @@ class DownloadSync:
         """Apply the remote modification times and modes to local folders that existed before the sync.
 
         The top-level folder (the empty key) keeps its mode, because it may be a home folder or /tmp. Modes set by
-        someone else are also ignored, so that other users can't loosen the permissions on a local folder.
+        someone else (`is_foreign`) are also ignored, so that other users can't loosen local permissions.
         """
         for key, folder in self.local.folders.items():
             remote = self.drive.places.get(key)
@@ -179,6 +184,7 @@ class DownloadSync:
         """Create the folders and download the files in `items`, caching checksums for the next sync."""
         tree = RemoteTree(top=self.local.path)
         for item in items:
+            # `names` is the path within the synced folder, so its direct children have a depth of 0.
             entry = RemoteEntry(self.drive.places[item.key], self.local.path_of(item.names), depth=len(item.names) - 1)
             (tree.folders if item.kind is SyncItemKind.FOLDER else tree.files).append(entry)
         # Someone else's symlink may only point to something in the synced folder, and checking that needs all of the
@@ -202,6 +208,7 @@ def plan_sync(
     `files_to_read` lists the local files to hash, because only a checksum can show whether the server has their
     content. With `is_deleting`, items that only exist in the target are deleted.
     """
+    # Start with the checksums cached by earlier syncs. Those of the files read below replace them.
     checksums = {item.key: sync.local.get_cached_checksum(item.key) for item in _find_checksum_candidates(sync)}
     for item in files_to_read:
         checksums[item.key] = sync.local.read_checksum(item.key, meter.moved)
@@ -212,6 +219,7 @@ def plan_sync(
         key for key, checksum in checksums.items() if not checksum or checksum != remote_checksums.get(key)
     }
     if isinstance(sync, UploadSync):
+        # A new file may be a renamed or copied one, whose content the server already has.
         new_file_checksums = {key: checksum for key, checksum in checksums.items() if key not in remote_checksums}
         return _plan_upload(sync, differing_keys, new_file_checksums, is_deleting=is_deleting)
     return _plan_download(sync, differing_keys, is_deleting=is_deleting)
@@ -230,6 +238,7 @@ def _plan_upload(
     ]
     plan = compare(sync.source.items, target, differing_keys, is_deleting=is_deleting)
     steps = [step for step in plan.steps if not _differs_only_by_umask(sync, step)]
+    # Report as skipped (LEAVE) the local names that differ from another only in their Unicode form.
     steps += [SyncStep(SyncAction.LEAVE, item) for item in sync.local.duplicate_names]
     steps += protected.values()
     steps = reuse_existing_files(

@@ -46,6 +46,7 @@ def _find_conflicts(steps: Sequence[SyncStep], local: LocalSide) -> tuple[dict[K
     unstorable: dict[Key, str] = {}
     blocking: set[Key] = set()
     for folder_key, new_items in new_by_folder.items():
+        # An unstorable folder is skipped whole, so its contents need no checks.
         if unstorable and is_within(folder_key, unstorable):
             continue
         folder = _parent_folder(new_items[0], local)
@@ -58,6 +59,7 @@ def _find_conflicts(steps: Sequence[SyncStep], local: LocalSide) -> tuple[dict[K
             if reason := errors.get(item.names[-1]):
                 unstorable[item.key] = reason
 
+        # On a case-insensitive disk, an old "A" has to be deleted before a new "a" can be created.
         if not deleted_items:
             continue
         new_folded_names = {fold_name(item.names[-1]) for item in new_items if item.key not in unstorable}
@@ -68,7 +70,10 @@ def _find_conflicts(steps: Sequence[SyncStep], local: LocalSide) -> tuple[dict[K
 
 
 def protect_unstorable(remote_items: Sequence[SyncItem], local: LocalSide) -> dict[Key, SyncStep]:
-    """Return a LEAVE step for each remote item that is only missing because the disk can't store it."""
+    """Return a LEAVE (skip) step for each remote item that is only missing locally because the disk can't store it.
+
+    Without these steps, an upload would assume that the user had deleted the items, and delete them on the server too.
+    """
     local_keys = {item.key for item in local.items}
     steps: dict[Key, SyncStep] = {}
     for folder_key, items in _group_by_folder(remote_items).items():
@@ -100,6 +105,7 @@ def protect_case_clashes(
     if not reasons:
         return sort_steps(steps)
 
+    # Find what can't be deleted without losing data: non-empty files that no step moves, and the folders above them.
     moved = {step.origin.key for step in steps if step.action is SyncAction.MOVE and step.origin}
     keys_with_unmoved_content: set[Key] = set()
     for item in remote_items:
@@ -118,6 +124,7 @@ def protect_case_clashes(
 
 def _find_clashing_deletions(steps: Sequence[SyncStep], local: LocalSide) -> dict[Key, str]:
     """Return a reason for each pending deletion whose path the disk can't tell apart from a local item's."""
+    # A key is a tuple of path components. The synced folder's own key is empty, so it has no name that could clash.
     to_delete = [step.item for step in steps if step.action is SyncAction.DELETE and step.item.key]
     if not to_delete:
         return {}

@@ -38,7 +38,10 @@ class LocalSide:
     """The local side of a sync. The folder may not exist yet."""
 
     def __init__(self, path: Path, excludes: ExcludePatterns = NO_EXCLUDES, *, with_links: bool = False) -> None:
-        """List the folder recursively. Raises: UsageWrong if `path` exists but isn't a folder."""
+        """List the folder recursively. With `with_links`, symlinks that point inside it count as files.
+
+        Raises: UsageWrong if `path` exists but isn't a folder.
+        """
         self.path = path
         self.folders: dict[Key, LocalFolder] = {}
         self.files: dict[Key, LocalEntry] = {}
@@ -48,6 +51,7 @@ class LocalSide:
         self._with_links = with_links
         self._tree = LocalTree()
         if path.is_dir():
+            # This fills `_tree`. The remote name and path are left empty, because an upload sets them later.
             walk(LocalFolder(path, name="", parent=None, drive_path=""), self._tree, excludes, with_links=with_links)
         elif path.exists() or path.is_symlink():
             raise UsageWrong(reason=f"{path} isn't a folder; sync requires two folders")
@@ -137,6 +141,7 @@ class LocalSide:
             item = SyncItem(self._split_relative_path(file.path), SyncItemKind.FILE, file.size, file.attributes)
             self.files[item.key] = file
             yield item
+        # Special files, unfinished downloads and symlinks that can't be transferred.
         for path in self._tree.left_out:
             yield SyncItem(self._split_relative_path(path), SyncItemKind.OTHER)
         for paths, kind in ((self._tree.misnamed, SyncItemKind.OTHER), (self._tree.excluded, SyncItemKind.EXCLUDED)):
@@ -162,8 +167,9 @@ class DriveSide:
 
         Raises: UsageWrong if it isn't a folder; Missing.
         """
-        # Only set if the folder still has to be created.
+        # The remote folder to create this one in, or None if this one already exists.
         self.parent: RemotePlace | None = None
+        # The server's record of each file and folder in `items`.
         self.places: dict[Key, RemotePlace] = {}
         # Whether any deletion was permanent, as happens with a backup key.
         self.has_purged = False
@@ -211,6 +217,7 @@ class DriveSide:
         request = pb.DeleteFileRequest(
             session_token=self._session.token,
             file_id=place.entry_id,
+            # None skips the version check, for a folder or a file that was listed without a version.
             expected_version=(place.file.version or None) if place.file else None,
         )
         # The item may already be gone, for example if the response to an earlier attempt was lost.
@@ -228,6 +235,7 @@ class DriveSide:
         listing_cache = ListCache(places, top)
         for _ in range(MAX_PASSES):
             self._tree = RemoteTree()
+            # `is_local=False` keeps names that the local disk can't store. The sync plan handles those later.
             walk_drive(places, top, RELATIVE_ROOT, self._tree, excludes, lists=listing_cache, is_local=False)
             self.is_busy = not self._is_target and listing_cache.is_outdated()
             if not self.is_busy:

@@ -100,7 +100,7 @@ def find_files_to_hash(source: Iterable[SyncItem], target: Iterable[SyncItem]) -
     """Yield the source files that may be identical in the target, so their digests need comparing.
 
     These are the files that have the same size on both sides. Matching modification times prove nothing, because files
-    can swap names.
+    can swap names. Symlinks need no digest, because their targets are compared directly.
     """
     target_items = {item.key: item for item in target}
     for item in source:
@@ -130,6 +130,7 @@ def compare(
         is_transferable = _plan_item(item, target_items.get(key), key in differing, key in deletable, plan)
         if not is_transferable:
             handled_keys.add(key)
+    # Next, handle items that only exist in the target. CLEAR already deletes a conflicting folder with its contents.
     handled_keys |= {step.item.key for step in plan.steps if step.action is SyncAction.CLEAR}
     for key, item in target_items.items():
         if _mark_if_parent_handled(key, handled_keys) or key in source_items:
@@ -138,6 +139,7 @@ def compare(
             plan.steps.append(SyncStep(SyncAction.DELETE, item))
             handled_keys.add(key)
         elif item.kind is not SyncItemKind.EXCLUDED:
+            # The item is kept, and counted for the summary.
             plan.extra += 1
     plan.steps = sort_steps(plan.steps)
     return plan
@@ -242,6 +244,7 @@ def _pair_renamed_files(
     for name_slice in (slice(-1, None), slice(0)):
         taken = {item.key for item in pairs.values()}
         available: dict[tuple[str, Key], list[SyncItem]] = defaultdict(list)
+        # Reversed, so that pop() takes the files in their original order.
         for item in reversed(old_files):
             if item.key not in taken:
                 available[item.checksum, item.key[name_slice]].append(item)
@@ -280,6 +283,7 @@ def _plan_item(
     if item.kind is SyncItemKind.EXCLUDED:
         return False
     if item.kind is SyncItemKind.OTHER:
+        # Report the item, such as a special file, as skipped.
         plan.steps.append(SyncStep(SyncAction.LEAVE, item))
         return False
     if target_item is None:
@@ -293,6 +297,7 @@ def _plan_item(
         elif is_same and item.attributes.apply_to(target_item.attributes) != target_item.attributes:
             plan.steps.append(SyncStep(SyncAction.UPDATE, item))
     elif is_deletable:
+        # The kinds differ, such as a file and a folder, so delete the target's item to make way.
         plan.steps += [SyncStep(SyncAction.CLEAR, target_item), _make_transfer_step(item)]
     else:
         plan.steps.append(SyncStep(SyncAction.CLASH, target_item))

@@ -87,12 +87,13 @@ class SyncCommand:
         try:
             self._run_and_report(sync, source, target)
         finally:
+            # Save the checksum cache even after a failure, so that the next sync needn't read the same files again.
             sync.local.digests.save()
 
     def _run_and_report(self, sync: UploadSync | DownloadSync, source: str, target: str) -> None:
         """Compare both sides, then either print the plan (in a dry run) or apply it and print the result.
 
-        A conflict is an item of the wrong kind in the target, such as a file where a folder is needed. It is left
+        A clash is an item of the wrong kind in the target, such as a file where a folder is needed. It is left
         unchanged and makes the sync fail at the end. `source` and `target` are the arguments as the user typed them.
         """
         plan = self._plan_sync(sync)
@@ -140,6 +141,7 @@ class SyncCommand:
         drive = DriveSide(
             self._places, _strip_drive_prefix(target if is_upload else source), excludes, is_target=is_upload
         )
+        # A symlink's target is stored as an attribute, so symlinks are skipped if the gateway doesn't support those.
         local = LocalSide(path, excludes, with_links=self._gateway_stores_attributes)
         return (
             UploadSync(self._session, self._transfers, local, drive)
@@ -168,6 +170,7 @@ class SyncCommand:
         return plan
 
     def _print_plan(self, sync: UploadSync | DownloadSync, plan: SyncPlan) -> None:
+        """Print what a dry run would do: one line for each step, then the totals."""
         for step in plan.steps:
             print(_format_step(sync, step))
         step_counts = Counter(step.action for step in plan.steps)
@@ -179,6 +182,7 @@ class SyncCommand:
         phrases += [
             f"{action} {render.count(step_counts[action], 'file')}" for action in REUSE_LABELS if step_counts[action]
         ]
+        # CLEAR is also a deletion: it removes an item that is about to be replaced.
         delete_count = step_counts[SyncAction.DELETE] + step_counts[SyncAction.CLEAR]
         phrases += [f"delete {delete_count:,}"] if delete_count else []
         print(f"Would {', '.join(phrases)}; {_summarise_unchanged(plan)}")
@@ -186,6 +190,7 @@ class SyncCommand:
     def _print_result(
         self, sync: UploadSync | DownloadSync, plan: SyncPlan, result: SyncResult, seconds: float
     ) -> None:
+        """Print a one-line summary of a finished sync. Reused files are those that needed no transfer."""
         phrases = [f"{sync.past_verb} {describe_totals(result.outcome, seconds)}"]
         phrases += [f"created {render.count(result.outcome.folders, 'folder')}"] if result.outcome.folders else []
         phrases += [
@@ -273,6 +278,7 @@ def _format_step(sync: UploadSync | DownloadSync, step: SyncStep) -> str:
             return f"skip      {render.printable(describe_skipped(sync, step))}"
         case SyncAction.CLEAR:
             return f"delete    {path} (to be replaced)"
+    # The remaining actions are shown under their own names. Only a move or a copy has an origin.
     origin = f"{render.printable(sync.target.display_path(step.origin))} to " if step.origin else ""
     return f"{step.action:<10}{origin}{path}"
 
