@@ -78,7 +78,8 @@ class UploadSync:
         reuse = ContentReuse(self._session, self._transfers, self.local, self.drive)
         reused_counts = Counter[SyncAction]()
         for action in (SyncAction.COPY, SyncAction.MOVE, SyncAction.UPDATE):
-            if any(isinstance(failure, HOPELESS) for failure in preparation.failures):
+            has_fatal_error = any(isinstance(failure, HOPELESS) for failure in preparation.failures)
+            if has_fatal_error:
                 return preparation, reused_counts
             reuse_outcome = reuse.run([step for step in steps if step.action is action])
             reused_counts[action] = reuse_outcome.files
@@ -113,14 +114,16 @@ class UploadSync:
             existing = self.drive.places.get(key)
             if existing is not None and existing.is_folder:
                 folder.folder_id = existing.entry_id
-            if not key:
+            is_top_folder = not key
+            if is_top_folder:
                 self._set_remote_location(folder)
         for item in items:
             if item.kind is SyncItemKind.FOLDER:
                 tree.folders.append(self.local.folders[item.key])
             else:
                 tree.files.append(self.local.files[item.key])
-        upload = TreeUpload(self._session, self._transfers, meter, self._transfers.unfinished() if tree.files else None)
+        uploads_to_resume = self._transfers.unfinished() if tree.files else None
+        upload = TreeUpload(self._session, self._transfers, meter, uploads_to_resume)
         try:
             return upload.run(tree)
         finally:
@@ -211,7 +214,7 @@ def plan_sync(
     # Start with the checksums cached by earlier syncs. Those of the files read below replace them.
     checksums = {item.key: sync.local.get_cached_checksum(item.key) for item in _find_checksum_candidates(sync)}
     for item in files_to_read:
-        checksums[item.key] = sync.local.read_checksum(item.key, meter.moved)
+        checksums[item.key] = sync.local.read_checksum(item.key, on_read=meter.moved)
         meter.file_done()
     remote_checksums = {item.key: item.checksum for item in sync.drive.items}
     # An unreadable file has no checksum. It counts as different, so that its transfer reports the error.

@@ -146,7 +146,8 @@ class LocalSide:
             yield SyncItem(self._split_relative_path(path), SyncItemKind.OTHER)
         for paths, kind in ((self._tree.misnamed, SyncItemKind.OTHER), (self._tree.excluded, SyncItemKind.EXCLUDED)):
             for item in (SyncItem(self._split_relative_path(path), kind) for path in paths):
-                if item.key not in self.files and item.key not in self.folders:
+                is_key_free = item.key not in self.files and item.key not in self.folders
+                if is_key_free:
                     yield item
                 elif kind is SyncItemKind.OTHER:
                     self.duplicate_names.append(item)

@@ -127,7 +127,9 @@ def compare(
     for key, item in source_items.items():
         if _mark_if_parent_handled(key, handled_keys):
             continue
-        is_transferable = _plan_item(item, target_items.get(key), key in differing, key in deletable, plan)
+        is_transferable = _plan_item(
+            item, target_items.get(key), content_differs=key in differing, is_deletable=key in deletable, plan=plan
+        )
         if not is_transferable:
             handled_keys.add(key)
     # Next, handle items that only exist in the target. CLEAR already deletes a conflicting folder with its contents.
@@ -217,9 +219,9 @@ def reuse_existing_files(
             identical_file = reusable_by_checksum.get(checksums[item.key])
 
         if identical_file and item.key in move_origins:
-            result.append(SyncStep(SyncAction.MOVE, item, move_origins[item.key]))
+            result.append(SyncStep(SyncAction.MOVE, item, origin=move_origins[item.key]))
         elif identical_file and item.size >= min_copy_bytes:
-            result.append(SyncStep(SyncAction.COPY, item, identical_file))
+            result.append(SyncStep(SyncAction.COPY, item, origin=identical_file))
         elif item.key not in moved_away:
             # Keep all other steps, except the deletion of a file that is now being moved.
             result.append(step)
@@ -240,8 +242,9 @@ def _pair_renamed_files(
     each file keeps its own history.
     """
     pairs: dict[Key, SyncItem] = {}
-    # The first pass requires the same file name. The second pass ignores names.
-    for name_slice in (slice(-1, None), slice(0)):
+    # The part of the path that has to match in each pass: first the file name, then nothing.
+    same_name, any_name = slice(-1, None), slice(0)
+    for name_slice in (same_name, any_name):
         taken = {item.key for item in pairs.values()}
         available: dict[tuple[str, Key], list[SyncItem]] = defaultdict(list)
         # Reversed, so that pop() takes the files in their original order.

@@ -99,12 +99,13 @@ class SyncCommand:
         plan = self._plan_sync(sync)
         if self._options.is_dry_run:
             if self._options.is_json:
-                render.print_json(self._to_json((source, target), sync, plan, None))
+                render.print_json(self._to_json((source, target), sync, plan, result=None))
             else:
                 self._print_plan(sync, plan)
             return
         for step in plan.steps:
-            if step.action in {SyncAction.CLASH, SyncAction.LEAVE}:
+            is_skipped = step.action in {SyncAction.CLASH, SyncAction.LEAVE}
+            if is_skipped:
                 print(_format_step(sync, step), file=sys.stderr)
         with explain_how_to_resume(self._transfers, self._build_resume_command(source, target), is_resumable=True):
             started = time.monotonic()
