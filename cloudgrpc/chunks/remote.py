@@ -151,6 +151,7 @@ class RemoteStore:
             return (self._small_chunk_channel.calls if self.line.inward.is_slow else rpcs).stub.RetrieveChunks
 
         try:
+            # The node's health is reported below instead, once it's known what failed.
             response = await self._call(select_rpc, request, report_health=lambda _: None)
         except CloudError as error:
             cause = error.__cause__
@@ -188,6 +189,7 @@ class RemoteStore:
         return failed_ids
 
     async def page(self, after: str, limit: int) -> list[str]:
+        """Return up to `limit` stored chunk IDs after the ID `after`, in order. Pass "" for the first page."""
         check_page_token(after)
         ids: list[str] = []
         while len(ids) < limit:
@@ -207,14 +209,16 @@ class RemoteStore:
         Raises: the errors of `get` on the source and of `put` on this node; ChunkCorrupt if the source has different
         data under this ID.
         """
+        # This only validates the format of the ID and checksum, so it needs no data.
         check_chunk(ChunkData(chunk_id, b"", checksum))
         request = pb.CopyChunkRequest(
             chunk_id=chunk_id, checksum=checksum, source_host=host, source_port=port, source_node_id=source_id
         )
-        # An error reported by this node may be the source's fault, so don't count it against this node.
+        # An error that this node sent back (`is_told`) may be the source's fault, so don't count it against this node.
         await self._call(
             lambda rpcs: rpcs.stub.CopyChunk,
             request,
+            # The chunk travels between the two nodes, not over our connection.
             route=PayloadRoute.ELSEWHERE,
             report_health=lambda failure: self._report_health(None if failure and failure.is_told else failure),
         )
@@ -247,6 +251,7 @@ class RemoteStore:
         request = pb.GetDirectAccessRequest()
         # Don't report failures: an older node that doesn't have this RPC isn't unhealthy.
         response = await self._call(lambda rpcs: rpcs.stub.GetDirectAccess, request, report_health=lambda _: None)
+        # The port is 0 if the node doesn't serve clients. The keys sign clients' access tickets, and come newest first.
         is_offered = 0 < response.port <= 65535 and response.keys
         return DirectAccess(response.host, response.port, response.keys[:2], response.clock_ms) if is_offered else None
 
@@ -258,6 +263,8 @@ class RemoteStore:
 
     async def _put_batch(self, packed: Sequence[bytes]) -> list[CloudError | None]:
         """Store several small chunks and return one result per chunk: None or an error.
+
+        `packed` contains one serialised store request per chunk.
 
         Raises: NodeUnavailable if no results were received.
         """
@@ -316,6 +323,7 @@ class RemoteStore:
             raise self._build_unavailable_error("the connection was closed")
         report_health = report_health or self._report_health
         try:
+            # The connection monitor raises TimeoutError if the request makes no progress for this long.
             async with self.line.limit(route, self._timeout_s * timeout_multiplier):
                 response = await self._call_with_retries(select_rpc, request)
         except (grpc.aio.AioRpcError, TimeoutError) as failure:

@@ -33,6 +33,8 @@ def build_chunk(
 ) -> ChunkData:
     """Build a chunk that is ready to send, encrypting it with `cipher` if one is given.
 
+    `parts` are the pieces of its content, in order. The encryption also authenticates its `position` in the file.
+
     An unencrypted chunk is never compressed, because only encryption can authenticate whether compression was used.
     """
     if cipher is None:
@@ -40,6 +42,7 @@ def build_chunk(
     compressed = compress_if_worthwhile(parts) if compress else None
     parts = [compressed] if compressed else parts
     ciphertext = memoryview(bytearray(sum(map(len, parts)) + TAG_BYTES))
+    # `close` encrypts into `ciphertext` and appends the authentication tag.
     cipher.close(chunk_id, position, parts, ciphertext, ZSTD if compressed else b"")
     return ChunkData.from_parts(chunk_id, [ciphertext])
 
@@ -52,7 +55,7 @@ def compute_saved_bytes(cipher: ContentCipher | None, chunk: ChunkData, length: 
 def decrypt_chunk(
     cipher: ContentCipher, position: int, chunk: ChunkData, length: int, piece_bytes: int
 ) -> Sequence[memoryview]:
-    """Decrypt and verify a chunk whose content is `length` bytes long.
+    """Decrypt and verify a chunk whose content is `length` bytes long, and return it in pieces of up to `piece_bytes`.
 
     A chunk that is shorter than its content was compressed, so it is also decompressed.
 
@@ -63,6 +66,7 @@ def decrypt_chunk(
     stored_bytes = len(chunk.data) - TAG_BYTES
     if stored_bytes == length:
         pieces = [memoryview(bytearray(min(piece_bytes, length - start))) for start in range(0, length, piece_bytes)]
+        # `open` decrypts into the buffers, and fails if the chunk was encrypted for another position in the file.
         cipher.open(chunk.chunk_id, position, chunk.data, *pieces)
         return pieces
     if 0 < stored_bytes < length:

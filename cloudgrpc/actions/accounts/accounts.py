@@ -92,10 +92,10 @@ MAX_NAME_LENGTH = 200
 class Accounts:
     """Signs users up and signs them in.
 
-    `deliver` is described in `ExternalServices`. `promise` gives the quota for new accounts and the limit on the total
-    quota. `budget` is None if codes aren't emailed. `site` contains the settings from the configuration. `page` is the
-    web app's URL, or "" if there is none. `gives_codes` is False if users can only sign in with links created by an
-    admin.
+    `deliver` is described in `ExternalServices`. `overcommit_policy` gives the quota for new accounts and the limit on
+    the total quota. `budget` is None if codes aren't emailed. `site` contains the settings from the configuration.
+    `page` is the web app's URL, or "" if there is none. `gives_codes` is False if users can only sign in with links
+    created by an admin.
     """
 
     def __init__(
@@ -157,6 +157,7 @@ class Accounts:
         seed = secrets.token_hex(16)
         code, token = self._derive_code_and_token(seed)
         resend_limit = self._build_resend_limit(anonymous_limits.make_subject_key(address, peer))
+        # These limits are refunded when the code is entered, so they only count codes that no one uses.
         unused_code_limits = [
             *self._code_request_limits.build_failure_limits(address, peer),
             *self._build_unused_email_limits(address, peer).party_limits,
@@ -188,6 +189,7 @@ class Accounts:
             except (CloudError, asyncio.CancelledError):
                 await self._db.run(accounts.discard_code, address, digest, resend_limit.name, peer)
                 raise
+        # The third outcome, NO_MAIL, sends nothing, but must look the same to the client as RESERVE.
         only_accounts_get_email = grant is not EmailGrant.MAIL
         return address, only_accounts_get_email
 
@@ -197,7 +199,11 @@ class Accounts:
         return pyotp.HOTP(secret).at(0), self._hash_secret("link seed", seed)[:LINK_TOKEN_DIGITS]
 
     async def _deliver_code(self, address: str, code: str, link: str, mail_id: str, language: str) -> None:
-        """Send a code in `language`, or else the account's language. Refund the email budget on failure."""
+        """Send a code in `language`, or else the account's language.
+
+        If sending fails, refund the email `mail_id` to the server's daily email budget, and to the client's limits on
+        codes that are requested but never entered.
+        """
         try:
             account = None if language else await self._db.quick_read(notification_lists.find_recipient, address)
             await self._deliver(address, code, link, account.language if account else language)
@@ -238,6 +244,7 @@ class Accounts:
             return await self._verify_link_or_pairing_code(address, link_code)
         typed_code = code.strip()
         peer = VISITOR.get()
+        # A user who never gets six-digit codes must have mistyped an admin's link or a pairing code.
         if not CODE_PATTERN.match(typed_code):
             expects_digits = self._gives_codes and not has_no_mailbox(address)
             raise InvalidField(
@@ -282,6 +289,7 @@ class Accounts:
             await self._db.run(pairing.verify, address, self._hash_secret("pairing code", code), proof, peer)
         else:
             await self._db.run(sign_in_links.redeem, address, self.hash_sign_in_link(code), proof, peer)
+        # The code was correct, and only wrong attempts count.
         await self._db.run(rate_limits.refund, limits)
         return token, self.devices.create_token_with_email(peer, address, secrets.token_hex(16))
 
@@ -326,7 +334,7 @@ class Accounts:
     async def enroll(self, email: str, full_name: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:
         """Create an account, and return its first session token and its owner.
 
-        If `stays` is true, the session is renewed each time it is used.
+        `token` is the verification token from `verify_code`. If `stays` is true, each use renews the session.
         """
         address = check_email(email)
         name = check_full_name(full_name)
@@ -338,7 +346,7 @@ class Accounts:
         return session_token, caller
 
     async def log_in(self, email: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:
-        """Start a session, and return its token and its owner. See `enroll` for `stays`."""
+        """Start a session, and return its token and its owner. If `stays` is true, each use renews the session."""
         address = check_email(email)
         session_token, session = self.prepare_session(address, stays=stays)
         caller = await self._db.run(accounts.log_in, address, self.hash_proof(token), session, self._site)
@@ -423,7 +431,10 @@ class Accounts:
         await asyncio.gather(*self._last_used_tasks, *self._email_tasks, return_exceptions=True)
 
     def _record_use(self, cache_key: str, record: Callable[..., None], *arguments: object) -> None:
-        """Record the use of a session or key, at most hourly because the write costs as much as the request."""
+        """Record the use of a session or key, at most hourly because the write costs as much as the request.
+
+        `cache_key` identifies what was used. `record(*arguments)` is the database write, which runs in the background.
+        """
         now_s = clock.monotonic()
         if now_s < self._next_touch_s.get(cache_key, now_s):
             return

@@ -182,6 +182,7 @@ def issue_code(
     subject = anonymous_limits.make_subject_key(email, peer)
     sent_code = _find_sent_code(subject)
     valid_code = sent_code if sent_code and sent_code.is_valid(now_us) else None
+    # A code without a seed can't be derived again for resending. It's replaced, but its wrong attempts carry over.
     if valid_code and valid_code.seed:
         seed = valid_code.seed
         update_row(OtpChallenge.email, subject, expires_at=now_us + otp.VALID_US)
@@ -296,9 +297,9 @@ def _mark_verified(email: str, subject: str, proof_digest: str, peer: PeerInfo) 
 
 
 def add_proof(email: str, proof_digest: str, peer: PeerInfo) -> None:
-    """Store proof that the visitor owns an email address.
+    """Store proof that the client `peer` owns an email address, under the digest of its verification token.
 
-    For a short time, the visitor's connection can use the proof without a token.
+    For a short time, the client's connection can use the proof without a token.
     """
     now_us = now()
     insert_row(
@@ -346,6 +347,7 @@ def sign_up(email: str, full_name: str, session: NewSession, policy: OvercommitP
 
     Raises: AccountDisabled, AlreadyEnrolled, NotInvited, PoolPromised.
     """
+    # Stop two sign-ups from both claiming the last of the cluster's storage.
     overcommit.lock_quotas()
     existing = _get_account_status(email)
     if existing is not None:
@@ -364,7 +366,8 @@ def create(
 ) -> Account:
     """Create an account with its root folder, and consume its invitation.
 
-    `follows_disks` means that the quota is adjusted when the cluster's capacity changes.
+    `follows_disks` means that the quota is adjusted when the cluster's capacity changes. An ID is generated if
+    `account_id` is "".
     """
     invitations.discard(email)
     now_us = now()
@@ -397,7 +400,10 @@ def create(
 
 
 def log_in(email: str, proof_digest: str, session: NewSession, site: SiteSettings = DEFAULTS) -> Caller:
-    """Open a session for an existing account. `proof_digest` and `site` are the same as for `enroll`.
+    """Open a session for an existing account.
+
+    `proof_digest` is the verification token's digest, or "" if this connection has just verified the address. `site`
+    contains the configured sign-up rules, which only matter if there's no account.
 
     Raises: ProofMissing, AccountDisabled. If there's no account: AccountUnknown, or NotInvited if one can't be created.
     """
@@ -412,6 +418,7 @@ def log_in(email: str, proof_digest: str, session: NewSession, site: SiteSetting
         invitations.check_can_sign_up(email, site)
         raise AccountUnknown(email=email)
     caller = open_session(account, session)
+    # An account created through an identity provider may be an impostor's, so the address's owner is asked about it.
     oidc_reviews.record_sign_in(caller, is_paired=is_paired)
     return caller
 
@@ -429,6 +436,7 @@ def find_caller(digest: str) -> Caller:
     now_us = now()
     row = _find_session_by_digest(digest, now_us)
     if row is None:
+        # Disabling an account expires its sessions but keeps their rows, so that the user can be told why.
         if _is_disabled_account_session(digest):
             raise SessionEnded.with_message(SessionEnded.DISABLED, {"is_disabled": True})
         raise SessionEnded
@@ -440,6 +448,7 @@ def refresh_caller(caller: Caller) -> Caller:
     now_us = now()
     row = _find_session_by_id(caller.session_id, now_us)
     if row is None:
+        # If the session ended because the account was disabled, report that instead.
         if account := Account.get_or_none(Account.account_id == caller.account_id):
             check_enabled(account.disabled_at, account.disabled_reason)
         raise SessionEnded
@@ -491,6 +500,7 @@ def sweep() -> None:
     _sweep_challenges(now_us)
     for digest, account_id, email in _lock_expired_sessions(now_us):
         Session.delete().where(Session.digest == digest).execute()
+        # An empty `by` attributes the event to the server instead of the account's owner.
         events.record(kinds.SessionExpired(email=email), account_id=account_id, by="")
     rate_limits.sweep()
     revocations.sweep()

@@ -107,9 +107,11 @@ def check_credit(claim: QuotaClaim, freed_bytes: int) -> bool:
     if freed_bytes >= claim.credit_bytes:
         return False
     balance = get_balance(claim.owner_id)
+    # A credit that has ended, for example because the file lost a version, no longer counts as free space.
     active_credit_bytes = 0 if claim.has_credit_ended else claim.credit_bytes
     if balance.can_commit(active_credit_bytes, freed_bytes):
         return False
+    # The upload's size is already reserved, so it adds nothing to the balance.
     if not _can_overdraw(balance, claim, size_bytes=0, credit_bytes=claim.credit_bytes):
         raise _build_claim_error(balance, claim, claim.credit_bytes - freed_bytes)
     return True
@@ -138,7 +140,7 @@ def reserve(claims: Sequence[QuotaClaim]) -> list[QuotaClaim | CloudError]:
     A claim's credit is the size of the previous versions that its commit will push out. If the owner's claim doesn't
     fit, other people's unsent uploads are aborted first to make room. A claim that still doesn't fit may overdraw the
     quota, provided that older data can be deleted when it commits. In that case, it's granted with the shortfall as its
-    credit, and with `has_credit_ended` set.
+    credit, and with `has_credit_ended` set, which means that it must still find that space when it commits.
     """
     before = {owner_id: get_balance(owner_id) for owner_id in {claim.owner_id for claim in claims}}
     after = dict(before)
@@ -173,7 +175,9 @@ def charge(
 ) -> bool:
     """Add `size_bytes` to the used storage, and return whether this overdraws the quota.
 
-    `freed_bytes` is how much the same transaction will release. The transaction must then call
+    `freed_bytes` is how much the same transaction will release. `name` is the file name for error messages.
+
+    Overdrawing means exceeding the quota until older data is deleted. To delete it, the transaction must then call
     `auto_free.repay_overdraft`, and also `auto_free.free_file_versions` if a new version of `file_id` causes an
     overdraft.
 
@@ -252,6 +256,8 @@ def check_item_limits(additions: Sequence[ItemAddition]) -> list[CloudError | No
 def add_items(owner_id: str, added: ItemCounts, *, replaces_version: bool = False, actor_id: str = "") -> None:
     """Check the item limits for a single change, and update the counters.
 
+    `replaces_version` means that a new version displaces an old one. `actor_id` is the account making the change.
+
     Raises: TooManyEntries, TooManyVersions, PropertiesFull.
     """
     (error,) = check_item_limits([ItemAddition(owner_id, added, replaces_version, actor_id)])
@@ -301,6 +307,7 @@ def _get_quota_and_items(owner_id: str) -> tuple[int, ItemCounts]:
 
 
 def _build_item_limit_error(field: str, limit: int, owner: str | None) -> CloudError:
+    """Build the error for the `ItemCounts` field that is over its limit. `owner` is the email address to show."""
     if field == "property_bytes":
         return PropertiesFull(most=SizeFact(size_bytes=limit), owner=owner)
     if field == "entries":
@@ -327,6 +334,7 @@ def _abort_blocking_uploads(balance: QuotaBalance, claim: QuotaClaim) -> QuotaBa
         return balance
     for reservation in unsent[:MAX_ABORTED_UPLOADS]:
         if upload := reservations.abort(reservation.upload_id):
+            # `entry_id` is only set while the upload has a credit: space it expects to free from that file's versions.
             balance = balance.after_release(
                 upload.size_bytes, upload.credit_bytes, has_credit_ended=not upload.entry_id
             )
@@ -340,7 +348,7 @@ def _can_overdraw(balance: QuotaBalance, claim: QuotaClaim, size_bytes: int, cre
 
     That data is the versions of the file being replaced and, with `auto_free`, also the trash and all previous
     versions. Only the owner can trigger this deletion. `size_bytes` isn't included in the balance yet. `credit_bytes`
-    is already included, as the claim's own credit.
+    is already included, and is the space that this claim expected to free by displacing old versions.
     """
     if not claim.is_by_owner:
         return False
@@ -368,6 +376,7 @@ def _calculate_shortage(owner_id: str, balance: QuotaBalance, waiting_bytes: int
     """
     live_bytes, rejected_bytes = _read_live_and_rejected_bytes(owner_id, waiting_name) or (0, 0)
     past_bytes = max(0, balance.used_bytes - live_bytes)
+    # With the `auto_free` setting, these are deleted automatically when an upload needs the space.
     freeable_bytes = past_bytes if balance.auto_free else 0
     kept_bytes = balance.used_bytes + balance.reserved_bytes - freeable_bytes
     return QuotaShortage(balance.quota_bytes, kept_bytes, waiting_bytes + rejected_bytes, past_bytes - freeable_bytes)
@@ -435,7 +444,11 @@ def _get_promised_credit(owner_id: str, file_id: str) -> Any:
 
 @prepared.row(QuotaBalance)
 def _read_balance(owner_id: str) -> Any:
-    """Select an account's counters and its open uploads' credits. A credit with no `entry_id` has ended."""
+    """Select an account's counters and its open uploads' credits.
+
+    A credit is the space that an upload expects to free by displacing old versions of the file in its `entry_id`.
+    Without an `entry_id`, the credit has ended, and the upload must find that space when it commits.
+    """
     return Account.select(
         Account.quota_bytes,
         Account.used_bytes,

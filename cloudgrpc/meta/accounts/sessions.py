@@ -72,8 +72,10 @@ def revoke(caller: Caller, session_id: str, peer: PeerInfo) -> None:
     is_target = (Session.account == caller.account_id) & (Session.session_id == session_id)
     if not is_current_session:
         tree.lock([caller.account_id])
+        # An impostor who created the account through an identity provider mustn't sign out the real owner on arrival.
         oidc_reviews.check_can_sign_out(caller, is_target)
         passkeys.remove_for_session(caller, session_id, peer)
+        # Leave a tombstone, so that going back to an earlier copy of the database can't undo the sign-out.
         revocations.record_sessions(is_target)
     if not Session.delete().where(is_target).execute():
         raise SessionUnknown(session_id=session_id)
@@ -93,10 +95,12 @@ def revoke_others(caller: Caller, peer: PeerInfo) -> int:
     """
     is_other_session = (Session.account == caller.account_id) & (Session.session_id != caller.session_id)
     tree.lock([caller.account_id])
+    # An impostor who created the account through an identity provider mustn't sign out the real owner on arrival.
     oidc_reviews.check_can_sign_out(caller, is_other_session)
     revoke_sign_in_link(caller.account_id)
     pairing.revoke_all(caller.account_id)
     passkeys.remove(caller.account_id, peer=peer)
+    # Leave a tombstone, so that going back to an earlier copy of the database can't undo the sign-out.
     revocations.record_sessions(is_other_session)
     count = int(Session.delete().where(is_other_session).execute())
     oidc_links.remove_unless_used_by(caller, peer)
