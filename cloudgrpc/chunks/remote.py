@@ -253,7 +253,8 @@ class RemoteStore:
         response = await self._call(lambda rpcs: rpcs.stub.GetDirectAccess, request, report_health=lambda _: None)
         # The port is 0 if the node doesn't serve clients. The keys sign clients' access tickets, and come newest first.
         is_offered = 0 < response.port <= 65535 and response.keys
-        return DirectAccess(response.host, response.port, response.keys[:2], response.clock_ms) if is_offered else None
+        newest_keys = response.keys[:2]
+        return DirectAccess(response.host, response.port, newest_keys, response.clock_ms) if is_offered else None
 
     async def upkeep_limits(self) -> MaintenanceLimits:
         """Return this node's current limits for repair and scrubbing. Raises: same as `direct_access`."""

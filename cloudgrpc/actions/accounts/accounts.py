@@ -209,9 +209,8 @@ class Accounts:
             await self._deliver(address, code, link, account.language if account else language)
         except CloudError:
             # Don't refund on cancellation: if the client just disconnected, the email may still have been sent.
-            await self._db.run(
-                email_budget.refund_unsent, mail_id, self._build_unused_email_limits(address, VISITOR.get()).all
-            )
+            client_limits = self._build_unused_email_limits(address, peer=VISITOR.get())
+            await self._db.run(email_budget.refund_unsent, mail_id, client_limits.all)
             raise
 
     def _build_unused_email_limits(self, address: str, peer: PeerInfo) -> anonymous_limits.UnusedEmailLimits:
@@ -227,7 +226,7 @@ class Accounts:
         return ceil_seconds(wait_us) if wait_us else 0
 
     def _build_resend_limit(self, subject: str) -> RateLimit:
-        return RateLimit(accounts.resend_limit_name(subject), int(self._limits.resend_s * 1_000_000), 1)
+        return RateLimit(accounts.resend_limit_name(subject), int(self._limits.resend_s * 1_000_000), at_once=1)
 
     async def get_warnings(self) -> list[AdminWarning]:
         return await self._db.read(email_budget.get_warnings, self._email_budget) if self._email_budget else []
@@ -271,7 +270,7 @@ class Accounts:
             peer,
             [*failure_limits, *self._build_refundable_limits(address, peer)],
         )
-        return token, self.devices.create_token_with_email(peer, address, secrets.token_hex(16))
+        return token, self.devices.create_token_with_email(peer, address, new_device_id=secrets.token_hex(16))
 
     async def _verify_link_or_pairing_code(self, address: str, code: str) -> tuple[str, str]:
         """Exchange a pairing code or an admin's sign-in link for a verification token and a device token."""
@@ -291,7 +290,7 @@ class Accounts:
             await self._db.run(sign_in_links.redeem, address, self.hash_sign_in_link(code), proof, peer)
         # The code was correct, and only wrong attempts count.
         await self._db.run(rate_limits.refund, limits)
-        return token, self.devices.create_token_with_email(peer, address, secrets.token_hex(16))
+        return token, self.devices.create_token_with_email(peer, address, new_device_id=secrets.token_hex(16))
 
     async def make_pairing_code(self, caller: Caller) -> tuple[str, int]:
         """Return a code that signs in one more device, and its expiry time. Raises: PairingNotOffered."""
@@ -322,7 +321,7 @@ class Accounts:
             await self._db.run(
                 email_budget.refund_used_code, address, peer, self._build_refundable_limits(address, peer)
             )
-        return token, self.devices.create_token_with_email(peer, address, secrets.token_hex(16))
+        return token, self.devices.create_token_with_email(peer, address, new_device_id=secrets.token_hex(16))
 
     def _build_refundable_limits(self, address: str, peer: PeerInfo) -> list[RateLimit]:
         """Return the limits that a sign-in email counts against until it is used."""

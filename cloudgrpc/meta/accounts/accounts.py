@@ -351,7 +351,8 @@ def sign_up(email: str, full_name: str, session: NewSession, policy: OvercommitP
     overcommit.lock_quotas()
     existing = _get_account_status(email)
     if existing is not None:
-        check_enabled(*existing)
+        disabled_at, disabled_reason = existing
+        check_enabled(disabled_at, disabled_reason)
         raise AlreadyEnrolled(email=email)
     invitations.check_can_sign_up(email, site)
     account = create(

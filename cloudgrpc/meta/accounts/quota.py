@@ -328,7 +328,8 @@ def _abort_blocking_uploads(balance: QuotaBalance, claim: QuotaClaim) -> QuotaBa
     if not unsent:
         return balance
     # Don't abort anything if the claim would fail even with all the unsent bytes released.
-    best_case = balance.with_reservation(-sum(reservation.unsent_bytes for reservation in unsent), 0)
+    unsent_bytes = sum(reservation.unsent_bytes for reservation in unsent)
+    best_case = balance.with_reservation(-unsent_bytes, credit_bytes=0)
     fits = best_case.can_reserve(claim.size_bytes, claim.credit_bytes)
     if not fits and not _can_overdraw(best_case, claim, claim.size_bytes):
         return balance
