@@ -80,7 +80,7 @@ class DiskStore:
         self.used_bytes = 0
         self.chunk_count = 0
         self._folder = folder
-        self._reserve_bytes = reserve_bytes
+        self._min_free_bytes = reserve_bytes
         self._disk = disk or DiskOperations()
         self._read_only = ReadOnlyTracker(folder, self._disk, reserve_bytes, clock)
         if folder.trouble is not None:
@@ -449,7 +449,7 @@ class DiskStore:
 
         Raises: DiskFull, OSError.
         """
-        if self._disk.free_bytes(self._folder.path) - length < self._reserve_bytes:
+        if self._disk.free_bytes(self._folder.path) - length < self._min_free_bytes:
             self._read_only.record_no_space(length)
             raise DiskFull(node_id=self.name)
         with self._usage_lock:

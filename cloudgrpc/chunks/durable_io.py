@@ -189,9 +189,9 @@ def _flush_together(disk: DiskOperations, writes: Sequence[_PendingWrite]) -> bo
         return True
 
 
-def _flush_folder(disk: DiskOperations, folder: tuple[Path, Sequence[_PendingWrite]]) -> None:
+def _flush_folder(disk: DiskOperations, folder_and_writes: tuple[Path, Sequence[_PendingWrite]]) -> None:
     """Flush a folder. If that fails, mark every file that was written to it as failed."""
-    path, writes = folder
+    path, writes = folder_and_writes
     try:
         disk.fsync_folder(path)
     except OSError as error:

@@ -91,8 +91,8 @@ class ChunkCopier:
     ) -> CopyBatchResult:
         """Make the copies in order, a few at a time, until `stop` returns True. Orders for busy nodes are deferred."""
         paused = await self.get_paused_nodes() if orders else set()
-        view = await self._nodes.view()
-        usable = view.keys() - paused
+        nodes_by_id = await self._nodes.view()
+        usable = nodes_by_id.keys() - paused
         trimmed_orders = (
             replace(order, sources=tuple(node_id for node_id in order.sources if node_id in usable)) for order in orders
         )
@@ -104,7 +104,9 @@ class ChunkCopier:
                 if (order := self._pop_ready_order(queue)) is None:
                     await asyncio.sleep(POLL_INTERVAL_S)
                     continue
-                source, target = (self._nodes.store(view[node_id]) for node_id in (order.sources[0], order.target))
+                source, target = (
+                    self._nodes.store(nodes_by_id[node_id]) for node_id in (order.sources[0], order.target)
+                )
                 # Not awaited here: `copy` first reserves both nodes, so that other workers see them as busy.
                 rate_limit_wait = get_throttle(order).acquire(order.length)
                 is_copied = await self._node_throttle.copy(
@@ -141,17 +143,17 @@ class ChunkCopier:
 
     async def _copy(self, order: CopyOrder) -> bool:
         """Copy a chunk from the first source that can provide it. Return whether the new copy was recorded."""
-        view = await self._nodes.view()
-        if order.target not in view:
+        nodes_by_id = await self._nodes.view()
+        if order.target not in nodes_by_id:
             return False
         # Read this before copying, because a later heartbeat may already include the new chunk in its usage.
         heartbeat_at = self._nodes.last_heartbeat_at(order.target)
         # Try recently unreachable nodes last.
         for source in sorted(order.sources, key=self._nodes.is_suspect):
-            if source not in view:
+            if source not in nodes_by_id:
                 continue
             try:
-                await self._nodes.copy(order.chunk_id, order.checksum, view[source], view[order.target])
+                await self._nodes.copy(order.chunk_id, order.checksum, nodes_by_id[source], nodes_by_id[order.target])
             except (ChunkMissing, ChunkCorrupt, ChunkRefused):
                 self._nodes.report(source, order.chunk_id, ChunkCorrupt(chunk_id=order.chunk_id))
             except DiskFull as error:

@@ -103,15 +103,15 @@ class ChunkRepair:
         # connections.
         paused = await self._copier.get_paused_nodes() if distribution.lacks_copies else set()
         distribution = distribution.with_offline_nodes(paused).without_targets(paused)
-        suspects = self._get_suspect_nodes(distribution)
-        orders = await self._plan(distribution.with_offline_nodes(suspects), self._backoff.get_delayed_chunks())
+        unreachable = self._get_unreachable_nodes(distribution)
+        orders = await self._plan(distribution.with_offline_nodes(unreachable), self._backoff.get_delayed_chunks())
         is_last_resort = not orders
-        if is_last_resort and (suspects or self._backoff.get_delayed_chunks()):
+        if is_last_resort and (unreachable or self._backoff.get_delayed_chunks()):
             orders = await self._plan(distribution)
 
         def stop_or_replan() -> bool:
             """Return whether to end the batch: on request, or to plan around a node that has just failed."""
-            return stop() or (not is_last_resort and bool(self._get_suspect_nodes(distribution) - suspects))
+            return stop() or (not is_last_resort and bool(self._get_unreachable_nodes(distribution) - unreachable))
 
         result = await self._copier.copy_batch(
             orders, lambda order: self._fast_throttle if order.is_urgent else self._slow_throttle, stop_or_replan
@@ -130,9 +130,9 @@ class ChunkRepair:
         if (span := await self._db.read(copies.find_next_bad_span, self._bad_copy_cursor, BATCH)) is None:
             return
         self._bad_copy_cursor = span.last
-        factor = self._nodes.settings.replication_factor
-        if replaced := await self._db.read(copies.find_replaced_bad_copies, factor, BATCH, span):
-            await self._db.run(copies.delete_bad_copies, replaced, factor)
+        replication_factor = self._nodes.settings.replication_factor
+        if replaced := await self._db.read(copies.find_replaced_bad_copies, replication_factor, BATCH, span):
+            await self._db.run(copies.delete_bad_copies, replaced, replication_factor)
         now = clock.monotonic()
         self._checked_at = {
             pair: checked_at for pair, checked_at in self._checked_at.items() if now - checked_at < RECHECK_INTERVAL_S
@@ -142,7 +142,7 @@ class ChunkRepair:
                 self._checked_at[bad_copy.chunk_id, bad_copy.node_id] = now
                 await self._recheck(bad_copy)
 
-    def _get_suspect_nodes(self, distribution: CopyDistribution) -> set[str]:
+    def _get_unreachable_nodes(self, distribution: CopyDistribution) -> set[str]:
         """Return the nodes that were recently unreachable."""
         return {node_id for node_id in distribution.members if self._nodes.is_suspect(node_id)}
 
@@ -150,9 +150,9 @@ class ChunkRepair:
         self, distribution: CopyDistribution, delayed_ids: Collection[str] = frozenset()
     ) -> list[CopyOrder]:
         """Choose sources and targets for one batch of under-replicated chunks, excluding those in `delayed_ids`."""
-        view = await self._nodes.view()
-        online = frozenset(node.node_id for node in view.values() if node.is_online)
-        zones = {node.node_id: node.failure_zone for node in view.values()}
+        nodes_by_id = await self._nodes.view()
+        online = frozenset(node.node_id for node in nodes_by_id.values() if node.is_online)
+        zones = {node.node_id: node.failure_zone for node in nodes_by_id.values()}
         under_replicated = await self._db.read(copies.find_shortages, distribution, BATCH, delayed_ids)
         if not under_replicated:
             return []
@@ -167,10 +167,10 @@ class ChunkRepair:
 
     async def _recheck(self, bad_copy: SuspectCopy) -> None:
         """Mark a bad copy as good if it's readable again, for example because a missing disk or folder is back."""
-        view = await self._nodes.view()
-        if bad_copy.node_id not in view:
+        nodes_by_id = await self._nodes.view()
+        if bad_copy.node_id not in nodes_by_id:
             return
-        store = self._nodes.store(view[bad_copy.node_id])
+        store = self._nodes.store(nodes_by_id[bad_copy.node_id])
         try:
             require_checksum(await store.get(bad_copy.chunk_id), bad_copy.checksum)
         except CloudError as error:

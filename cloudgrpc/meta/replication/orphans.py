@@ -202,7 +202,7 @@ def find_differences(
     on_node = set(listed)
     page = (node_id, span[0], span[1] or END)
     copies = set(_copies_in_range(*page))
-    is_marked_by_stray = dict(_strays_in_range(*page))
+    stray_deletion_flags = dict(_strays_in_range(*page))
     # Reread the copies after reading the upload chunks. That way, a chunk whose upload is committed in between appears
     # in at least one of the results.
     unrecorded = on_node - copies
@@ -212,15 +212,15 @@ def find_differences(
     rescued = {
         chunk_id
         for chunk_id in _find_ids_in(Extent.chunk, unrecorded)
-        if good_counts.get(chunk_id, 0) < wanted and not is_marked_by_stray.get(chunk_id)
+        if good_counts.get(chunk_id, 0) < wanted and not stray_deletion_flags.get(chunk_id)
     }
     absent = copies - on_node
     return InventoryDifferences(
         missing=sorted(_find_ids_in(Copy.chunk, absent, _build_good_copy_condition(node_id, listed_at)))
         if absent
         else [],
-        strays_gone=is_marked_by_stray.keys() - on_node,
-        new_strays=unrecorded - rescued - is_marked_by_stray.keys(),
+        strays_gone=stray_deletion_flags.keys() - on_node,
+        new_strays=unrecorded - rescued - stray_deletion_flags.keys(),
         rescued=rescued,
         unknown=len(unrecorded - _find_ids_in(Chunk.chunk_id, unrecorded)),
     )
