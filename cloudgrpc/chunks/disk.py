@@ -83,6 +83,7 @@ class DiskStore:
         self._min_free_bytes = reserve_bytes
         self._disk = disk or DiskOperations()
         self._read_only = ReadOnlyTracker(folder, self._disk, reserve_bytes, clock)
+        # A folder that wasn't writable when it was opened can still serve reads.
         if folder.trouble is not None:
             self._read_only.record_failure(folder.trouble)
         self._tombstones = Tombstones(clock)
@@ -165,13 +166,14 @@ class DiskStore:
     def open_unverified(self, chunk_id: str, length: int) -> int:
         """Open a chunk's file and return the descriptor, which the caller must close.
 
-        The file contains `HEADER` followed by `length` bytes.
+        The file contains `HEADER` followed by `length` bytes. Only its size is checked, because the client verifies the
+        chunk by decrypting it.
 
         Raises: ChunkMissing, ChunkCorrupt, DiskFailed.
         """
         path = self._folder.chunk_path_str(check_id(chunk_id))
         try:
-            if os.stat(path).st_size != HEADER.size + length:  # noqa: PTH116 - see `name_of`
+            if os.stat(path).st_size != HEADER.size + length:  # noqa: PTH116 - see `chunk_path_str`
                 raise ChunkCorrupt(chunk_id=chunk_id)
             return os.open(path, os.O_RDONLY | os.O_CLOEXEC)
         except FileNotFoundError:
@@ -242,7 +244,7 @@ class DiskStore:
         errors: dict[int, CloudError | None] = {}
         files: dict[int, NewFile] = {}
         with contextlib.ExitStack() as locks:
-            # Taking the locks in a fixed order prevents deadlocks.
+            # An ID's first two characters name its subfolder. Locking in a fixed order prevents deadlocks.
             for prefix in sorted({chunk.chunk_id[:2] for chunk in chunks}):
                 locks.enter_context(self._lock_subfolder(prefix))
             for index, chunk in enumerate(chunks):
@@ -271,6 +273,9 @@ class DiskStore:
 
     def _prepare_write(self, chunk: ChunkData, *, may_replace: bool) -> NewFile | None:
         """Reserve storage for a chunk and return the file to write, or None if the chunk is already stored.
+
+        `may_replace` is False for a client's upload, which must not overwrite an intact chunk or bring back a recently
+        deleted one.
 
         Raises: ChunkRefused, DiskFull, DiskFailed.
         """
@@ -306,6 +311,7 @@ class DiskStore:
         except ChunkCorrupt:
             pass
         except OSError as error:
+            # Treat an unreadable file (EIO) as damaged, so that the new chunk can replace it.
             if error.errno != errno.EIO:
                 raise
             log.warning("chunk %s is no longer readable: %s", path.name, error)
@@ -331,6 +337,7 @@ class DiskStore:
         """Yield each chunk or its error. `remaining_bytes` is the size limit for the response."""
         for chunk_id in chunk_ids:
             try:
+                # Copy the data, because the next read may reuse its buffer.
                 chunk = self._get(chunk_id, lambda read: ChunkData(read.chunk_id, bytes(read.data), read.checksum))
             except CloudError as error:
                 yield error
@@ -395,6 +402,7 @@ class DiskStore:
                 return []
             for prefix in PREFIXES:
                 if len(ids) < limit and prefix >= after[:2]:
+                    # The cache uses this time to tell whether its listing is out of date.
                     modified_ns = (self._folder.path / prefix).stat().st_mtime_ns
                     ids += self._listings.page(
                         prefix, modified_ns, after, limit - len(ids), partial(self._list_chunk_ids, prefix)

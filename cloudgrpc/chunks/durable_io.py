@@ -67,13 +67,13 @@ class DiskOperations:
         return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
 
     def write(self, descriptor: int, pieces: Sequence[bytes | memoryview]) -> None:
-        """Write the pieces to a new file, in order."""
+        """Write the pieces to a new file, in order. Large chunks skip the page cache, which saves CPU time."""
         length = sum(map(len, pieces))
         if MIN_DIRECT_BYTES <= length <= MAX_DIRECT_BYTES and _use_direct_io(descriptor):
             with _fall_back_to_buffered(descriptor):
                 _write_directly(descriptor, pieces, length)
                 return
-            # The failed attempt may have written part of the file.
+            # Only reached if direct I/O was rejected. That attempt may have written part of the file.
             os.ftruncate(descriptor, 0)
         _write_all(descriptor, [memoryview(piece) for piece in pieces if piece])
 
@@ -112,6 +112,7 @@ class DiskOperations:
             if MIN_DIRECT_BYTES <= length <= MAX_DIRECT_BYTES and _use_direct_io(descriptor):
                 with _fall_back_to_buffered(descriptor):
                     return _read_directly(descriptor, head_bytes, length)
+            # Direct I/O saves CPU time, but isn't used at this size or was rejected by the file system.
             return _read_exactly(descriptor, head_bytes), _read_exactly(descriptor, max(length - head_bytes, 0))
         finally:
             os.close(descriptor)
@@ -171,6 +172,7 @@ def write_together(
     if not _flush_together(disk, writes):
         run_all(partial(_PendingWrite.attempt, step=_PendingWrite.flush), writes)
     run_sequentially(partial(_PendingWrite.attempt, step=_PendingWrite.rename), writes)
+    # A rename only survives a power failure once its folder has been flushed.
     writes_by_folder: dict[Path, list[_PendingWrite]] = {}
     for pending in writes:
         if pending.failure is None:
@@ -186,6 +188,7 @@ def _flush_together(disk: DiskOperations, writes: Sequence[_PendingWrite]) -> bo
     except OSError as error:
         for pending in writes:
             pending.fail(pending.failure or error)
+        # Don't retry file by file: after a failed flush, the kernel may wrongly report success.
         return True
 
 
@@ -286,7 +289,7 @@ def _fall_back_to_buffered(descriptor: int) -> Iterator[None]:
     except OSError as error:
         if error.errno != errno.EINVAL:
             raise
-        fcntl.fcntl(descriptor, fcntl.F_SETFL, 0)
+        fcntl.fcntl(descriptor, fcntl.F_SETFL, 0)  # Clears O_DIRECT.
         os.lseek(descriptor, 0, os.SEEK_SET)
 
 
@@ -308,10 +311,12 @@ def _write_directly(descriptor: int, pieces: Sequence[bytes | memoryview], lengt
     """Write whole blocks, as direct I/O requires, then truncate the file to its real length."""
     image = memoryview(pieces[-1]).obj
     if isinstance(image, FileImage) and list(map(len, pieces)) == [image.head_bytes, image.content_bytes]:
-        # The content is already in place in an aligned buffer, so only the header needs copying.
+        # The pieces are a header and content. A `FileImage` is an aligned buffer that already has the content in
+        # place, so only the header needs copying.
         memory = memoryview(image)
         pieces = pieces[:1]
     else:
+        # Direct I/O needs aligned memory, so copy every piece into this thread's aligned buffer.
         memory = memoryview(_thread_buffer.memory)
     offset = 0
     for piece in pieces:

@@ -33,7 +33,7 @@ POLL_INTERVAL_S = 0.2
 # The number of chunks planned per batch.
 BATCH = 2000
 
-# The time limit for a batch. A new survey is taken afterwards, because more urgent work may have come up.
+# The time limit for a batch. Copies are recounted afterwards, because more urgent work may have come up.
 BATCH_TIME_LIMIT_S = 30.0
 
 
@@ -51,7 +51,7 @@ class Throttle:
 
     @property
     def batch_bytes(self) -> int:
-        """The number of bytes that the rate limit allows between two surveys."""
+        """The number of bytes that the rate limit allows in one batch."""
         return int(self.mib_s * (1 << 20) * BATCH_TIME_LIMIT_S)
 
     @property
@@ -92,6 +92,7 @@ class ChunkCopier:
         """Make the copies in order, a few at a time, until `stop` returns True. Orders for busy nodes are deferred."""
         paused = await self.get_paused_nodes() if orders else set()
         nodes_by_id = await self._nodes.view()
+        # Leave out nodes that have been removed, or that don't copy at this time of day.
         usable = nodes_by_id.keys() - paused
         trimmed_orders = (
             replace(order, sources=tuple(node_id for node_id in order.sources if node_id in usable)) for order in orders
@@ -119,6 +120,7 @@ class ChunkCopier:
                 for _ in range(MAX_CONCURRENT_COPIES):
                     workers.create_task(copy_from_queue())
         except ExceptionGroup as failures:
+            # Unwrap the group, so that callers can catch the error by its type.
             raise failures.exceptions[0] from failures
         if result.made:
             await self._db.run(copies.record_copy_events, result.made)
@@ -132,6 +134,7 @@ class ChunkCopier:
             route = (order.sources, order.target, order.length >= LARGE_BYTES)
             if route in busy_routes:
                 continue
+            # Only use a recently unreachable (suspect) node if there's no other source.
             healthy_sources = [node_id for node_id in order.sources if not self._nodes.is_suspect(node_id)]
             for source in healthy_sources or order.sources:
                 if self._node_throttle.can_start(source, order.target, order.length):
@@ -155,6 +158,7 @@ class ChunkCopier:
             try:
                 await self._nodes.copy(order.chunk_id, order.checksum, nodes_by_id[source], nodes_by_id[order.target])
             except (ChunkMissing, ChunkCorrupt, ChunkRefused):
+                # In each case the source didn't supply an intact chunk, so mark its copy as bad and try the next.
                 self._nodes.report(source, order.chunk_id, ChunkCorrupt(chunk_id=order.chunk_id))
             except DiskFull as error:
                 self._nodes.report(order.target, order.chunk_id, error)

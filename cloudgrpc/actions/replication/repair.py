@@ -99,8 +99,8 @@ class ChunkRepair:
         recently. They're only tried when there's nothing else to do, because retrying them would delay the other
         chunks.
         """
-        # Only ask the nodes for their maintenance hours when there's work to do, to avoid traffic on idle nodes'
-        # connections.
+        # A node pauses copying outside its maintenance hours. Only ask for those hours when there's work to do, to
+        # avoid traffic on idle nodes' connections.
         paused = await self._copier.get_paused_nodes() if distribution.lacks_copies else set()
         distribution = distribution.with_offline_nodes(paused).without_targets(paused)
         unreachable = self._get_unreachable_nodes(distribution)
@@ -122,11 +122,15 @@ class ChunkRepair:
         self._metrics.repaired_bytes.inc(sum(order.length for order in completed))
         if completed:
             log.info("restored %d missing copies", len(completed))
+        # Failed chunks are now delayed, so the next batch can try others, unless these were the only ones left.
         should_continue = bool(completed or (result.failed and not is_last_resort))
         return should_continue, bool(orders)
 
     async def check_bad_copies(self) -> None:
-        """Remove a batch of replaced bad copies, and recheck bad copies whose chunks have no good copy left."""
+        """Process the bad (missing or damaged) copies in the next range of chunk IDs.
+
+        Forget those that repair has replaced. Reread those with no good copy online, in case they're readable again.
+        """
         if (span := await self._db.read(copies.find_next_bad_span, self._bad_copy_cursor, BATCH)) is None:
             return
         self._bad_copy_cursor = span.last
@@ -134,6 +138,7 @@ class ChunkRepair:
         if replaced := await self._db.read(copies.find_replaced_bad_copies, replication_factor, BATCH, span):
             await self._db.run(copies.delete_bad_copies, replaced, replication_factor)
         now = clock.monotonic()
+        # Remember only recent checks, so that each copy is reread at most once per interval.
         self._checked_at = {
             pair: checked_at for pair, checked_at in self._checked_at.items() if now - checked_at < RECHECK_INTERVAL_S
         }
@@ -156,6 +161,7 @@ class ChunkRepair:
         under_replicated = await self._db.read(copies.find_shortages, distribution, BATCH, delayed_ids)
         if not under_replicated:
             return []
+        # These nodes don't accept copies at this time of day.
         paused = await self._copier.get_paused_nodes()
         targets = {
             node_id: candidate

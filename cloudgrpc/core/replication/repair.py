@@ -74,6 +74,7 @@ def plan_copies(
             for node in nodes.values()
             if node.node_id not in chunk.excluded_ids and node.node_id not in chunk.holders
         ]
+        # Only copies that count as replicas occupy a zone. A copy on a draining node, for example, doesn't.
         taken_zones = [zone_key(node_id, (zones or {}).get(node_id, "")) for node_id in chunk.counted]
         for target in _choose_targets(chunk, candidates, taken_zones, draw_random):
             planned_bytes[target.node_id] = planned_bytes.get(target.node_id, 0) + chunk.length
@@ -112,8 +113,9 @@ def _choose_targets(
 ) -> list[PlacementCandidate]:
     """Choose the target nodes for the missing copies.
 
-    `rank_candidates` puts zones without a copy first, except for suspect nodes. Some copies are only needed because the
-    existing ones are in too few zones, and these are never created in a zone that already has a copy.
+    `rank_candidates` puts zones without a copy first, except for nodes that failed recently. Of the missing copies,
+    `chunk.spread` are only needed because the existing ones are in too few zones, and these are never created in a zone
+    that already has a copy.
     """
     zones = list(taken_zones)
     targets: list[PlacementCandidate] = []

@@ -213,7 +213,9 @@ def find_surplus(holders: Iterable[str], members: Mapping[str, ReplicaNode], wan
 
 
 def _find_removable(retained: Sequence[ReplicaNode], wanted: int) -> list[ReplicaNode]:
-    """Return the nodes that could give up their copy of a chunk. There must be more `retained` than `wanted`.
+    """Return the nodes that could give up their copy of a chunk.
+
+    `retained` is the nodes that still have a copy. There must be more of them than the `wanted` number of copies.
 
     Unless the reliable nodes alone have too many copies, the extra ones cover for a frequently offline node. Those are
     only deleted from nodes that are low on space.
@@ -238,12 +240,12 @@ def plan_next_move(
     """Plan the next move from a fuller node to an emptier one, or return None if the nodes are balanced.
 
     The two nodes must differ in fullness by more than `gap` (0 to 1). Fullness is calculated from the good copies in
-    the survey, because the usage that nodes report would be out of date and would include chunks that are about to be
-    deleted.
+    `distribution`, because the usage that nodes report would be out of date and would include chunks that are about to
+    be deleted.
 
     A move never takes a node past the mean fullness of all nodes, so nothing has to be moved back later. A chunk is
     only moved if that makes its copy on the fuller node the surplus one. A new node is only filled to the fraction of
-    the mean that it has `earned` by passing spot checks.
+    the mean that it has `earned` by passing spot checks of its copies. Nodes that aren't in `earned` get a full share.
 
     A frequently offline node only receives copies from a reliable node if the reliable node is low on space,
     because repair would recreate those copies the next time the target goes offline.
@@ -261,6 +263,7 @@ def plan_next_move(
             if target.is_often_away and not (source.is_often_away or source.is_short_of_space):
                 continue
             excess_bytes = source.used_bytes - mean_fullness * source.capacity_bytes
+            # A new node needs some chunks before it can pass any checks.
             share = max(NEW_NODE_SHARE, (earned or {}).get(target.node_id, 1.0))
             deficit_bytes = share * mean_fullness * target.capacity_bytes - target.used_bytes
             max_bytes = int(min(excess_bytes, deficit_bytes, target.free_bytes))
@@ -287,7 +290,8 @@ def _find_movable_groups(
     A move creates a new copy and then deletes a surplus one, so a group only qualifies if the copy on `source` would
     become the only surplus copy.
     """
-    # A move doesn't change the number of copies, so the rule for extra copies doesn't apply.
+    # `find_surplus` would keep an extra copy to cover for a frequently offline node, but a move doesn't change the
+    # number of copies.
     members = {node_id: replace(node, is_often_away=False) for node_id, node in members.items()}
     return [
         group

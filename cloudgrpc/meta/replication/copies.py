@@ -47,7 +47,7 @@ def get_holders(chunk_ids: Sequence[str]) -> dict[str, list[ChunkReplica]]:
     query = (
         Copy.select(Copy.chunk, Copy.node, Copy.state)
         .where(Copy.chunk.in_(list(chunk_ids)) & (Copy.state != "doomed"))
-        .order_by(Copy.state.desc())
+        .order_by(Copy.state.desc())  # "good" before "bad"
     )
     by_chunk: dict[str, list[ChunkReplica]] = {chunk_id: [] for chunk_id in chunk_ids}
     for chunk_id, node_id, state in rows(query):
@@ -58,8 +58,8 @@ def get_holders(chunk_ids: Sequence[str]) -> dict[str, list[ChunkReplica]]:
 def mark_bad(chunk_id: str, node_id: str, reason: str) -> bool:
     """Record that a copy is missing or damaged. Return False if that was already known.
 
-    A chunk whose upload is still in progress has no copy rows yet, only acknowledgements. In that case, the node's
-    acknowledgement is deleted.
+    A chunk whose upload is still in progress has no copy rows yet, only acknowledgements (`Receipt`) from the nodes
+    that stored it. In that case, this node's acknowledgement is deleted.
     """
     changed = (
         Copy.update(state="bad")
@@ -78,8 +78,8 @@ def record_good_copy(chunk_id: str, node_id: str) -> bool:
     """Record that a node now has a verified copy.
 
     Return False without recording anything if the copy is marked for deletion, the chunk is no longer needed, or the
-    node has been removed. A copy or stray that's marked for deletion is rejected because the request to delete that
-    file may already be on its way to the node.
+    node has been removed. A copy or stray (a file with no copy row) that's marked for deletion ("doomed") is rejected
+    because the request to delete that file may already be on its way to the node.
     """
     chunk = locked(Chunk.select().where((Chunk.chunk_id == chunk_id) & Chunk.unreferenced_at.is_null())).first()
     marked_stray = Stray.get_or_none(
@@ -120,6 +120,7 @@ def find_shortages(
 
     A copy counts if its node isn't draining and is either online or only briefly offline.
     """
+    # A group is all the chunks whose good copies are on the same nodes, its holders.
     deficit_by_group = {
         group: find_shortfall(group.holders, distribution.members, distribution.wanted) for group in distribution.groups
     }
@@ -129,7 +130,7 @@ def find_shortages(
         if deficit:
             priority = (not deficit.is_urgent, deficit.counted, -deficit.max_free_bytes)
             groups_by_priority.setdefault(priority, []).append(group)
-    # A group is all the chunks whose good copies are on the same nodes. Only search for chunks that fit on some node.
+    # Only search for chunks that fit on some node.
     searches = []
     for priority in sorted(groups_by_priority):
         max_free_bytes = -priority[2]
@@ -144,6 +145,7 @@ def find_shortages(
             excluded_ids.get(chunk.chunk_id, frozenset()),
         )
         for chunk in chosen
+        # A chunk's holders may have changed since the groups were counted.
         if frozenset(chunk.holders) in deficit_by_holders
     ]
 
@@ -154,7 +156,8 @@ def _build_shortage(
     """Combine a chunk with its group's shortfall to build the input for repair planning.
 
     `excluded_ids` is the nodes that can't receive a new copy because they still have to delete their old one. `spread`
-    is the number of missing copies that are only needed to cover more zones.
+    is the number of missing copies that are only needed to cover more zones. `counted` is the nodes whose copies count
+    as replicas: those that are trusted, not draining, and online or only briefly offline.
     """
     return UnderReplicatedChunk(
         chunk_id=chunk.chunk_id,
@@ -213,7 +216,8 @@ def find_replaced_bad_copies(factor: int, limit: int, span: IdSpan = ALL) -> lis
 def delete_bad_copies(pairs: Sequence[tuple[str, str]], factor: int) -> None:
     """Delete the rows for these bad copies, provided that their chunks still have enough good copies.
 
-    If a node still has the file, its next inventory records it as a stray.
+    `factor` is the replication factor. If a node still has the file, the next listing of its files records it as a
+    stray (a file with no copy row), for garbage collection.
     """
     has_enough = _has_enough_copies(factor)
     for chunk_id, node_id in pairs:
@@ -234,6 +238,7 @@ def _has_enough_copies(factor: int) -> Any:
 
 def _find_nodes_with_pending_deletion(chunk_ids: Sequence[str]) -> dict[str, frozenset[str]]:
     """Map each chunk to the nodes that still have to delete their copy of it."""
+    # "Doomed" means marked for deletion. A stray is a file on a node that has no copy row.
     doomed = Copy.select(Copy.chunk, Copy.node).where(Copy.chunk.in_(list(chunk_ids)) & (Copy.state == "doomed"))
     strays = Stray.select(Stray.chunk_id, Stray.node).where(
         Stray.chunk_id.in_(list(chunk_ids)) & Stray.doomed_at.is_null(False)

@@ -98,14 +98,14 @@ def mark_orphans_for_deletion(grace_us: int, limit: int) -> int:
             .limit(limit)
         )
     ]
-    # Check the extents too, so that an incorrect `unreferenced_at` can't cause a chunk that a file needs to be deleted.
+    # Extents link files to chunks. Check them too, so that a wrong `unreferenced_at` can't delete a chunk in use.
     referenced = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk).where(Extent.chunk.in_(due)))}
     deletable = [chunk_id for chunk_id in due if chunk_id not in referenced]
     return int(Copy.update(state="doomed").where(Copy.chunk.in_(deletable) & (Copy.state != "doomed")).execute())
 
 
 def list_pending_deletions(node_id: str, limit: int) -> list[str]:
-    """Return the chunk IDs of the copies and strays that a node must delete.
+    """Return the chunk IDs of the copies and strays (files with no copy row) that a node must delete.
 
     The list is empty while garbage collection is stopped on the node.
     """
@@ -115,7 +115,7 @@ def list_pending_deletions(node_id: str, limit: int) -> list[str]:
 
 
 def confirm_deleted(node_id: str, chunk_ids: Sequence[str]) -> None:
-    """Delete the rows for copies and strays that the node has confirmed it deleted."""
+    """Delete the rows for copies and strays (files with no copy row) that the node has confirmed it deleted."""
     for start in range(0, len(chunk_ids), BATCH):
         batch = list(chunk_ids[start : start + BATCH])
         Copy.delete().where((Copy.node == node_id) & Copy.chunk.in_(batch) & (Copy.state == "doomed")).execute()
@@ -129,10 +129,10 @@ def confirm_deleted(node_id: str, chunk_ids: Sequence[str]) -> None:
 def prune_chunk_rows(grace_us: int, limit: int) -> int:
     """Delete the rows for unreferenced chunks that have no copies. Return the number deleted.
 
-    A crashed upload may have sent copies that were never recorded. When the node's next inventory finds those files,
-    the chunk's row stops them from being counted as unknown. The row is therefore kept until every node has had an
-    inventory at least two grace periods after the chunk became unreferenced. This is safe even if nodes or gateways
-    have been offline for a long time.
+    A crashed upload may have sent copies that were never recorded. When the node next lists its files, the chunk's row
+    stops them from being counted as unknown, which would suggest that this is the wrong database. The row is therefore
+    kept until every node has listed its files at least two grace periods after the chunk became unreferenced. This is
+    safe even if nodes or gateways have been offline for a long time.
     """
     age_us = 2 * grace_us
     if not _has_orphan_older_than(age_us):
@@ -148,6 +148,7 @@ def prune_matching_chunk_rows(condition: Any, age_us: int, limit: int) -> int:
     """
     if is_read_only():
         return 0
+    # A node that has never listed its files counts as time 0, so nothing is old enough to delete.
     oldest_inventory_at = Node.select(fn.MIN(fn.COALESCE(Node.inventory_at, 0))).scalar() or 0
     unused = [
         chunk.chunk_id
@@ -157,6 +158,7 @@ def prune_matching_chunk_rows(condition: Any, age_us: int, limit: int) -> int:
         .where(~fn.EXISTS(Stray.select().where(Stray.chunk_id == Chunk.chunk_id)))
         .limit(limit)
     ]
+    # Extents link files to chunks. Check them too, in case `unreferenced_at` is wrong.
     referenced = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk).where(Extent.chunk.in_(unused)))}
     deletable = [chunk_id for chunk_id in unused if chunk_id not in referenced]
     return int(Chunk.delete().where(Chunk.chunk_id.in_(deletable)).execute())
@@ -176,8 +178,8 @@ def find_unknown_or_expired(chunk_ids: Sequence[str], grace_us: int) -> set[str]
 def begin_page(node_id: str, after: str, max_copies: int) -> tuple[int, str]:
     """Return the database time, and the last chunk ID for the next page of a node's file list ("" for no limit).
 
-    Without the limit, an emptied node would return a single page, and all its copies would be updated in one
-    transaction.
+    The page covers up to `max_copies` recorded copies. Without that limit, an emptied node would return a single page,
+    and all its copies would be updated in one transaction. The time identifies copies that are too new to be listed.
     """
     last = _chunk_id_at_offset(node_id, after, skipped=max_copies - 1)
     return now(), last or ""
@@ -229,11 +231,14 @@ def find_differences(
 def record_differences(
     node_id: str, listed: Sequence[str], span: tuple[str, str], listed_at: int, wanted: int
 ) -> InventoryFindings:
-    """Compare one inventory page with the database using `find_differences`, and record the result.
+    """Update the database to match one page of a node's inventory (its list of files).
 
-    Most files with no copy row become strays. However, if the chunk is referenced and under-replicated, its file is
-    recorded as a bad copy instead, unless it's marked for deletion. Bad copies are tried before any data is considered
-    lost, and repair replaces them.
+    Most files with no copy row become strays, to be deleted later. However, if the chunk is referenced and
+    under-replicated, its file is recorded as a bad copy instead, unless it's marked for deletion. Bad copies are tried
+    before any data is considered lost, and repair replaces them. These are the `rescued` files.
+
+    `listed` is the chunk IDs that the node reported in the ID range `span`, when asked at `listed_at`. `wanted` is the
+    target number of copies per chunk.
     """
     diff = find_differences(node_id, listed, span, listed_at, wanted)
     timestamp = now()
@@ -289,9 +294,10 @@ def mark_stray_for_deletion(node_id: str, chunk_id: str, grace_us: int, verified
 
     It's kept if it has become a copy, belongs to an upload in progress, or is still in its grace period. It's
     also kept if a file needs the chunk and too few good copies were verified. `verified` is the nodes whose good copies
-    have just been read.
+    have just been read. `factor` is the configured replication factor.
     """
     stray = locked(Stray.select().where((Stray.node == node_id) & (Stray.chunk_id == chunk_id))).first()
+    # `record_good_copy` takes this lock too, so it can't turn the stray into a copy during these checks.
     locked(Chunk.select().where(Chunk.chunk_id == chunk_id)).execute()
     if (
         stray is None
@@ -331,7 +337,10 @@ def _build_good_copy_condition(node_id: str, listed_at: int) -> Any:
 
 
 def _record_missing(node_id: str, ids: set[str], listed_at: int) -> int:
-    """Mark copies as bad if they haven't changed since `find_differences` read them. Return the number marked."""
+    """Mark copies as bad because they were absent from the node's file list. Return the number marked.
+
+    Skip any that are no longer good, or were recorded after the list was requested at `listed_at`.
+    """
     missing: list[str] = []
     for batch in _iter_batches(ids):
         query = Copy.select(Copy.chunk).where(Copy.chunk.in_(batch), _build_good_copy_condition(node_id, listed_at))
