@@ -259,7 +259,7 @@ class DiskStore:
             for index, failure in zip(files, failures, strict=True):
                 if failure is not None:
                     # Release the space that `_prepare_write` reserved.
-                    self._adjust_usage(-1, -len(chunks[index].data))
+                    self._adjust_usage(chunks_delta=-1, bytes_delta=-len(chunks[index].data))
                     errors[index] = self._handle_os_error(failure, writing=True)
         return [errors.get(index) for index in range(len(chunks))]
 
@@ -367,7 +367,7 @@ class DiskStore:
         target = self._folder.quarantine / f"{path.name}.{secrets.token_hex(4)}"
         stored_bytes = _stored_bytes(path.stat().st_size)
         self._disk.rename(path, target)
-        self._adjust_usage(-1, -stored_bytes)
+        self._adjust_usage(chunks_delta=-1, bytes_delta=-stored_bytes)
         log.error("chunk %s is damaged; moved to %s", path.name, target)
 
     def _delete(self, chunk_id: str) -> bool:
@@ -388,20 +388,21 @@ class DiskStore:
             except OSError as error:
                 log.warning("couldn't delete chunk %s: %s", chunk_id, error)
                 return False
-        self._adjust_usage(-1, -stored_bytes)
+        self._adjust_usage(chunks_delta=-1, bytes_delta=-stored_bytes)
         self._read_only.record_space_freed()
         return True
 
     def _list_page(self, after: str, limit: int) -> list[str]:
         """Return up to `limit` chunk IDs after `after`, in order. There is one subfolder per ID prefix."""
         ids: list[str] = []
+        first_prefix = after[:2]
         with self._translate_errors():
             # No chunk can follow the highest ID, so this request is just a probe to check that the disk is readable.
             if after == LAST_ID:
-                next(self._scan_subfolder(after[:2]), None)
+                next(self._scan_subfolder(first_prefix), None)
                 return []
             for prefix in PREFIXES:
-                if len(ids) < limit and prefix >= after[:2]:
+                if len(ids) < limit and prefix >= first_prefix:
                     # The cache uses this time to tell whether its listing is out of date.
                     modified_ns = (self._folder.path / prefix).stat().st_mtime_ns
                     ids += self._listings.page(
@@ -447,7 +448,8 @@ class DiskStore:
         for prefix in PREFIXES:
             for entry in self._scan_subfolder(prefix):
                 try:
-                    self._adjust_usage(1, _stored_bytes(entry.stat(follow_symlinks=False).st_size))
+                    file_bytes = entry.stat(follow_symlinks=False).st_size
+                    self._adjust_usage(chunks_delta=1, bytes_delta=_stored_bytes(file_bytes))
                 except OSError as error:
                     # One damaged inode must not take the disk's other chunks offline.
                     log.warning("couldn't read %s: %s", entry.path, error)

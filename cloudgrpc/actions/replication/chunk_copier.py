@@ -98,7 +98,7 @@ class ChunkCopier:
             replace(order, sources=tuple(node_id for node_id in order.sources if node_id in usable)) for order in orders
         )
         queue = [order for order in trimmed_orders if order.sources and order.target in usable]
-        result = CopyBatchResult([], [])
+        result = CopyBatchResult(made=[], failed=[])
 
         async def copy_from_queue() -> None:
             while queue and not stop():
@@ -164,8 +164,9 @@ class ChunkCopier:
                 self._nodes.report(order.target, order.chunk_id, error)
                 return False
             except CloudError as error:
-                # The error was raised by this gateway rather than by the target, so the target itself is unreachable.
-                if not error.is_told:
+                # The target fetches the chunk from the source. An error that it didn't send means it's unreachable.
+                is_sent_by_target = error.is_told
+                if not is_sent_by_target:
                     self._nodes.report(order.target, order.chunk_id, error)
                     return False
                 # The failed disk could be on either node, so don't mark any copy as bad.

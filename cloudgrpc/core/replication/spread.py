@@ -256,7 +256,8 @@ def plan_next_move(
     total_capacity_bytes = sum(node.capacity_bytes for node in eligible_nodes)
     mean_fullness = total_used_bytes / max(total_capacity_bytes, 1)
     by_fullness = sorted(eligible_nodes, key=lambda node: (node.fullness, node.node_id))
-    for target in (node for node in by_fullness if node.takes):
+    writable_nodes = (node for node in by_fullness if node.takes)
+    for target in writable_nodes:
         for source in reversed(by_fullness):
             if source.fullness - target.fullness <= gap:
                 break

@@ -133,8 +133,9 @@ def find_shortages(
     # Only search for chunks that fit on some node.
     searches = []
     for priority in sorted(groups_by_priority):
-        max_free_bytes = -priority[2]
-        searches.append((groups_by_priority[priority], max_free_bytes))
+        _, _, negated_free_bytes = priority
+        max_chunk_bytes = -negated_free_bytes
+        searches.append((groups_by_priority[priority], max_chunk_bytes))
     chosen = spread.find_chunks(searches, limit, delayed_ids)
     excluded_ids = _find_nodes_with_pending_deletion([chunk.chunk_id for chunk in chosen]) if chosen else {}
     return [
