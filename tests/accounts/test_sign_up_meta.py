@@ -246,9 +246,9 @@ def test_concurrent_enrolments_never_exceed_overcommit_limit(database: Meta) -> 
     assert database.run(Account.select().count) == 8
     rejected = next(email for email, answer in zip(proofs, results, strict=True) if isinstance(answer, PoolPromised))
     with pytest.raises(PoolPromised, match=r"another 256\.0 MB: 2\.0 GB of 2\.0 GB"):
-        enroll(database, proofs[rejected], email=rejected, overcommit_policy=promise)
+        enroll(database, proofs[rejected], email=rejected, promise=promise)
     database.add_node("node2", capacity=GB)  # a new node's capacity counts immediately
-    enroll(database, proofs[rejected], email=rejected, overcommit_policy=promise)
+    enroll(database, proofs[rejected], email=rejected, promise=promise)
 
 
 def test_enrolment_is_rejected_without_any_nodes(database: Meta) -> None:

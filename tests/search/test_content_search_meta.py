@@ -41,7 +41,7 @@ def test_content_search_combines_path_and_contents_and_omits_name_matches(drive:
     assert [hit.entry.name for hit in drive.search(alice, "loyer").hits] == ["Bail.txt", "Scan.PDF"]
     assert drive.find(alice, "loyers mbarga", names=True) == ["Loyer.txt"]
     assert drive.find(alice, "loyer", "Ndi") == ["Bail.txt"]
-    assert drive.find(alice, "loyer", criteria=replace(WEB_APP_FILTER, category="pdf")) == ["Scan.PDF"]
+    assert drive.find(alice, "loyer", search_filter=replace(WEB_APP_FILTER, category="pdf")) == ["Scan.PDF"]
     assert drive.find(alice, "") == drive.find(alice, "-") == []
 
 

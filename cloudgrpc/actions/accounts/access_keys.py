@@ -52,7 +52,7 @@ class AccessKeys:
         """Create a key for the caller, and return it with its details. Raises: see `access_keys.create_own`."""
         key = PREFIX + secrets.token_hex(KEY_BYTES)
         listed = await self._db.run(
-            access_keys.create_own, caller, options, self._digest(key), self._limits, visitor=VISITOR.get()
+            access_keys.create_own, caller, options, self._digest(key), self._limits, peer=VISITOR.get()
         )
         return key, listed
 

@@ -135,7 +135,7 @@ def _add_authorities(actions: SubcommandSet) -> None:
     list_parser = steps.add(
         "list", lambda _: None, "List trusted CAs and show which one signs certificates.", f"{PROG} ca list"
     )
-    list_parser.set_defaults(module="ca", handler="listed")
+    list_parser.set_defaults(module="ca", handler="list_authorities")
     common.add_json(list_parser)
     add = steps.add(
         "add",

@@ -108,7 +108,7 @@ def _add_backup_and_restore(actions: SubcommandSet) -> None:
         "Save the secrets, settings and certificate authority (if any) to an unencrypted file. Store it somewhere else."
     )
     backup = actions.add("backup", lambda _: None, help_text, f"{PROG} backup /media/stick/drive-secrets.tar")
-    backup.set_defaults(module="backup", handler="backup")
+    backup.set_defaults(module="backup", handler="back_up")
     backup.add_argument("file", metavar="FILE", type=Path, help="file to create; only you will be able to read it")
     help_text = "Restore secrets to a data folder that has none. Do this before you start the gateway there."
     restore = actions.add("restore", lambda _: None, help_text, f"{PROG} restore /media/stick/drive-secrets.tar")

@@ -189,7 +189,7 @@ def enable(user: str, operator: str, peer: PeerInfo) -> str:
 
 
 def _make_audit_fields(operator: str, peer: PeerInfo) -> dict[str, Any]:
-    return {"operator": operator, "visitor": peer}
+    return {"operator": operator, "peer": peer}
 
 
 def _lock_account(user: str) -> Account:

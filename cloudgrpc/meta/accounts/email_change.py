@@ -54,7 +54,7 @@ def change_own_email(
     if settings.join == DOMAIN or settings.is_blocked(email):
         invitations.check_can_sign_up(email, configured)
     sessions.revoke_others(caller, peer)
-    move(account, email, visitor=peer)
+    move(account, email, peer=peer)
 
 
 def check_available(email: str) -> None:

@@ -210,7 +210,7 @@ def disable_matching(link_filter: LinkFilter, operator: str, peer: PeerInfo) -> 
     """Disable up to `ITEMS_PER_STEP` links as an admin, and return how many. Raises: UserUnknown."""
     condition = _build_condition(link_filter)
     tree.lock(link.account_id for link in Link.select(Link.account).where(condition).distinct())
-    return _end_some(condition, visitor=peer, operator=operator)
+    return _end_some(condition, peer=peer, operator=operator)
 
 
 def list_own(
