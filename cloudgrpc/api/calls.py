@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
-from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo
+from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
 from cloudgrpc.errors import CloudError, ImportSessionLimited, Internal, NotOffered
 from cloudgrpc.network.rpc_rules import load_rules, method_name, needs_next_role
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -227,7 +227,7 @@ class RequestRunner:
 
         NodeService requests aren't counted. Raises: TooManyCalls, Overloaded, DriveRestored, DriveMoving.
         """
-        VISITOR.set(peer)
+        CURRENT_PEER.set(peer)
         if peer.host and not method.startswith(NODE_SERVICE):
             self._limiter.take(peer)
         if method.startswith(DEFERRABLE_SERVICES):

@@ -12,7 +12,7 @@ import pytest
 
 from cloudgrpc.actions.accounts.admin_keys import AdminKeys
 from cloudgrpc.core.accounts.admin_roles import GATEWAY_KEY_NAME, AdminIdentity, AdminRole
-from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo
+from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
 from cloudgrpc.errors import (
     AdminKeyTaken,
     AdminKeyUnknown,
@@ -49,7 +49,7 @@ class AdminKeyHarness:
         """Run the coroutines concurrently as requests from one host, and return their results and errors."""
 
         async def together() -> list[Any]:
-            VISITOR.set(PeerInfo("", host, "a test"))
+            CURRENT_PEER.set(PeerInfo("", host, "a test"))
             return await asyncio.gather(*coroutines, return_exceptions=True)
 
         results = asyncio.run(together())
@@ -228,7 +228,7 @@ def test_valid_key_is_not_delayed_by_guesses_from_another_host(harness: AdminKey
     finished: list[None] = []
 
     async def look() -> int:
-        VISITOR.set(PeerInfo("", "192.0.2.1", "a dashboard"))
+        CURRENT_PEER.set(PeerInfo("", "192.0.2.1", "a dashboard"))
         for _ in range(50):
             await harness.admins.check(key, AdminRole.VIEW)
         return len(finished)
@@ -239,7 +239,7 @@ def test_valid_key_is_not_delayed_by_guesses_from_another_host(harness: AdminKey
         finished.append(None)
 
     async def guess() -> None:
-        VISITOR.set(PeerInfo("", "198.51.100.2", "a guesser"))
+        CURRENT_PEER.set(PeerInfo("", "198.51.100.2", "a guesser"))
         await asyncio.gather(*(guess_once() for _ in range(200)))
 
     (finished_meanwhile, _) = harness.run_all(look(), guess())

@@ -20,7 +20,7 @@ from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.notifications import PaymentReceipt, PlanExpiredNotification, PlanExpiring
 from cloudgrpc.core.accounts.site import DEFAULTS
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo, hash_device_email
+from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo, hash_device_email
 from cloudgrpc.core.payments.plans import REMINDER_DAYS
 from cloudgrpc.errors import TooMany
 from cloudgrpc.meta.accounts.accounts import create
@@ -73,7 +73,7 @@ class Drive:
         """Request a code, and return it if the email arrived."""
         device = f"{self.dice.getrandbits(64):x}"
         marks = (hash_device_email(device, email),) if is_own_device else ()
-        VISITOR.set(PeerInfo(host=host or device, device=device, email_marks=marks))
+        CURRENT_PEER.set(PeerInfo(host=host or device, device=device, email_marks=marks))
         with suppress(TooMany):
             await self.accounts.send_code(email, language="fr")
             await asyncio.sleep(0)  # emails from the reserve are sent in the background

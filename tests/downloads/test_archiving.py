@@ -11,7 +11,7 @@ import pytest
 
 from cloudgrpc.actions.transfers.archiving import ArchiveSource
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
-from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo
+from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
 from cloudgrpc.meta.files import changes, files
 from support.metadata.meta_database import upload_request
 from support.metadata.transfers import Gateway, three_nodes
@@ -36,7 +36,7 @@ class Drive:
 
     def _record_fetches(self, fetch_each):
         async def recorded(chunk_ids):
-            self.asked.append(VISITOR.get().host)
+            self.asked.append(CURRENT_PEER.get().host)
             self.at_once += 1
             self.max_at_once = max(self.max_at_once, self.at_once)
             await asyncio.sleep(0.01)
@@ -52,7 +52,7 @@ class Drive:
         return contents
 
     async def archive(self, person: Caller, host: str = "") -> dict[str, object]:
-        VISITOR.set(PeerInfo(host=host))
+        CURRENT_PEER.set(PeerInfo(host=host))
         selected = await self.archiving.select(person, [""])
         members = self.archiving.iter_contents(person, selected, self.gateway.downloads)
         return {member.path: content async for member, content in members}

@@ -14,7 +14,7 @@ from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
 from cloudgrpc.actions.nodes.joining import CERTIFICATE_BURST, CODE_LIFETIME_S, JoinEndpoint, NodeCertificates
 from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner
 from cloudgrpc.core.nodes.join_code import JoinCode, decode
-from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo
+from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
 from cloudgrpc.errors import (
     AuthorityMissing,
     CertificateRevoked,
@@ -305,7 +305,7 @@ class NodeJoinHarness:
 
     def run(self, coroutine: Coroutine[Any, Any, Any], host: str = "192.0.2.9") -> Any:
         async def call() -> Any:
-            VISITOR.set(PeerInfo("", host, "a test"))
+            CURRENT_PEER.set(PeerInfo("", host, "a test"))
             return await coroutine
 
         return asyncio.run(call())

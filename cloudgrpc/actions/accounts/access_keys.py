@@ -6,7 +6,7 @@ import secrets
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.access_keys import KEY_BYTES, PREFIX
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.meta.accounts import access_keys, backup_reminders, devices
 from cloudgrpc.system import clock
 
@@ -44,7 +44,13 @@ class AccessKeys:
         """Create a key as an admin, and return it with its details. Raises: see `access_keys.create`."""
         key = PREFIX + secrets.token_hex(KEY_BYTES)
         listed = await self._db.run(
-            access_keys.create, user, options, self._digest(key), self._limits, peer=VISITOR.get(), operator=operator
+            access_keys.create,
+            user,
+            options,
+            self._digest(key),
+            self._limits,
+            peer=CURRENT_PEER.get(),
+            operator=operator,
         )
         return key, listed
 
@@ -52,7 +58,7 @@ class AccessKeys:
         """Create a key for the caller, and return it with its details. Raises: see `access_keys.create_own`."""
         key = PREFIX + secrets.token_hex(KEY_BYTES)
         listed = await self._db.run(
-            access_keys.create_own, caller, options, self._digest(key), self._limits, peer=VISITOR.get()
+            access_keys.create_own, caller, options, self._digest(key), self._limits, peer=CURRENT_PEER.get()
         )
         return key, listed
 
@@ -76,4 +82,6 @@ class AccessKeys:
 
     async def end(self, user: str, name: str, operator: str = "", *, with_links: bool = False) -> None:
         """Revoke the key with this ID or name. Raises: UserUnknown, AccessKeyUnknown."""
-        await self._db.run(access_keys.revoke, user, name, with_links=with_links, peer=VISITOR.get(), operator=operator)
+        await self._db.run(
+            access_keys.revoke, user, name, with_links=with_links, peer=CURRENT_PEER.get(), operator=operator
+        )

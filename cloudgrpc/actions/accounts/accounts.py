@@ -26,7 +26,7 @@ from cloudgrpc.core.accounts.otp import CodeVerdict, check_email, sign_in_link
 from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds
 from cloudgrpc.core.accounts.sessions import PAIRING_CODE_LENGTH, SESSION_US, get_renewal_us
 from cloudgrpc.core.accounts.sign_in_links import SECRET_BYTES, encode_secret, extract_code, format_code, has_no_mailbox
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.units import format_day
 from cloudgrpc.errors import (
     AccessKeyReadOnly,
@@ -137,7 +137,7 @@ class Accounts:
 
     def identify_device(self, device_token: str) -> None:
         """Attribute the rest of this request to the token's device, if the token is valid."""
-        VISITOR.set(self.devices.identify(VISITOR.get(), device_token))
+        CURRENT_PEER.set(self.devices.identify(CURRENT_PEER.get(), device_token))
 
     async def send_code(self, email: str, link_path: str = "", language: str = "") -> tuple[str, bool]:
         """Send a sign-in code. Return the normalised address, and whether only existing accounts get an email.
@@ -153,7 +153,7 @@ class Accounts:
         address = check_email(email)
         if not self._gives_codes or has_no_mailbox(address):
             raise NoCodeByMail(email=address)
-        peer = VISITOR.get()
+        peer = CURRENT_PEER.get()
         seed = secrets.token_hex(16)
         code, token = self._derive_code_and_token(seed)
         resend_limit = self._build_resend_limit(anonymous_limits.make_subject_key(address, peer))
@@ -209,7 +209,7 @@ class Accounts:
             await self._deliver(address, code, link, account.language if account else language)
         except CloudError:
             # Don't refund on cancellation: if the client just disconnected, the email may still have been sent.
-            client_limits = self._build_unused_email_limits(address, peer=VISITOR.get())
+            client_limits = self._build_unused_email_limits(address, peer=CURRENT_PEER.get())
             await self._db.run(email_budget.refund_unsent, mail_id, client_limits.all)
             raise
 
@@ -221,7 +221,7 @@ class Accounts:
 
     async def get_resend_wait_s(self, email: str) -> int:
         """Return the seconds until another code can be sent, or 0 if the last code is no longer valid."""
-        subject = anonymous_limits.make_subject_key(check_email(email), VISITOR.get())
+        subject = anonymous_limits.make_subject_key(check_email(email), CURRENT_PEER.get())
         wait_us = await self._db.read(accounts.get_resend_wait_us, subject, self._build_resend_limit(subject))
         return ceil_seconds(wait_us) if wait_us else 0
 
@@ -242,7 +242,7 @@ class Accounts:
         if link_code := extract_code(code):
             return await self._verify_link_or_pairing_code(address, link_code)
         typed_code = code.strip()
-        peer = VISITOR.get()
+        peer = CURRENT_PEER.get()
         # A user who never gets six-digit codes must have mistyped an admin's link or a pairing code.
         if not CODE_PATTERN.match(typed_code):
             expects_digits = self._gives_codes and not has_no_mailbox(address)
@@ -274,7 +274,7 @@ class Accounts:
 
     async def _verify_link_or_pairing_code(self, address: str, code: str) -> tuple[str, str]:
         """Exchange a pairing code or an admin's sign-in link for a verification token and a device token."""
-        peer = VISITOR.get()
+        peer = CURRENT_PEER.get()
         token = secrets.token_urlsafe(TOKEN_BYTES)
         proof = self.hash_proof(token)
         # The attempt is counted in its own transaction, because a wrong code rolls back the one that checks it.
@@ -301,7 +301,7 @@ class Accounts:
             raise PairingNotOffered
         code = encode_secret(secrets.token_bytes(SECRET_BYTES))[:PAIRING_CODE_LENGTH]
         digest = self._hash_secret("pairing code", code)
-        expires_at = await self._db.run(pairing.create, caller, caller.session_id, digest, VISITOR.get())
+        expires_at = await self._db.run(pairing.create, caller, caller.session_id, digest, CURRENT_PEER.get())
         return format_code(code), expires_at
 
     async def verify_link(self, email: str, link_token: str) -> tuple[str, str]:
@@ -310,7 +310,7 @@ class Accounts:
         Raises: InvalidField, SignInLinkWrong.
         """
         address = check_email(email)
-        peer = VISITOR.get()
+        peer = CURRENT_PEER.get()
         token = secrets.token_urlsafe(TOKEN_BYTES)
         digests = self._hash_secret("link", link_token), self._hash_secret("proof", token)
         # `use_link` returns the key that the code was stored under. It differs from the address if the code was for a
@@ -364,11 +364,11 @@ class Accounts:
         # The addresses are the same if the client is retrying after a lost response.
         if address != caller.email:
             proofs = self.hash_proof(token), self.hash_proof(new_token)
-            await self._db.run(email_change.change_own_email, caller, address, proofs, self._site, VISITOR.get())
+            await self._db.run(email_change.change_own_email, caller, address, proofs, self._site, CURRENT_PEER.get())
         return address
 
     async def log_out(self, session_token: str) -> None:
-        await self._db.run(sessions.log_out, self._hash_session_token(session_token), VISITOR.get())
+        await self._db.run(sessions.log_out, self._hash_session_token(session_token), CURRENT_PEER.get())
 
     async def authenticate_reader(self, token: str) -> Caller:
         """Authenticate a session token or access key for reading files.
@@ -390,7 +390,7 @@ class Accounts:
     async def authenticate_key(self, key: str) -> Caller:
         """Authenticate an access key, and return its holder. Raises: TooManyCalls, and see `access_key_auth.find`."""
         digest = self.hash_access_key(key)
-        peer = VISITOR.get()
+        peer = CURRENT_PEER.get()
         caller = await self._db.quick_read(access_key_auth.find, digest)
         # Attribute the rest of this request to the account, so that queues are shared fairly between accounts.
         ACCOUNT.set(caller.account_id)
@@ -453,7 +453,9 @@ class Accounts:
         """Return a new session's token and the values to store. If `stays` is true, each use renews the session."""
         token = secrets.token_urlsafe(TOKEN_BYTES)
         valid_us = get_renewal_us(email, gives_codes=self._gives_codes) if stays else SESSION_US
-        return token, accounts.NewSession(self._hash_session_token(token), valid_us, VISITOR.get(), is_renewed=stays)
+        return token, accounts.NewSession(
+            self._hash_session_token(token), valid_us, CURRENT_PEER.get(), is_renewed=stays
+        )
 
     def _hash_session_token(self, token: str) -> str:
         """Return the digest that a session is stored under. Raises: SessionEnded, or SessionNeeded for a key."""

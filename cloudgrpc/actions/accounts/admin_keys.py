@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.accounts.admin_roles import GATEWAY_KEY_NAME, AdminIdentity, AdminRole, check_name, parse_role
 from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import AdminKeyUnknown, AdminKeyWrong, AdminRoleTooLow, CloudError, TooManyTries
 from cloudgrpc.meta.accounts import admin_keys, rate_limits
 
@@ -105,7 +105,7 @@ class AdminKeys:
         Raises: AdminKeyWrong, TooManyTries.
         """
         await self._check_session()
-        peer = VISITOR.get()
+        peer = CURRENT_PEER.get()
         # A console session's key was accepted earlier, so it doesn't count as a guess.
         rules = [] if CONSOLE_SESSION.get() else build_guess_limits("admin tries", peer, self._tries_per_hour)
         with self._track_checks(peer.host) as checks:

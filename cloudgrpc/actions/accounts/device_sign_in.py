@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.access_keys import MAX_NAME_LENGTH, AccessKeyOptions
 from cloudgrpc.core.accounts.device_links import DeviceLinks, DeviceRequest
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.webdav.phones import detect_phone
 from cloudgrpc.meta.accounts import access_keys
 from cloudgrpc.meta.db import now
@@ -45,7 +45,9 @@ class DeviceSignIn:
         secret = secrets.token_hex(SECRET_BYTES)
         name = detect_phone(agent) or "".join(filter(is_one_line, agent))[:MAX_NAME_LENGTH].strip()
         digest = self._digest(self._links.derive_access_key(secret))
-        request = DeviceRequest(digest, name or DEFAULT_DEVICE_NAME, VISITOR.get().host, await self._db.quick_read(now))
+        request = DeviceRequest(
+            digest, name or DEFAULT_DEVICE_NAME, CURRENT_PEER.get().host, await self._db.quick_read(now)
+        )
         return secret, self._links.token(request)
 
     async def read(self, token: str) -> DeviceRequest:
@@ -55,7 +57,7 @@ class DeviceSignIn:
     async def allow(self, caller: Caller, request: DeviceRequest) -> None:
         """Grant the device its key. Retrying has no effect. Raises: DeviceLinkEnded, TooManyAccessKeys."""
         options = AccessKeyOptions(request.name, is_for_device=True)
-        peer = VISITOR.get()
+        peer = CURRENT_PEER.get()
         await self._db.run(access_keys.create_if_missing, caller, options, request.key_digest, self._limits, peer=peer)
 
     async def collect(self, secret: str) -> tuple[str, str] | None:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.core.accounts.site import CLOSED, INVITATION
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.meta.accounts import users
 from cloudgrpc.network.local_addresses import is_own_address
 
@@ -43,7 +43,7 @@ class Household:
     async def report_time(self, device_at: int) -> None:
         """Use the calling device's clock to check the server's time, since a home may have no internet access."""
         is_family_server = bool(await self.get_members())
-        if is_family_server and _is_other_machine(VISITOR.get().host):
+        if is_family_server and _is_other_machine(CURRENT_PEER.get().host):
             self._clock.record_device_time(device_at)
 
 

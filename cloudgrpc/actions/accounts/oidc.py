@@ -29,7 +29,7 @@ from cloudgrpc.core.accounts.oidc import (
     is_fresh_authentication,
 )
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import OidcEmailUnverified, OidcFailed, OidcUnavailable, TooManyTries
 from cloudgrpc.meta.accounts import oidc_links, oidc_removal, oidc_reviews, rate_limits
 from cloudgrpc.meta.db import now
@@ -146,7 +146,7 @@ class OidcSignIn:
         if not issuer or not is_own_flow or response.get("iss", issuer) != issuer:
             raise OidcFailed
 
-        limits = anonymous_limits.build_guess_limits("oidc", VISITOR.get(), FAILURES_PER_HOUR)
+        limits = anonymous_limits.build_guess_limits("oidc", CURRENT_PEER.get(), FAILURES_PER_HOUR)
         if wait_us := await self._db.run(rate_limits.take, limits):
             raise TooManyTries(seconds=ceil_seconds(wait_us))
         if "code" not in response:
@@ -208,7 +208,9 @@ class OidcSignIn:
     async def link(self, caller: Caller, token: str) -> None:
         """Link the ticket's identity to the caller's account. Raises: see `oidc_links.add`."""
         ticket = await self._read_ticket(token)
-        await self._db.run(oidc_links.add, caller, ticket, self._addresses, self._settings.display_name, VISITOR.get())
+        await self._db.run(
+            oidc_links.add, caller, ticket, self._addresses, self._settings.display_name, CURRENT_PEER.get()
+        )
 
     async def is_review_due(self, caller: Caller) -> bool:
         return caller.key is None and await self._db.quick_read(oidc_reviews.is_due, caller)
@@ -223,7 +225,7 @@ class OidcSignIn:
 
     async def unlink(self, caller: Caller, *, revokes_all_access: bool) -> None:
         await self._db.run(
-            oidc_removal.remove, caller, self._addresses, VISITOR.get(), revokes_all_access=revokes_all_access
+            oidc_removal.remove, caller, self._addresses, CURRENT_PEER.get(), revokes_all_access=revokes_all_access
         )
 
     async def _read_ticket(self, token: str) -> OidcTicket:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.device_links import Challenge
 from cloudgrpc.core.accounts.otp import check_email
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.integrations.webauthn import RelyingParty, WebAuthnResponse
 from cloudgrpc.meta.accounts import passkeys
 from cloudgrpc.meta.db import now
@@ -57,10 +57,12 @@ class Passkeys:
         response = WebAuthnResponse.parse(text, is_new=True)
         await self._verify_challenge(response, caller.account_id)
         credential = self._party.verify_registration(response)
-        await self._db.run(passkeys.add, caller, response.credential_id, credential, self._party.host, VISITOR.get())
+        await self._db.run(
+            passkeys.add, caller, response.credential_id, credential, self._party.host, CURRENT_PEER.get()
+        )
 
     async def remove(self, caller: Caller, passkey_id: str) -> None:
-        await self._db.run(passkeys.remove_own, caller, passkey_id, VISITOR.get())
+        await self._db.run(passkeys.remove_own, caller, passkey_id, CURRENT_PEER.get())
 
     async def begin_login(self) -> str:
         """Return the options that a browser needs to prompt for a passkey."""

@@ -7,7 +7,7 @@ import logging
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.accounts.accounts import check_full_name
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import InvalidField, ProofMissing
 from cloudgrpc.meta.accounts import accounts, closed_accounts, exports, sessions
 from cloudgrpc.meta.transfers import access
@@ -42,16 +42,16 @@ class AccountSelfService:
         if others:
             if session_id:
                 raise InvalidField(field="session_id", reason="must be empty when signing out all other sessions")
-            return await self._db.run(sessions.revoke_others, caller, VISITOR.get())
+            return await self._db.run(sessions.revoke_others, caller, CURRENT_PEER.get())
         if not session_id.isalnum() or not session_id.isascii():
             raise InvalidField(field="session_id", reason="must specify a session")
-        await self._db.run(sessions.revoke, caller, session_id, VISITOR.get())
+        await self._db.run(sessions.revoke, caller, session_id, CURRENT_PEER.get())
         return 1
 
     async def change_name(self, caller: Caller, full_name: str) -> str:
         """Change the caller's name, and return it in normalised form. Raises: InvalidField."""
         name = check_full_name(full_name)
-        await self._db.run(accounts.change_name, caller, name, VISITOR.get())
+        await self._db.run(accounts.change_name, caller, name, CURRENT_PEER.get())
         return name
 
     async def export(self, caller: Caller) -> AsyncIterator[str]:
@@ -82,11 +82,11 @@ class AccountSelfService:
         """
         if not proof_digest:
             raise ProofMissing(email=caller.email)
-        return await self._db.run(closed_accounts.close, caller, proof_digest, self._grace_us, VISITOR.get())
+        return await self._db.run(closed_accounts.close, caller, proof_digest, self._grace_us, CURRENT_PEER.get())
 
     async def reopen(self, caller: Caller) -> bool:
         """Reopen a closed account. Return False if it was already open."""
-        return await self._db.run(closed_accounts.reopen, caller, VISITOR.get())
+        return await self._db.run(closed_accounts.reopen, caller, CURRENT_PEER.get())
 
     async def clean_up(self) -> None:
         """Delete expired records, and closed accounts past their grace period. Called on every maintenance run."""

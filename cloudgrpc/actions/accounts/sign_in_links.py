@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.accounts.accounts import check_full_name
 from cloudgrpc.core.accounts import sign_in_links as rules
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.meta.accounts import sign_in_links
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ class SignInLinks:
         email = rules.parse_address(who)
         name = check_full_name(full_name or email.partition("@")[0])
         code = rules.encode_secret(secrets.token_bytes(rules.SECRET_BYTES))
-        store = partial(sign_in_links.create, operator=admin.name, peer=VISITOR.get())
+        store = partial(sign_in_links.create, operator=admin.name, peer=CURRENT_PEER.get())
         stored = await self._db.run(store, email, name, self._digest(code), self._policy)
         urls = [rules.build_url(page, email, code) for page in self._pages]
         return IssuedSignInLink(email, urls, rules.format_code(code), stored.expires_at, stored.is_new_account)

@@ -10,7 +10,7 @@ from cloudgrpc.actions.accounts.accounts import check_full_name
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.otp import check_email
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import InvalidField, ListTooLong
 from cloudgrpc.meta.accounts import account_admin, overcommit, shared_quotas, users
 from cloudgrpc.text.invisible_characters import is_one_line
@@ -100,7 +100,7 @@ class UserAdmin:
             quota_bytes,
             expected_bytes,
             admin.name,
-            VISITOR.get(),
+            CURRENT_PEER.get(),
             follows_disks=follows_disks,
         )
         promised = await self._db.read(overcommit.sum_quota_bytes)
@@ -121,12 +121,12 @@ class UserAdmin:
         text = reason.strip()
         if len(text) > MAX_REASON_LENGTH or not is_one_line(text):
             raise InvalidField(field="reason", reason=field_errors.BadOptionalText(maximum=MAX_REASON_LENGTH))
-        account_id = await self._db.run(account_admin.disable, user, text, admin.name, VISITOR.get())
+        account_id = await self._db.run(account_admin.disable, user, text, admin.name, CURRENT_PEER.get())
         return await self._db.read(users.get_user, account_id)
 
     async def enable(self, user: str, admin: AdminIdentity) -> UserSummary:
         """Let the account's owner sign in again. Raises: UserUnknown."""
-        account_id = await self._db.run(account_admin.enable, user, admin.name, VISITOR.get())
+        account_id = await self._db.run(account_admin.enable, user, admin.name, CURRENT_PEER.get())
         return await self._db.read(users.get_user, account_id)
 
     async def create(
@@ -140,7 +140,7 @@ class UserAdmin:
         name = check_full_name(full_name)
         _check_quota(quota_bytes or 0)
         create = partial(account_admin.create, notify=notify, quota_bytes=quota_bytes)
-        account_id = await self._db.run(create, address, name, self._policy, admin.name, VISITOR.get())
+        account_id = await self._db.run(create, address, name, self._policy, admin.name, CURRENT_PEER.get())
         return await self._db.read(users.get_user, account_id)
 
     async def rename(self, user: str, full_name: str, email: str, admin: AdminIdentity) -> UserSummary:
@@ -150,12 +150,12 @@ class UserAdmin:
         """
         name = full_name and check_full_name(full_name)
         address = email and check_email(email, "new_email")
-        account_id = await self._db.run(account_admin.rename, user, name, address, admin.name, VISITOR.get())
+        account_id = await self._db.run(account_admin.rename, user, name, address, admin.name, CURRENT_PEER.get())
         return await self._db.read(users.get_user, account_id)
 
     async def remove(self, user: str, confirmation: str, admin: AdminIdentity, if_match: str = "") -> None:
         """Remove an account permanently. Raises: InvalidField, UserUnknown, PreconditionFailed, PaymentOpen."""
-        await self._db.run(account_admin.remove, user, confirmation, admin.name, VISITOR.get(), if_match)
+        await self._db.run(account_admin.remove, user, confirmation, admin.name, CURRENT_PEER.get(), if_match)
 
 
 def _check_quota(quota_bytes: int) -> None:

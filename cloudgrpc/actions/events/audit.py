@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.event_kinds import RequestRejected as RefusedCall
 from cloudgrpc.core.event_kinds import is_recorded
 from cloudgrpc.core.nodes.node_registration import sanitise_line
-from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo
+from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
 from cloudgrpc.errors import CATALOGUE, CloudError
 from cloudgrpc.meta.events import events
 from cloudgrpc.system import clock
@@ -51,7 +51,7 @@ class RequestAudit:
         `connection_peer` is the peer of a rejected connection, or None for a rejected request.
         """
         if is_recorded(error):
-            peer = connection_peer or VISITOR.get()
+            peer = connection_peer or CURRENT_PEER.get()
             # Rejected connections differ only in their reason, so include the reason in the key.
             key = (error.code, f"{peer.host}: {error}" if connection_peer else peer.host)
             self._record_or_count(

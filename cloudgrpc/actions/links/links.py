@@ -13,7 +13,7 @@ from cloudgrpc.core.files.link_policy import LinkPolicy
 from cloudgrpc.core.files.link_secrets import TOKEN_BYTES, hash_token
 from cloudgrpc.core.files.link_urls import JOIN_PATH, PATH, extract_token
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, LinksReported
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, LinkEnded, LinksOff, LinkUnknown
 from cloudgrpc.meta.links import invitation_links, links, reports, traffic
@@ -128,7 +128,9 @@ class PublicLinks:
         if not user and not link:
             raise InvalidField(field="link", reason="is required unless user is specified")
         count = 0
-        while ended := await self._db.run(links.disable_matching, _build_filter(user, link), operator, VISITOR.get()):
+        while ended := await self._db.run(
+            links.disable_matching, _build_filter(user, link), operator, CURRENT_PEER.get()
+        ):
             count += ended
         if link and not count:
             raise LinkUnknown

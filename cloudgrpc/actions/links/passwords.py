@@ -12,7 +12,7 @@ from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_hour
 from cloudgrpc.core.files.link_secrets import hash_password, normalize_password, verify_password
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import InvalidField, LinkPasswordWrong, TooManyTries
 from cloudgrpc.meta.accounts import rate_limits
 
@@ -62,7 +62,7 @@ class LinkPasswords:
         """Check the password that a visitor entered. Raises: LinkPasswordWrong, TooManyTries."""
         limit_name = f"link {link_id} tries"
         guess_limits = [
-            *build_guess_limits(limit_name, VISITOR.get(), self._tries),
+            *build_guess_limits(limit_name, CURRENT_PEER.get(), self._tries),
             per_hour(limit_name, self._tries * GUESSERS_TO_LOCK_OUT),
         ]
         # Without this lock, concurrent guesses could exceed the limit.
@@ -78,7 +78,7 @@ class LinkPasswords:
         digest = hmac.digest(self._key, normalize_password(password), "sha256")
         if stored in self._remembered:
             return hmac.compare_digest(digest, self._remembered[stored])
-        await self._consume_limits(build_guess_limits("link passwords", VISITOR.get(), CHECKS_PER_HOUR))
+        await self._consume_limits(build_guess_limits("link passwords", CURRENT_PEER.get(), CHECKS_PER_HOUR))
         async with self._turn:
             if not await asyncio.to_thread(verify_password, password, stored):
                 return False

@@ -18,7 +18,7 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.link_policy import name_visitor_upload
 from cloudgrpc.core.files.link_secrets import hash_token
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import (
     DatabaseUnavailable,
     LinkEnded,
@@ -122,7 +122,7 @@ class LinkVisits:
     async def report(self, token: str, path: str, note: str) -> None:
         """Report a path within a link to the admins. No password is needed. Raises: LinkEnded, TooManyCalls."""
         line = " ".join("".join(char if char.isprintable() else " " for char in note[:MAX_NOTE_CHARS]).split())
-        limits = build_guess_limits("reports", VISITOR.get(), REPORTS_PER_HOUR)
+        limits = build_guess_limits("reports", CURRENT_PEER.get(), REPORTS_PER_HOUR)
         await self._db.run(reports.add, hash_token(token), path, line, limits)
 
     async def choose_cover(self, visit: LinkVisit, items: list[LinkItem]) -> LinkItem | None:
@@ -184,7 +184,7 @@ class LinkVisits:
         if not visit.link.guest.is_operator:
             # The count is only a statistic, so a full disk must not keep a visitor out.
             with suppress(DatabaseUnavailable):
-                await self._db.run(visits.count_visit, visit.link.link_id, VISITOR.get().host)
+                await self._db.run(visits.count_visit, visit.link.link_id, CURRENT_PEER.get().host)
 
     async def check_not_used_up(self, visit: LinkVisit) -> None:
         """Check that the link has downloads left, or that this browser already started one. Raises: LinkUsedUp."""
@@ -222,7 +222,7 @@ class LinkVisits:
         counted_bytes = min(step, limited_bytes)
         if link.terms.max_downloads or not (is_preview or link.guest.is_operator):
             downloader = self._identify_downloader(visit, has_tag=has_tag)
-            host = VISITOR.get().host
+            host = CURRENT_PEER.get().host
             try:
                 row_key = await self._db.run(
                     visits.count_download, link.link_id, downloader, portion, host, counted_bytes
@@ -278,7 +278,7 @@ class LinkVisits:
             visitor = await self._db.run(visitor_uploads.prepare_album_uploader, visitor, self._uploads.limits)
         # Identify a visitor who has no cookie by more than their IP address, because many people may share one and
         # choose the same `request_id`.
-        sender = [visit.browser] if visit.browser else [VISITOR.get().host, file.sender, file.name]
+        sender = [visit.browser] if visit.browser else [CURRENT_PEER.get().host, file.sender, file.name]
         return UploadRequest(
             principal=visitor,
             parent_id=visitor.root_id if visit.is_album else cast("Folder", visit.entry).folder_id,
@@ -300,7 +300,7 @@ class LinkVisits:
 
     def _identify_downloader(self, visit: LinkVisit, *, has_tag: bool = False) -> VisitorFingerprint:
         content = visit.entry.folder_id if isinstance(visit.entry, Folder) else visit.entry.version_id
-        identity = ("browser", visit.browser) if visit.browser else ("address", VISITOR.get().host)
+        identity = ("browser", visit.browser) if visit.browser else ("address", CURRENT_PEER.get().host)
         return VisitorFingerprint(
             visit.browser and self._key.sign(*identity), self._key.sign(*identity, content), content, has_tag
         )

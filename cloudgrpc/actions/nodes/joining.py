@@ -18,7 +18,7 @@ from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.certificate_expiry import REJOIN_GRACE_US
 from cloudgrpc.core.nodes.join_code import JoinCode
 from cloudgrpc.core.nodes.node_registration import HOST, NODE_ID, check_capacity_limit
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.units import format_minute
 from cloudgrpc.errors import (
     AuthorityMissing,
@@ -193,7 +193,7 @@ class NodeCertificates:
             raise AuthorityMissing
         _check_node_id(node_id)
         key_digest = await _hash_public_key(request)
-        rules = build_guess_limits("join tries", VISITOR.get(), self._tries_per_hour)
+        rules = build_guess_limits("join tries", CURRENT_PEER.get(), self._tries_per_hour)
         if wait := await self._db.read(rate_limits.get_wait_us, rules):
             raise TooManyTries(seconds=ceil_seconds(wait))
         digest = _hash_secret(secret)
@@ -205,10 +205,10 @@ class NodeCertificates:
             issued = await self._issue(node_id, request)
             await self._db.run(certificates.record_joined, digest, key_digest, _to_record(issued, node_id))
         except CODE_ERRORS as error:
-            log.warning("rejected a request to join as %s from %s: %s", node_id, VISITOR.get().host, error)
+            log.warning("rejected a request to join as %s from %s: %s", node_id, CURRENT_PEER.get().host, error)
             await self._db.run(rate_limits.take, rules)
             raise
-        log.info("%s joined from %s and was issued certificate %s", node_id, VISITOR.get().host, issued.serial)
+        log.info("%s joined from %s and was issued certificate %s", node_id, CURRENT_PEER.get().host, issued.serial)
         result = IssuedCertificate(issued.certificate, self._authority.bundle)
         return result, self._cluster_place, list(self._secret.accepted)
 

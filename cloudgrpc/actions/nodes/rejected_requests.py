@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.event_kinds import is_recorded
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 
 if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
@@ -36,7 +36,7 @@ class RejectedRequestLog:
         """
         if not is_recorded(error):
             return
-        rejection = RejectedRequest(error.code, str(error), method, peer or VISITOR.get().host)
+        rejection = RejectedRequest(error.code, str(error), method, peer or CURRENT_PEER.get().host)
         if rejection not in self._waiting and len(self._waiting) < MAX_REJECTIONS:
             self._waiting.append(rejection)
 

@@ -13,7 +13,7 @@ from cloudgrpc.core import field_errors
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.encryption.sealing import encrypt_text
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, PaymentNumbersChangedWarning
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.payments import phone, transaction_ids
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
 from cloudgrpc.core.payments.payment_numbers import check as check_places
@@ -93,7 +93,7 @@ class PaymentClaims:
             payment_id,
             transaction_id,
             checked_payer,
-            VISITOR.get(),
+            CURRENT_PEER.get(),
             sealed_phone=sealed_phone,
             other_id=other_ids[0] if other_ids else "",
         )
@@ -134,7 +134,7 @@ class PaymentClaims:
             )
         if confirmation.claimed_id is not None:
             confirmation = replace(confirmation, transaction_id=_clean_transaction_id(confirmation.transaction_id))
-        payment = await self._db.run(auto_confirm.confirm, confirmation, VISITOR.get(), admin.name)
+        payment = await self._db.run(auto_confirm.confirm, confirmation, CURRENT_PEER.get(), admin.name)
         await self.save_changes()
         return payment
 
@@ -148,7 +148,7 @@ class PaymentClaims:
             claims.reject, transaction_id=_clean_transaction_id(transaction_id) if transaction_id else ""
         )
         payment = await self._db.run(
-            reject_claim, payment_id, checked_reason, returned_amount, VISITOR.get(), admin.name
+            reject_claim, payment_id, checked_reason, returned_amount, CURRENT_PEER.get(), admin.name
         )
         await self.save_changes()
         return payment
@@ -163,7 +163,7 @@ class PaymentClaims:
     async def set_payment_numbers(self, admin: AdminIdentity, numbers: Sequence[PaymentNumber]) -> None:
         """Replace all payment numbers. Raises: InvalidField."""
         check_places(numbers)
-        await self._db.run(payment_numbers.replace, numbers, VISITOR.get(), admin.name)
+        await self._db.run(payment_numbers.replace, numbers, CURRENT_PEER.get(), admin.name)
         await self.save_changes()
 
     async def expire_orders(self) -> None:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from cloudgrpc.actions.payments import statement_files
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.payments.incoming import matching
 from cloudgrpc.core.payments.incoming.forwarder import DEFAULT_PAYMENTS_PER_DAY, PATH, hash_key
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
@@ -100,7 +100,7 @@ class IncomingTransactions:
 
     async def import_entries(self, admin: AdminIdentity, entries: list[Entry]) -> int:
         """Store the transactions in these entries, and return how many are new. Raises: DriveRestored."""
-        added = await self._db.run(intake.import_entries, entries, VISITOR.get(), admin.name)
+        added = await self._db.run(intake.import_entries, entries, CURRENT_PEER.get(), admin.name)
         await self._save_changes()
         return added
 
@@ -108,19 +108,19 @@ class IncomingTransactions:
         return await self._db.read(_read_listing, search.strip()[:MAX_SEARCH_LENGTH])
 
     async def dismiss_alarm(self, admin: AdminIdentity, payment_id: str) -> None:
-        await self._db.run(alarms.dismiss, payment_id, VISITOR.get(), admin.name)
+        await self._db.run(alarms.dismiss, payment_id, CURRENT_PEER.get(), admin.name)
 
     async def exclude(self, admin: AdminIdentity, transaction_id: str) -> None:
         """Mark a transaction as not for storage. Raises: the same errors as `claims.exclude`."""
-        await self._db.run(claims.exclude, transaction_id, VISITOR.get(), admin.name)
+        await self._db.run(claims.exclude, transaction_id, CURRENT_PEER.get(), admin.name)
         await self._save_changes()
 
     async def confirm_balance(self, admin: AdminIdentity, sms_id: str) -> None:
-        await self._db.run(auto_confirm.confirm_balance, sms_id, VISITOR.get(), admin.name)
+        await self._db.run(auto_confirm.confirm_balance, sms_id, CURRENT_PEER.get(), admin.name)
         await self._save_changes()
 
     async def remove_layout(self, admin: AdminIdentity, layout_id: str) -> None:
-        await self._db.run(learning.remove_layout, layout_id, VISITOR.get(), admin.name)
+        await self._db.run(learning.remove_layout, layout_id, CURRENT_PEER.get(), admin.name)
         await self._save_changes()
 
     async def check_key(self, key: str) -> None:
@@ -151,12 +151,14 @@ class IncomingTransactions:
         if new_key and not self._page:
             raise ForwarderNeedsPage
         key = secrets.token_hex(KEY_BYTES)
-        await self._db.run(forwarder.configure, full_rules, hash_key(key) if new_key else "", VISITOR.get(), admin.name)
+        await self._db.run(
+            forwarder.configure, full_rules, hash_key(key) if new_key else "", CURRENT_PEER.get(), admin.name
+        )
         await self._save_changes()
         return f"{self._page}{PATH}{key}" if new_key else ""
 
     async def disconnect_forwarder(self, admin: AdminIdentity) -> None:
-        await self._db.run(forwarder.disconnect, VISITOR.get(), admin.name)
+        await self._db.run(forwarder.disconnect, CURRENT_PEER.get(), admin.name)
         await self._save_changes()
 
     async def _get_currency(self) -> str:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core import field_errors
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
 from cloudgrpc.core.payments.offers import TRANSFER
@@ -75,7 +75,7 @@ class PaymentAdmin:
     async def reconcile(self, admin: AdminIdentity, payment_id: str) -> Payment:
         """Check a payment with Campay and return it. Raises: PaymentUnknown, PaymentsOff, CampayDown."""
         await self._check_not_transfer(payment_id)
-        await self._db.run(payment_admin.record_reconciliation, payment_id, VISITOR.get(), admin.name)
+        await self._db.run(payment_admin.record_reconciliation, payment_id, CURRENT_PEER.get(), admin.name)
         await self._reconciler.reconcile(payment_id)
         return await self._db.read(payments.get_payment, payment_id)
 
@@ -88,7 +88,7 @@ class PaymentAdmin:
         if not REFERENCE_PATTERN.fullmatch(checked):
             raise InvalidField(field="transaction_ref", reason=field_errors.BadCampayReference())
         await self._check_not_transfer(payment_id)
-        await self._reconciler.attach_reference(payment_id, checked, VISITOR.get(), admin.name)
+        await self._reconciler.attach_reference(payment_id, checked, CURRENT_PEER.get(), admin.name)
         return await self._db.read(payments.get_payment, payment_id)
 
     async def refund(self, admin: AdminIdentity, payment_id: str, reason: str) -> tuple[Payment, int, int]:
@@ -98,7 +98,9 @@ class PaymentAdmin:
 
         Raises: InvalidField, PaymentUnknown, NotRefundable.
         """
-        return await self._db.run(payment_admin.refund, payment_id, _clean_reason(reason), VISITOR.get(), admin.name)
+        return await self._db.run(
+            payment_admin.refund, payment_id, _clean_reason(reason), CURRENT_PEER.get(), admin.name
+        )
 
     async def close(self, admin: AdminIdentity, payment_id: str, reason: str) -> Payment:
         """Close a payment that no longer needs review. If the money arrives later, it will still be credited.
@@ -106,7 +108,9 @@ class PaymentAdmin:
         Raises: InvalidField, PaymentUnknown, NotClosable.
         """
         await self._check_not_transfer(payment_id)
-        return await self._db.run(payment_admin.close, payment_id, _clean_reason(reason), VISITOR.get(), admin.name)
+        return await self._db.run(
+            payment_admin.close, payment_id, _clean_reason(reason), CURRENT_PEER.get(), admin.name
+        )
 
     async def _check_not_transfer(self, payment_id: str) -> None:
         """Check that the payment exists and isn't a transfer. Raises: PaymentUnknown, PaymentIsTransfer."""

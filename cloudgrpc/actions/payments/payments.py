@@ -13,7 +13,7 @@ from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.rate_limit import per_hour
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.encryption.sealing import decrypt_text
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.payments.money import check_client_currency
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY, StorageOffer, build_offer, compute_charge_xaf
 from cloudgrpc.core.payments.payment_states import PaymentState
@@ -213,7 +213,7 @@ class CustomerPayments:
             terms.payer,
         )
         rate_limits = [per_hour(f"payments of {caller.account_id}", self._payments_per_hour), *terms.rate_limits]
-        client_info = VISITOR.get()
+        client_info = CURRENT_PEER.get()
         payment, is_new = await self._db.run(
             payments.begin, caller, order, self._overcommit_policy, rate_limits, client_info
         )
@@ -257,7 +257,7 @@ class CustomerPayments:
 
     async def cancel(self, caller: Caller, payment_id: str) -> Payment:
         """Cancel a payment that hasn't finished. Raises: PaymentUnknown, PaymentEnded."""
-        return await self._db.run(payments.cancel, caller, payment_id, VISITOR.get())
+        return await self._db.run(payments.cancel, caller, payment_id, CURRENT_PEER.get())
 
     async def close(self) -> None:
         for provider in self._providers:

@@ -14,7 +14,7 @@ from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.accounts.notifications import IDLE, OVER_QUOTA
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_hour
 from cloudgrpc.core.accounts.site import from_config
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.payments import voucher_codes
 from cloudgrpc.errors import InvalidField, TooManyTries, VoucherUnknown
 from cloudgrpc.meta.accounts import overcommit, rate_limits, site
@@ -119,7 +119,7 @@ class Shop:
         """Count an attempt to use a code as a wrong guess, unless it succeeds."""
         rules = [
             per_hour(f"vouchers of {caller.account_id}", GUESSES_PER_HOUR),
-            *build_guess_limits("vouchers", VISITOR.get(), GUESSES_PER_HOUR),
+            *build_guess_limits("vouchers", CURRENT_PEER.get(), GUESSES_PER_HOUR),
         ]
         # Count the guess before trying it, so that concurrent guesses count too.
         if wait := await self._db.run(rate_limits.take, rules):

@@ -10,7 +10,7 @@ from weakref import WeakValueDictionary
 
 from cloudgrpc.core.files.archive_names import FolderNames
 from cloudgrpc.core.files.paged_lists import ListingPassTracker
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import ArchiveTooLarge, ContentTakenDown, Missing, PositionStays
 from cloudgrpc.meta.accounts import site_time_zone
 from cloudgrpc.meta.files import files, folder_lists, tree
@@ -110,7 +110,7 @@ class ArchiveSource:
         """
         party = (principal.account_id, isinstance(principal, VisitorPrincipal))
         async with (
-            self._turns.setdefault((*party, VISITOR.get().host), asyncio.Lock()),
+            self._turns.setdefault((*party, CURRENT_PEER.get().host), asyncio.Lock()),
             self._turns.setdefault(party, asyncio.Lock()),
         ):
             yield

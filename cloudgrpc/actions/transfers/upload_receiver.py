@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.actions.transfers.upload_buffer import UploadBuffer
 from cloudgrpc.chunks.cache import CachePriority, ChunkCache
 from cloudgrpc.chunks.sealed_store import INLINE_BYTES, build_chunk, compute_saved_bytes
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.photos.media import CHUNKS_READ
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, count_chunks
 from cloudgrpc.core.webdav.phones import get_idle_timeout_s
@@ -154,7 +154,7 @@ class ByteReader:
         self._count_bytes = count
         self._announced_bytes = announced
         # The current request's User-Agent identifies phones, which may stay idle for longer.
-        self._silence_s = get_idle_timeout_s(VISITOR.get().client, silence_s)
+        self._silence_s = get_idle_timeout_s(CURRENT_PEER.get().client, silence_s)
         self._wrong_size = wrong_size
         self._received_bytes = 0
         self._unread = EMPTY
@@ -338,7 +338,7 @@ class UploadReceiver:
             length,
             account=visitor_queue_name(account_id) if is_guest else account_id,
             # Each visitor is also limited by device, which comes from the current request.
-            device=VISITOR.get().device if is_guest else None,
+            device=CURRENT_PEER.get().device if is_guest else None,
             is_lagging=context.nodes.is_congested,
             folder=context.spool_folder,
             spool_wait_s=context.spool_wait_s,

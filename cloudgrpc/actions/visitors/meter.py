@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.config import MIB
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import CloudError, LinkPaused
 from cloudgrpc.meta.links import traffic
 
@@ -70,7 +70,7 @@ class PublicDownloadMeter:
         self._unstored_bytes[payer.account_id][payer.link_id] += length
 
         by_host = self._bytes_by_host[payer.account_id]
-        by_host[VISITOR.get().host] += length
+        by_host[CURRENT_PEER.get().host] += length
         if len(by_host) > 2 * TRACKED_HOSTS:
             busiest = dict(by_host.most_common(TRACKED_HOSTS))
             self._bytes_by_host[payer.account_id] = Counter(busiest)
@@ -100,7 +100,7 @@ class PublicDownloadMeter:
             for host, sent_bytes in self._bytes_by_host[payer.account_id].items()
             if sent_bytes * HEAVY_HITTER_DIVISOR >= allowance_bytes
         }
-        if VISITOR.get().host in heavy_hosts:
+        if CURRENT_PEER.get().host in heavy_hosts:
             return True
         forgiven_bytes = min(allowance_bytes, sum(heavy_hosts.values()))
         return payer.today_bytes - forgiven_bytes >= allowance_bytes

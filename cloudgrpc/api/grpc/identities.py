@@ -12,7 +12,7 @@ import grpc
 
 from cloudgrpc.api.calls import NODE_SERVICE, PREFIX
 from cloudgrpc.api.grpc.interceptors import wrap_with_check
-from cloudgrpc.core.nodes.peers import VISITOR, identify_visitor
+from cloudgrpc.core.nodes.peers import CURRENT_PEER, identify_visitor
 from cloudgrpc.errors import CertificateOver, IdentityWrong
 from cloudgrpc.network.rpc import NODE_KEY
 from cloudgrpc.network.rpc_rules import load_rules
@@ -84,7 +84,7 @@ class CertificateInterceptor(grpc.aio.ServerInterceptor):
 
         Raises: IdentityWrong, CertificateOver, and the error that `refusal` returns.
         """
-        VISITOR.set(identify_visitor(context.peer()))
+        CURRENT_PEER.set(identify_visitor(context.peer()))
         name = method.removeprefix(NODE_SERVICE)
         roles = ALL_ROLES
         if name != method:

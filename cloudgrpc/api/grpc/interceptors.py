@@ -15,7 +15,7 @@ from google.protobuf.message import DecodeError
 
 from cloudgrpc.api import calls, message_limits
 from cloudgrpc.api.calls import NODE_SERVICE
-from cloudgrpc.core.nodes.peers import VISITOR, TrustedProxies, identify_visitor
+from cloudgrpc.core.nodes.peers import CURRENT_PEER, TrustedProxies, identify_visitor
 from cloudgrpc.errors import CloudError, ClusterSecretWrong, InvalidField
 from cloudgrpc.network import rpc
 from cloudgrpc.system import clock
@@ -234,8 +234,8 @@ class ClusterSecretInterceptor(grpc.aio.ServerInterceptor):
         async def reject(_request: object, context: Context) -> NoReturn:
             log.warning("rejected %s from %s: incorrect cluster secret", details.method, context.peer())
             # The caller may not have been recorded by an earlier interceptor.
-            if not VISITOR.get().host:
-                VISITOR.set(identify_visitor(context.peer()))
+            if not CURRENT_PEER.get().host:
+                CURRENT_PEER.set(identify_visitor(context.peer()))
             raise ClusterSecretWrong
 
         # A unary handler can reject streaming calls too.

@@ -53,7 +53,7 @@ def hash_device_email(device: str, email: str) -> str:
 
 
 # The client that made the current request. Set at the very start of each request.
-VISITOR: ContextVar[PeerInfo] = ContextVar("visitor", default=PeerInfo())  # noqa: B039 - the default is immutable
+CURRENT_PEER: ContextVar[PeerInfo] = ContextVar("peer", default=PeerInfo())  # noqa: B039 - the default is immutable
 
 
 # Compared by identity, because it's part of a cache key for every request.

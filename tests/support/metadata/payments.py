@@ -17,7 +17,7 @@ from cloudgrpc.config import Config, Limits, Tier
 from cloudgrpc.config import Payments as PaymentSettings
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
 from cloudgrpc.core.accounts.site import from_config
-from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo
+from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
 from cloudgrpc.integrations.campay.client import CampayClient
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
@@ -130,7 +130,7 @@ class PaymentHarness:
 
     async def _run_to_completion(self, work: Coroutine[Any, Any, Any], visitor: PeerInfo) -> Any:
         """Await the coroutine, and then any background tasks it started."""
-        VISITOR.set(visitor)
+        CURRENT_PEER.set(visitor)
         result = await work
         others = asyncio.all_tasks() - {asyncio.current_task()}
         for outcome in await asyncio.gather(*others, return_exceptions=True):

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions, check_key_name
 from cloudgrpc.core.files import paths
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.units import format_rfc3339, parse_timestamp_us
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -50,7 +50,7 @@ class AccessKeyRpcs:
             name=device_request.name,
             peer=device_request.peer,
             asked_at=format_rfc3339(device_request.asked_at),
-            is_same_peer=device_request.peer == VISITOR.get().host,
+            is_same_peer=device_request.peer == CURRENT_PEER.get().host,
         )
 
     async def AllowDevice(self, request: pb.AllowDeviceRequest, caller: Caller) -> pb.AllowDeviceResponse:

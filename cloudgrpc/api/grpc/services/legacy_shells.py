@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Protocol
 
 from cloudgrpc.core.accounts.clients import is_shell
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
 from cloudgrpc.errors import CurrencyUnsupported, SessionNeeded
 
@@ -23,7 +23,7 @@ class CurrencyAwareRequest(Protocol):
 
 
 def is_old_shell(request: CurrencyAwareRequest) -> bool:
-    return is_shell(VISITOR.get().client) and not request.shows_currency
+    return is_shell(CURRENT_PEER.get().client) and not request.shows_currency
 
 
 def check_amounts(request: CurrencyAwareRequest, currencies: Iterable[str]) -> None:

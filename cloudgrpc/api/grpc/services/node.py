@@ -10,7 +10,7 @@ from cloudgrpc.actions.nodes.rejected_requests import RejectedRequest
 from cloudgrpc.api.grpc.identities import CALLER, get_claimed_node_id
 from cloudgrpc.core.nodes import problems
 from cloudgrpc.core.nodes.node_registration import MAX_BYTES, has_valid_ids, sanitise_line, validate_registration
-from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.nodes.upgrades import UpgradeReport
 from cloudgrpc.errors import IdentityWrong, NodeUnknown
 from cloudgrpc.network.tunnels import TunnelOrigin
@@ -99,7 +99,7 @@ class NodeService(NodeServiceServicer):
             pool_capacity_bytes=pool,
             heartbeat_s=self._nodes.settings.heartbeat_s,
             way=way,
-            peer=VISITOR.get().host,
+            peer=CURRENT_PEER.get().host,
             other_gateways=self._gateways.others,
             revoked_serials=await self._node_certificates.list_revoked_serials(),
         )
@@ -118,7 +118,7 @@ class NodeService(NodeServiceServicer):
             is_read_only=request.read_only,
             read_only_reason=_read_only_reason(request),
             # Nodes running 0.1.0 don't send a clock ID, so their IP address identifies the machine instead.
-            machine=sanitise_line(request.clock_id) or VISITOR.get().host,
+            machine=sanitise_line(request.clock_id) or CURRENT_PEER.get().host,
             offered_bytes=min(max(0, request.storage_capacity), MAX_BYTES),
         )
         self._clock.record_node_time(request.node_id, request.clock_id, request.clock_us)
@@ -147,7 +147,7 @@ class NodeService(NodeServiceServicer):
             authorities=self._node_certificates.get_ca_update(request.node_id, request.authorities_digest),
             revoked_serials=await self._node_certificates.list_revoked_serials(),
             way=self._nodes.get_route(node) if node else "",
-            peer=VISITOR.get().host,
+            peer=CURRENT_PEER.get().host,
             other_gateways=self._gateways.others,
         )
 
