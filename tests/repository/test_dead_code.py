@@ -20,6 +20,7 @@ CALLED_BY_NAME = {
     "mypy": "plugin get_method_hook get_function_hook",
     "Textual": "on_* action_* _fatal_error",
     "urllib3": "_new_conn",
+    "admin/certs/role.py": "list_authorities",
     "doctor/role.py": "run_checks check_*",
     "clients.py": "matching_upload",
     "the tests": "from_values set_source run_round wait_for_busy_tasks suspended",

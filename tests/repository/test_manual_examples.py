@@ -53,7 +53,7 @@ def parse_script(script: str, words: Sequence[str], config: pytest.Config) -> No
         bench.main.parse_options(list(words))
     elif script == "scripts/test.py":
         _, for_pytest = build_parser(script).parse_known_args(words)
-        _, unknown = config._build_parser.parse_known_and_unknown_args(for_pytest)
+        _, unknown = config._parser.parse_known_and_unknown_args(for_pytest)
         if unknown:
             raise UsageWrong(reason=f"neither the script nor pytest knows {unknown}")
     else:
