@@ -142,7 +142,6 @@ def _run_with_streams(argv: Sequence[str]) -> int:
                 sys.stdout.flush()
     except OutputFailed as error:
         _print_error(error)
-        # If the command had already failed, keep its exit code.
         return exit_code or error.exit_code
     return exit_code
 
@@ -306,7 +305,6 @@ def _insert_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequen
 def _is_view_command(words: Sequence[str]) -> bool:
     """Return whether the arguments after `admin` name a report: one of `VIEWS`, or `user EMAIL`."""
     if len(words) > 1 and words[0] == "user":
-        # Match only `user EMAIL`, optionally followed by --json.
         return not words[1].startswith("-") and all(word == "--json" for word in words[2:]) and "@" in words[1]
     return bool(words) and words[0] in VIEWS
 

@@ -133,7 +133,7 @@ def has_no_systemd() -> bool:
 
 
 def select_served_folder(data_dir: str | None, *, may_be_new: bool) -> None:
-    """Set `get_serve_folder` if `serve` uses the given or default data folder, or is about to (`may_be_new`)."""
+    """Select the given or default data folder if `serve` uses it, or is about to (`may_be_new`)."""
     default = get_serve_folder() or (CONTAINER_DATA if is_container() else DEFAULT_FOLDER)
     folder = os.path.expanduser(data_dir or os.environ.get("CLOUDGRPC_DATA_FOLDER") or default)  # noqa: PTH111 - never raises
     if may_be_new or os.path.exists(Path(folder, STATE_FILE)):  # noqa: PTH110 - never raises

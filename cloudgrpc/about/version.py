@@ -41,7 +41,7 @@ RULE = "=" * 79
 
 
 def run(load: Callable[[], Config], args: argparse.Namespace) -> None:
-    """Print the version, components and schemas, or the licences. `load_build_info` provides the build information."""
+    """Print the version, components and schemas, or the licences."""
     build = load_build_info()
     if args.licences:
         _print_licences(build.licences, is_json=args.json)

@@ -57,7 +57,7 @@ def decrypt_chunk(
 ) -> Sequence[memoryview]:
     """Decrypt and verify a chunk whose content is `length` bytes long, and return it in pieces of up to `piece_bytes`.
 
-    A chunk that is shorter than its content was compressed, so it is also decompressed.
+    If the chunk without its authentication tag is shorter than `length`, it was compressed and is decompressed too.
 
     Each returned piece is allocated separately, so a stalled client doesn't keep the whole chunk in memory.
 

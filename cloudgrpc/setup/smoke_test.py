@@ -105,7 +105,7 @@ def use_normal_ports(config: Config) -> None:
 
 
 def run_admin_command(*words: str) -> str:
-    """Run an `run_admin_command` subcommand against the gateway under test. Raises: SetupFailed."""
+    """Run an `admin` subcommand against the gateway under test. Raises: SetupFailed."""
     options = build_process_options()
     options["env"] |= PORTS
     return machine.run(str(PROGRAM), "admin", *words, **options)

@@ -52,7 +52,7 @@ RECONNECT_GRACE_S = 60.0
 
 
 class LogMaintenance:
-    """Maintains the backups and change log on the nodes. See `LogShipper` for `earliest_rollback_time`."""
+    """Maintains the backups and change log on the nodes. See `LogShipper` for `get_earliest_rollback_time`."""
 
     def __init__(
         self,

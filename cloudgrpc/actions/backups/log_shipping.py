@@ -51,8 +51,8 @@ MAX_MARKS = 200_000
 class LogShipper:
     """Ships the change log to the nodes.
 
-    `earliest_rollback_time` returns the point in time that `upgrade --back` would restore the server to, or None. It
-    may block. With `is_testing_upgrade`, runs don't send anything, because `upgrade` may still discard the database.
+    `get_earliest_rollback_time` returns the point in time that `upgrade --back` would restore the server to, or None.
+    It may block. With `is_testing_upgrade`, runs don't send anything, because `upgrade` may still discard the database.
     """
 
     def __init__(

@@ -103,7 +103,7 @@ class Exports:
             # `is_proof` makes this a separate fetch from the nodes. A fetch shared with a download would return
             # decrypted bytes.
             #
-            # The result can't be None: `hold` only rejects read-aheads, and `earlier=0` means that this isn't one.
+            # The result can't be None: `acquire` only rejects read-aheads, and `earlier=0` means that this isn't one.
             buffer = cast("DownloadBuffer", await self._fetches.acquire(chunk, priority=None, is_proof=True, earlier=0))
             try:
                 while offset < chunk.length:

@@ -96,7 +96,7 @@ class ChunkPlacement:
 class NodeRegistry:
     """Tracks all storage nodes and chooses among them.
 
-    `connect(node)` opens a chunk store on a node, set up to report its requests to `watch`. `cluster_id` is this
+    `connect(node)` opens a chunk store on a node, set up to report its requests to `stats`. `cluster_id` is this
     cluster's ID as stored in the database. If `router` is None, every node is contacted directly at its own address.
     """
 

@@ -120,7 +120,7 @@ class PaymentReconciler:
 
     async def poll_due(self) -> None:
         """Check every due payment with Campay. Called on every maintenance run."""
-        # Payments made with another Campay account, such as the demo one, can't be checked. Flag the old ones.
+        # Payments made in another Campay mode, such as demo, can't be checked. Flag the old ones.
         await self._db.run(payments.give_up_on_other_modes, self._mode, DUE_BATCH_SIZE)
         if self._campay is None:
             return

@@ -74,7 +74,6 @@ class ChunkWriter:
                 if is_last_attempt:
                     raise TooMuchDeleted
                 await asyncio.sleep(RETRY_S)
-        # Count these chunks towards each owner's next check.
         for chunk_id, owner in owners.items():
             self._bytes_since_check[owner.account_id] += max(lengths[chunk_id], MIN_COUNTED_CHUNK_BYTES)
         return set(owners)
@@ -87,7 +86,6 @@ class ChunkWriter:
         owner = await self._db.quick_read(unused_chunks.get_upload_owner, upload_id)
         if not await self._trim_if_due(owner):
             return False
-        # Count these bytes towards the owner's next check for unused chunks.
         self._bytes_since_check[owner.account_id] += max(length, MIN_COUNTED_CHUNK_BYTES)
         return True
 

@@ -107,8 +107,8 @@ class Reader:
         """Yield bytes from the gateway, switching to the nodes once they're known to be faster.
 
         The switch happens at a chunk boundary, provided that a chunk has arrived quickly, some nodes are reachable
-        (`reach.share`) and enough bytes remain. Closing `call` ends the gateway's stream. Anything the nodes can't
-        deliver falls back to the gateway.
+        (`connectivity.share`) and enough bytes remain. Closing `call` ends the gateway's stream. Anything the nodes
+        can't deliver falls back to the gateway.
         """
         connectivity = self._session.gateway.node_reach
         token = self._session.token

@@ -131,7 +131,7 @@ class LocalSide:
         """Yield the local tree as comparable items, populating `folders`, `files` and `duplicate_names` along the way.
 
         Anything that can't be transferred gets the kind OTHER or EXCLUDED, so that the sync leaves its path alone.
-        `duplicate_names` collects names that differ from another only in Unicode normalisation, so share its key.
+        `duplicate_names` collects names whose key is taken by a name that differs only in Unicode normalisation.
         """
         for folder in self._tree.folders:
             item = SyncItem(self._split_relative_path(folder.path), SyncItemKind.FOLDER)

@@ -252,7 +252,7 @@ def reserve_limits(request: CodeRequest, budget: EmailBudget) -> list[EmailLimit
 def choose_rank(request: CodeRequest, route: CodeRequestRoute, budget: EmailBudget, sent: SentCounts) -> EmailPriority:
     """Return the rank to count an emailed code under.
 
-    `own_priority` is the rank that comes from the address's account, or None if it has no account. A lower number means
+    `own_priority` comes from the address's account, and is None if it has no account. A lower number means
     a higher rank, so the values below YOUNG belong to paying and old accounts.
     """
     own_priority = request.own_rank

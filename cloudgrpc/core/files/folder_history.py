@@ -49,7 +49,7 @@ class FolderHistoryChange:
     def serialize(self) -> str:
         """Serialise the change for `Event.change`.
 
-        Names are never empty and never contain a slash, so a name can't be mistaken for a `make_entry_marker`.
+        Names are never empty and never contain a slash, so a name can't be mistaken for an entry marker.
         """
         paths = (
             "".join(make_entry_marker(entry_id) + name for entry_id, name in path) for path in (self.path, self.before)

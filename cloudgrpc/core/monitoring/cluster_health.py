@@ -189,7 +189,7 @@ def _iter_warnings(inputs: ClusterHealthInputs) -> Iterator[AdminWarning]:
 
     `copies_promised` is the number of copies in a healthy cluster, and `copies_wanted` is lower while there are too few
     nodes. `together` counts the chunks whose copies could be spread over more zones. `promised_bytes` is the sum of all
-    quotas, and `promisable_bytes` is the limit on that sum. `endings` lists the certificates that expire soon.
+    quotas, and `promisable_bytes` is the limit on that sum.
     """
     # A full disk comes first: it stops heartbeats from being recorded, so the nodes only appear to be failing.
     yield from (warning for warning in inputs.others if isinstance(warning, admin_warnings.ServerDiskFull))

@@ -281,7 +281,7 @@ async def _strip_png(file: _MediaFile) -> None:
     """Blank the PNG chunks that the image doesn't need, and truncate the copy after the last chunk.
 
     An EXIF chunk keeps its orientation and date. Each blanked chunk gets a new CRC so that the file stays valid.
-    `file.blank` only records a range, which is later overwritten with the given bytes and padded with zeros.
+    `file.blank_range` only records a range, which is later overwritten with the given bytes and padded with zeros.
     """
     at = 8
     kind = b""
@@ -302,8 +302,8 @@ async def _strip_webp(file: _MediaFile) -> None:
     """Blank the WebP chunks that the image doesn't need, and drop anything after the RIFF container.
 
     An EXIF chunk keeps its orientation and date. The first chunk follows a 12-byte header, and each chunk is padded to
-    an even length. `file.blank` only records a range, which is later overwritten with the given bytes and padded with
-    zeros.
+    an even length. `file.blank_range` only records a range, which is later overwritten with the given bytes and padded
+    with zeros.
     """
     at = 12
     file.truncate(8 + int.from_bytes(await file.read(4, 4), "little"))

@@ -85,7 +85,10 @@ def parse_rounded_down(value: object) -> int | None:
 
 
 def find_error_code(body: Any, text: str) -> str:
-    """Return the first known Campay error code, such as ER101, in the JSON or else the raw text, or "" if none."""
+    """Return the first known Campay error code, such as ER101, or "" if there is none.
+
+    The raw `text` is only searched if the response isn't JSON.
+    """
     candidates = [text] if body is None else list(_iter_strings(body))
     for candidate in candidates:
         match = ERROR_CODE.search(candidate)
@@ -120,7 +123,6 @@ def extract_message(body: Any, text: str, secrets: Iterable[str] = ()) -> str:
     Anything that could be a phone number is masked, and `secrets` are removed.
     """
     if isinstance(body, dict):
-        # Prefer the usual message fields, and fall back to the first string in any field.
         candidates = [message for key in MESSAGE_FIELDS for message in _iter_strings(body.get(key))]
         message = next(iter(candidates), "") or next(_iter_strings(list(body.values())), "")
     elif body is not None:

@@ -207,7 +207,7 @@ def _is_expired_unused() -> Any:
 def _resolve_folder(account: Account, options: AccessKeyOptions, limits: DriveLimits) -> str:
     """Return the ID of the folder that a key is restricted to, or "" for the whole drive.
 
-    `terms.folder` contains the components of the folder's path. Missing folders are created, unless the key is
+    `options.folder` contains the components of the folder's path. Missing folders are created, unless the key is
     read-only.
     """
     owner = users.AccountOwner(account.account_id, account.email, account.root_id)

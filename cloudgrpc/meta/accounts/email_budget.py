@@ -134,8 +134,8 @@ def take_for_code(budget: EmailBudget, mail_id: str, email: str, peer: PeerInfo)
 def refund_used_code(email: str, peer: PeerInfo, rules: Sequence[RateLimit]) -> None:
     """Refund a sign-in code to these rate limits once it has been used.
 
-    Each network also has a small daily allowance of codes (`first_email_limit`) that is meant for people without an
-    account. It's refunded too if an established (paying or old) account used the code on a new device.
+    Each network also has a small daily allowance of codes (`build_first_email_limit`) that is meant for people without
+    an account. It's refunded too if an established (paying or old) account used the code on a new device.
     """
     refunded = list(rules)
     account_seniority = None if peer.has_verified(email) else get_seniority(email)

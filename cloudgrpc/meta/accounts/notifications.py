@@ -74,7 +74,7 @@ class _NotificationContent(TypedDict):
 def add(email: str, notice: notifications.Notification, priority: EmailPriority | None = None) -> None:
     """Queue a notification email, and add the notification to the recipient's list if they have an account.
 
-    `priority` overrides the notification's own rank.
+    `priority` overrides the notification's own priority.
     """
     if has_no_mailbox(email):
         if email_budget.get_seniority(email):

@@ -242,8 +242,8 @@ def swap_chunk(
 
     - Files still use the old chunk. All versions that use it have the same data key, and their drives are locked.
     - The new chunk was recorded within the grace period. After that, its files could be deleted as unknown.
-    - The new chunk has at least `copies.quorum` copies. It also has as many copies as the old chunk has readable ones,
-      or `copies.wanted` if that's lower.
+    - The new chunk has at least `requirement.quorum` copies. It also has as many copies as the old chunk has readable
+      ones, or `requirement.wanted` if that's lower.
 
     Raises: MasterKeyMissing, KeyDamaged.
     """

@@ -156,7 +156,7 @@ class RewindVersion:
 
 @dataclass(frozen=True)
 class AbsorbFile:
-    """Give a file the only version of `replacement`, and delete the carrier.
+    """Give a file the only version of `replacement`, and delete the replacement.
 
     A carrier is a file that an editor created only to deliver the new content. The caller has moved the version's row.
     """

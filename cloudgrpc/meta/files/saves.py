@@ -73,7 +73,7 @@ def reconcile_version(principal: Principal, owner_id: str, file_id: str, write: 
     The caller must hold the drive lock, and should call `prune` next.
 
     The version replaces any placeholder that was reserving the name. If an access key puts a new file at a name that a
-    document has just freed, the new file becomes that document's next version. With `how.only_if_changed`, a version
+    document has just freed, the new file becomes that document's next version. With `write.only_if_changed`, a version
     with the same content as before is dropped.
     """
     if owner_id != principal.account_id:

@@ -239,7 +239,7 @@ def _has_enough_copies(factor: int) -> Any:
 
 def _find_nodes_with_pending_deletion(chunk_ids: Sequence[str]) -> dict[str, frozenset[str]]:
     """Map each chunk to the nodes that still have to delete their copy of it."""
-    # "Doomed" means marked for deletion. A stray is a file on a node that has no copy row.
+    # "Doomed" means marked for deletion. A stray is a chunk file with no copy row for its node.
     doomed = Copy.select(Copy.chunk, Copy.node).where(Copy.chunk.in_(list(chunk_ids)) & (Copy.state == "doomed"))
     strays = Stray.select(Stray.chunk_id, Stray.node).where(
         Stray.chunk_id.in_(list(chunk_ids)) & Stray.doomed_at.is_null(False)

@@ -290,7 +290,7 @@ def find_due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> lis
 def mark_stray_for_deletion(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[str], factor: int) -> bool:
     """Recheck that a stray can be deleted, and mark it for deletion. Return False if it must be kept.
 
-    A stray is a file on a node that has no copy row.
+    A stray is a chunk file with no copy row for its node.
 
     It's kept if it has become a copy, belongs to an upload in progress, or is still in its grace period. It's
     also kept if a file needs the chunk and too few good copies were verified. `verified` is the nodes whose good copies

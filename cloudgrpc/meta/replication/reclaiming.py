@@ -211,7 +211,7 @@ def _is_unused_in_account(account_id: str) -> Any:
 
 
 def _is_unprotected(retention_periods: ChunkRetentionPeriods, moment: int, *, is_full: bool = False) -> Any:
-    """Build the SQL condition that none of the retention periods in `retention_periods` covers a chunk at `moment`.
+    """Build the SQL condition that none of the `retention_periods` covers a chunk at `moment`.
 
     Set `is_full` when freeing space on a full node. Backups that let full nodes delete their chunks
     (`Backup.is_yielding`) are then ignored.

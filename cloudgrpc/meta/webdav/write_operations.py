@@ -371,7 +371,7 @@ def _copy(
 ) -> str:
     """Copy the source to a destination already checked by `_prepare_destination`. An existing file gets a new version.
 
-    Unless `to.is_deep` is true, a folder is copied without its contents. Dead properties are copied too, and
+    Unless `destination.is_deep` is true, a folder is copied without its contents. Dead properties are copied too, and
     with `is_move`, so are favourites. Return the copy's ID.
     """
     entry = source.require_existing()

@@ -377,7 +377,7 @@ def _build_campay(config: Config) -> CampayClient | None:
     # Importing Campay's HTTP client takes 0.1 s, so only gateways that sell storage import it.
     from cloudgrpc.integrations.campay.client import CampayClient
 
-    # Send payment IDs without hyphens while a rollback to a release that requires them is still possible.
+    # Older releases only recognise payment IDs without hyphens, so send that form while a rollback is possible.
     needs_plain_ids = partial(upgrade_backups.can_return_to, config, LAST_PLAIN_ID_MIGRATION)
     return CampayClient(config.campay, needs_plain_ids=needs_plain_ids)
 

@@ -345,7 +345,7 @@ class ClusterMembership:
     async def _build_register_request(self) -> pb.RegisterNodeRequest:
         """Refresh this machine's address, and build the request that describes the node and its store.
 
-        `read_clock_id` is the same for all processes on a machine. `instance_id` distinguishes this store from another
+        `clock_id` is the same for all processes on a machine. `instance_id` distinguishes this store from another
         with the same node ID.
         """
         await self._address_tracker.refresh()

@@ -38,7 +38,7 @@ Handler = Any
 class NodeDiskService(NodeServiceServicer):
     """Stores and serves chunks for the gateway and other nodes.
 
-    `meters` counts the bytes they write to and read from this disk.
+    `metrics` counts the bytes they write to and read from this disk.
     """
 
     def __init__(self, disk: NodeDisk, metrics: ProcessMetrics, direct: Direct | None) -> None:

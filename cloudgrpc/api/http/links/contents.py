@@ -36,7 +36,7 @@ VERSION_DIGITS = 8
 
 
 class LinkContents:
-    """Serves a link's files and images. `clean` handles downloads for links that hide location data."""
+    """Serves a link's files and images. `stripped_downloads` is for links that hide location data."""
 
     def __init__(
         self,

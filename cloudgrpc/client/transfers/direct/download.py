@@ -116,8 +116,8 @@ class DirectDownload:
     def _fetch(self, cipher: ContentCipher, chunk: pb.ChunkTickets, buffer: memoryview) -> memoryview:
         """Fetch and decrypt one chunk into `buffer`, and return the plaintext.
 
-        Uses the first node that delivers the chunk intact, and falls back to the gateway. `seal.open` both decrypts and
-        authenticates the chunk. `_report_bad_copy` reports a damaged or missing copy to the gateway.
+        Uses the first node that delivers the chunk intact, and falls back to the gateway. `cipher.open` both decrypts
+        and authenticates the chunk. `_report_bad_copy` reports a damaged or missing copy to the gateway.
         """
         offset = chunk.position * CHUNK_BYTES
         length = min(CHUNK_BYTES, self._info.file_size - offset)

@@ -130,7 +130,7 @@ class DirectUpload:
             yield cipher, page.popleft()
 
     def _encrypt(self, cipher: ContentCipher, chunk: pb.ChunkTickets) -> _OutgoingChunk:
-        """Read and hash a chunk of the file, then encrypt it (`seal.close`) into a reusable buffer."""
+        """Read and hash a chunk of the file, then encrypt it (`cipher.close`) into a reusable buffer."""
         start = chunk.position * CHUNK_BYTES
         plaintext = self._plain[: self._source.size - start]
         try:

@@ -101,7 +101,7 @@ class SharedComponents:
         registry.add(process_tasks={"link traffic": store_traffic}, close=self.link_meter.store)
         self.access_check = DownloadAccessCheck(database, self.link_meter)
         self.digest_key = ensure_shared_secret(config, DIGEST)
-        # A function that returns whether the master key still has no backup.
+        # A function that returns whether a master key generated here still has no backup.
         self.is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
         self.recovery_kits = RecoveryKitDelivery(config, dependencies.config_file, self.restore_mode.is_paused)
         # Empty if there is no web app.
