@@ -222,7 +222,7 @@ class ClusterMembership:
                 )
                 # Binds the store to the cluster, or raises NodeForeign if it belongs to a different one.
                 await self._store.adopt(response.cluster_id)
-                self._set_revoked(response.list_revoked_serials)
+                self._set_revoked(response.revoked_serials)
             except FATAL_ERRORS as error:
                 # Keep retrying these two errors if the node has registered before. A wrong secret means that the secret
                 # is being rotated: the node rereads the secret file, and an admin may correct it. A different cluster
