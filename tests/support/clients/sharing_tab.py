@@ -23,5 +23,6 @@ def new_person(cluster: LocalCluster, name: str) -> GrpcUser:
 
 
 def sent_on_whatsapp(tab: BrowserTab) -> str:
-    message = tab.page.wait_for_function("window.opened").json_value()
+    # Playwright evaluates a bare expression again at each poll, which the Content Security Policy forbids.
+    message = tab.page.wait_for_function("() => window.opened").json_value()
     return unquote(message.partition("text=")[2])
