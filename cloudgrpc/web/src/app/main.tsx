@@ -1,13 +1,14 @@
 /** The web app's entry point. The views are listed in routes.tsx. */
 import { effect, untracked } from "@preact/signals";
 import { type JSX, render } from "preact";
-import { isOnline, setSignInPrompt, watchConnection } from "../lib/api.ts";
+import { isOnline, setSignInPrompt } from "../lib/api.ts";
 import { language, loadMessages, t, translate } from "../lib/language.ts";
 import { withoutMarks } from "../lib/direction_marks.ts";
 import { clearSessionCaches, installPage, reloadIfOutdated, watchCacheOwner, watchRefusals } from "../lib/offline.ts";
 import { adaptToBrowser } from "../lib/old_browsers.ts";
 import { address, startRouter } from "../lib/router.ts";
 import { account, isSignedIn, refreshAccount, refreshOffer, refreshStorage, resumeSigningOut } from "../lib/session.ts";
+import { watchConnection } from "../lib/connection.ts";
 import { showLogoInTab, siteName } from "../ui/brand.tsx";
 import { SignInPage, signInWithDialog } from "../features/accounts/index.ts";
 import { importOrUpload, resumeBackup } from "../features/backup/index.ts";

@@ -1,8 +1,18 @@
 /** The gateway API client. Every unary RPC is a JSON request to POST /api/Service/Method. */
 import { signal } from "@preact/signals";
+import { announceChange } from "./changes.ts";
+import { isOnline, isProxyError, recordProgress, watchForSilence } from "./connection.ts";
+import {
+  CONTENT_SILENCE_MS,
+  fetchWithDeadline,
+  LONG_SILENCE_MS,
+  type RequestOptions,
+  SILENCE_MS,
+} from "./deadlines.ts";
 import { loadMessages } from "./language.ts";
 import { type Method, READS, type Requests, type Responses } from "./rpc_types.ts";
 
+export { isOnline };
 export type { Method, Requests, Responses };
 export type ErrorFacts = Record<string, string | number | boolean>;
 
@@ -24,26 +34,57 @@ export function isError(error: unknown, code: string): boolean {
   return error instanceof ApiError && error.code === code;
 }
 
-/** Whether the gateway responded to the last request. */
-export const isOnline = signal(true);
+export function isConnectionError(error: unknown): boolean {
+  return error instanceof ApiError && error.isOffline;
+}
+
 /** Whether the gateway is currently rejecting changes. */
 export const isReadOnly = signal(false);
 
 const NO_RESPONSE_MESSAGE = "The server did not answer. Your files are unharmed.";
 const RETRY_DELAYS_MS = [300, 1000, 3000];
+const RETRY_WINDOW_MS = 10_000;
+const LONG_READS: Method[] = [
+  "FileService/SearchFiles",
+  "FileService/ListPhotoMonths",
+  "HistoryService/PreviewDeletion",
+  "HistoryService/PreviewRewind",
+  "SharingService/PreviewFolderTransfer",
+  "SharingService/PreviewSharing",
+  "SharingService/PreviewAccessChange",
+  "StorageService/GetStorageUsage",
+  "StorageService/ListLargestFiles",
+  "StorageService/ListDuplicates",
+  "UploadService/FindContents",
+];
 
-/** Call an RPC. Reads are retried on connection errors. If the session has ended, the user signs in first. */
+/**
+ * Call an RPC. If the session has ended, the user signs in first.
+ *
+ * A read has a deadline on silence, and is retried on connection errors if `isPatient`. A change is never retried, and
+ * only has a deadline if the caller sets one, because it can find out what happened.
+ */
 export function call<M extends Method>(
   method: M,
   request: Requests[M],
-  { isPatient = true } = {},
+  { isPatient = true, silenceMs = getSilenceLimitMs(method) } = {},
 ): Promise<Responses[M]> {
   const options = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(request) };
   const isRead = READS.includes(method);
-  const answer = requestJson<Responses[M]>(() => send(`/api/${method}`, options), isPatient && isRead);
+  const answer = requestJson<Responses[M]>(
+    () => send(`/api/${method}`, { ...options, silenceMs }),
+    isPatient && isRead,
+  );
+  // A change may have been made even if its response was lost.
+  if (!isRead) return answer.finally(() => announceChange(method));
   // If there's a path, it may only be that part that's missing.
   const { folderId, fileId, path = "/" } = request as { folderId?: string; fileId?: string; path?: string };
-  return isRead && path === "/" ? watchAccess(fileId || folderId, answer) : answer;
+  return path === "/" ? watchAccess(fileId || folderId, answer) : answer;
+}
+
+function getSilenceLimitMs(method: Method): number {
+  if (LONG_READS.includes(method)) return LONG_SILENCE_MS;
+  return READS.includes(method) ? SILENCE_MS : 0;
 }
 
 /** The files and folders that the server has most recently refused to show. */
@@ -81,12 +122,13 @@ export function isGone(error: unknown): boolean {
 
 /** Send a request and return its JSON response. If `isRepeatable` is set, retry on connection errors. */
 export async function requestJson<T>(request: () => Promise<Response>, isRepeatable: boolean): Promise<T> {
+  const startedAt = Date.now();
   for (let tries = 0;; tries++) {
     try {
       return await readJson<T>(await request());
     } catch (error) {
-      const isLost = error instanceof ApiError && error.isOffline;
-      if (!isLost || !isRepeatable || tries >= RETRY_DELAYS_MS.length) throw error;
+      const hasWaitedEnough = tries >= RETRY_DELAYS_MS.length || Date.now() - startedAt >= RETRY_WINDOW_MS;
+      if (!isConnectionError(error) || !isRepeatable || hasWaitedEnough) throw error;
       await new Promise((resolve) => setTimeout(resolve, RETRY_DELAYS_MS[tries]));
     }
   }
@@ -105,11 +147,11 @@ export async function* paginate<T extends { nextPageToken?: string }>(
 }
 
 /** Wrap `fetch` for all gateway requests: throw ApiError, retry on overload, and renew an ended session. */
-export function send(url: string, options: RequestInit = {}): Promise<Response> {
+export function send(url: string, options: RequestOptions = {}): Promise<Response> {
   return watchAccess(CONTENT_URL.exec(url)?.[1], sendWithRetries(url, options));
 }
 
-async function sendWithRetries(url: string, options: RequestInit): Promise<Response> {
+async function sendWithRetries(url: string, options: RequestOptions): Promise<Response> {
   if (pendingSignOut) await pendingSignOut();
   for (let tries = 1;; tries++) {
     const answer = await fetchAndTrackOnline(url, options);
@@ -123,25 +165,20 @@ async function sendWithRetries(url: string, options: RequestInit): Promise<Respo
 
 const CONTENT_URL = /^\/(?:files|pages)\/([^/?]+)/;
 const OVERLOAD_TRIES = 10;
-const PROBE_MS = 3000;
 
-/** Detect when the connection drops and comes back, even when no requests are being made. */
-export function watchConnection(): void {
-  addEventListener("offline", () => isOnline.value = false);
-  const probe = () =>
-    isOnline.value || document.hidden || fetchAndTrackOnline("/static/mark.svg", { method: "HEAD" }).catch(() => {});
-  addEventListener("online", probe);
-  setInterval(probe, PROBE_MS);
-}
-
-export async function fetchAndTrackOnline(url: string, options: RequestInit): Promise<Response> {
+export async function fetchAndTrackOnline(url: string, options: RequestOptions): Promise<Response> {
+  const { method = "GET", silenceMs = method === "GET" ? CONTENT_SILENCE_MS : 0 } = options;
   try {
-    const answer = await fetch(url, options);
-    isOnline.value = !isProxyError(answer);
+    const request = fetchWithDeadline(url, { ...options, silenceMs }, recordProgress);
+    const answer = await (silenceMs ? watchForSilence(request) : request);
+    recordProgress();
+    if (isProxyError(answer)) isOnline.value = false;
+    else if (method !== "GET") isOnline.value = true; // a GET may have been served from a cache
     return answer;
   } catch (error) {
     if (options.signal?.aborted) throw error;
-    isOnline.value = false;
+    // A missed deadline says nothing about the connection now, which may have returned since.
+    if ((error as Error).name !== "AbortError") isOnline.value = false;
     throw connectionError();
   }
 }
@@ -150,20 +187,23 @@ export function connectionError(): ApiError {
   return new ApiError("gateway_unreachable", NO_RESPONSE_MESSAGE, {}, 0, true);
 }
 
+/** Stop waiting for a read as soon as the connection is known to be down, in order to show a stored copy instead. */
+export function rejectWhenOffline<T>(read: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const unsubscribe = isOnline.subscribe((online) => online || reject(connectionError()));
+    read.then(resolve, reject).finally(unsubscribe);
+  });
+}
+
 /** Return a response's JSON body. The connection can also drop while the body is being read. */
 export function readJson<T>(answer: Response): Promise<T> {
   return answer.json().catch(() => Promise.reject(connectionError()));
 }
 
 /** Fetch a URL from the gateway as bytes. */
-export async function fetchBytes(url: string, options: RequestInit = {}): Promise<Uint8Array<ArrayBuffer>> {
+export async function fetchBytes(url: string, options: RequestOptions = {}): Promise<Uint8Array<ArrayBuffer>> {
   const answer = await send(url, options);
   return answer.arrayBuffer().then((buffer) => new Uint8Array(buffer), () => Promise.reject(connectionError()));
-}
-
-/** Check whether a proxy responded because the gateway is down. The gateway's own errors are JSON. */
-function isProxyError({ status, headers }: Response): boolean {
-  return status >= 502 && headers.get("Content-Type") !== "application/json";
 }
 
 /** Convert an error response to an `ApiError`. */

@@ -1,7 +1,17 @@
 /** Cache data in the browser so that the web app can start offline, and clear that data again. */
 import { effect } from "@preact/signals";
 import { CACHED_SUFFIX, PAGE_CHECK_PATH } from "./urls.ts";
-import { ApiError, call, isGone, isOnline, type Method, refusalCount, type Requests, type Responses } from "./api.ts";
+import {
+  call,
+  isConnectionError,
+  isGone,
+  isOnline,
+  type Method,
+  refusalCount,
+  rejectWhenOffline,
+  type Requests,
+  type Responses,
+} from "./api.ts";
 import { inBackupFolders, inThumbnailBatches, inUnwantedPhotos, inUploads } from "./database.ts";
 import { language, messageFiles } from "./language.ts";
 import { randomId } from "./random.ts";
@@ -38,22 +48,37 @@ let checkedShares: string | undefined;
 export async function callWithCache<M extends Method>(method: M, request: Requests[M]): Promise<Responses[M]> {
   const key = `/${method}?${encodeURIComponent(JSON.stringify(request))}`;
   const kept = await globalThis.caches?.match(key, { cacheName: RESPONSE_CACHE }).catch(() => undefined);
+  const fresh = callAndCache(method, request, key, !!kept);
+  if (!kept) return fresh;
+  try {
+    return await rejectWhenOffline(fresh);
+  } catch (error) {
+    if (!isConnectionError(error)) throw error;
+    isOnline.value = false;
+    return await kept.json();
+  }
+}
+
+async function callAndCache<M extends Method>(
+  method: M,
+  request: Requests[M],
+  key: string,
+  isCached: boolean,
+): Promise<Responses[M]> {
   const refusalsBefore = refusalCount.peek();
   try {
-    const answer = await call(method, request, { isPatient: !kept });
+    const answer = await call(method, request, { isPatient: !isCached });
     // A response that was overtaken by a refusal may be about the same files.
     if (refusalCount.peek() === refusalsBefore) cacheResponse(key, answer).catch(() => {}); // the device may be full
     return answer;
   } catch (error) {
-    if (kept && isGone(error)) {
+    if (isCached && isGone(error)) {
       // Only clear the pictures too for a path in a share. In the user's own drive, they'd cost data for no gain.
       const { folderId, path = "/" } = request as { folderId?: string; path?: string };
       if (folderId && path !== "/") refusalCount.value++;
       await clearCachedLists();
     }
-    if (!kept || !(error instanceof ApiError && error.isOffline)) throw error;
-    isOnline.value = false;
-    return await kept.json();
+    throw error;
   }
 }
 

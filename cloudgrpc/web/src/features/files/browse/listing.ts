@@ -6,6 +6,7 @@ import { checkCachedShares } from "../../../lib/offline.ts";
 import { address, navigate, parse, pathTo } from "../../../lib/router.ts";
 import type { AlbumInfo, Audience, SharedFileEntry } from "../../../lib/rpc_types.ts";
 import { isSignedIn, refreshStorage } from "../../../lib/session.ts";
+import { announceChange } from "../../../lib/changes.ts";
 import { type Entry, folderFromUrl, type Parent, splitPath, withoutClutter } from "../entries.ts";
 import { order } from "./layout.ts";
 import { parsePhotoFilter, timelineUrl } from "./photo_filter.ts";
@@ -155,6 +156,7 @@ export function watchListing(): void {
 export async function refresh(): Promise<void> {
   const read = refreshCount.value = refreshCount.peek() + 1;
   const { path, isComplete } = listing.value;
+  announceChange("files");
   isRefreshing = !!path;
   addedEntries = [];
   if (!path) return;
