@@ -38,8 +38,8 @@ INTEGRITY_TIMEOUT_S = 5.0
 # The oldest supported major version of PostgreSQL.
 MIN_POSTGRES_VERSION = 13
 
-# The number of connections one gateway needs. The extra connection listens for events.
-REQUIRED_CONNECTIONS = db.POSTGRES_CONNECTIONS + 1
+# Enough for one gateway's pool of six, its connection that listens for events, and admin commands.
+REQUIRED_CONNECTIONS = 10
 
 
 def run_checks(config: Config) -> Iterator[DoctorFinding]:
@@ -266,9 +266,8 @@ def _check_server(info: PostgresInspection) -> Iterator[DoctorFinding]:
             tr("the database server doesn't flush commits to disk, so committed data could be lost in a power cut"),
             tr("Set fsync, full_page_writes and synchronous_commit to on in postgresql.conf."),
         )
-    free = info.max_connections - info.taken
     message = tr(
-        "{taken} of {max_connections} connections are in use; a gateway needs up to {needed}",
+        "{taken} of {max_connections} connections are in use; a gateway needs at least {needed}",
         taken=info.taken,
         max_connections=info.max_connections,
         needed=REQUIRED_CONNECTIONS,
@@ -277,8 +276,6 @@ def _check_server(info: PostgresInspection) -> Iterator[DoctorFinding]:
         yield make_problem(
             CHECK, message, tr("Increase max_connections, or the connection limit for this user or database.")
         )
-    elif free < REQUIRED_CONNECTIONS:
-        yield make_note(CHECK, message, tr("If these connections aren't from this gateway, increase max_connections."))
     else:
         yield make_ok(CHECK, message)
 

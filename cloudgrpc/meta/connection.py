@@ -43,6 +43,8 @@ SERVER_MESSAGE = re.compile(r"\S ?:  (.*)")
 # the server's message.
 TRANSIENT_ERRORS = re.compile("too many connections|not currently accepting")
 
+FULL_ERRORS = re.compile("too many (connections|clients)|connection slots are reserved|no more connections allowed")
+
 UNREADABLE_REJECTION = (
     "the server rejected the connection with a message in an encoding that this Python installation can't read; check "
     "the user, password and database name, or find the reason in the PostgreSQL log"
@@ -110,6 +112,14 @@ def is_misconfigured(reason: str, settings: config.Database) -> bool:
         server_message and re.search(quoted, server_message[1]) and not TRANSIENT_ERRORS.search(server_message[1])
     )
     return bool(is_rejected or MISCONFIGURATION_ERRORS.search(reason))
+
+
+def is_full(reason: str, *, is_connected: bool) -> bool:
+    """Return whether a connection failed because the server has none left.
+
+    The message may be in any language. So any rejection counts while we're connected to the same server.
+    """
+    return bool(FULL_ERRORS.search(reason) or (is_connected and SERVER_MESSAGE.search(reason)))
 
 
 def format_addresses(settings: config.Database) -> str:

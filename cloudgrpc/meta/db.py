@@ -13,6 +13,7 @@ import functools
 import mmap
 import sqlite3
 import tempfile
+import time
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
@@ -26,6 +27,7 @@ from cloudgrpc.meta.lanes import Call, Lane
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_pool import PostgresPool
 from cloudgrpc.meta.postgres_session import UNLIMITED, PostgresTransaction
+from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS
 from cloudgrpc.meta.postgres_statements import SqlStatement
 from cloudgrpc.meta.postgres_transactions import TransactionPostponed, TransactionRunner
 from cloudgrpc.system import clock
@@ -46,8 +48,6 @@ SQLITE_READER_THREADS = 4
 
 # The number of compiled statements cached by each SQLite connection.
 STATEMENT_CACHE_SIZE = 512
-
-POSTGRES_CONNECTIONS = 20
 
 # The maximum number of concurrent reads per account.
 MAX_READS_PER_ACCOUNT = 2
@@ -242,18 +242,33 @@ def now() -> int:
     """Return the database's current time in microseconds since 1970. Call this inside a transaction.
 
     On PostgreSQL, a read transaction queries the clock only once, so the result only matches its snapshot if this is
-    called before any other query. A write transaction queries the clock every time, because it may have waited for a
-    lock.
+    called before any other query. A write transaction queries the clock every time, until it calls `start_clock`.
     """
-    if not is_postgres():
-        return clock.wall_us()
     transaction = _postgres_transaction()
-    if transaction and transaction.clock_at is not None:
+    if transaction is None:
+        return read_clock()
+    if transaction.is_snapshot:
+        transaction.clock_at = transaction.clock_at or read_clock()
         return transaction.clock_at
-    moment: int = prepared.execute(_CLOCK, ()).fetchone()[0]
-    if transaction and transaction.is_snapshot:
-        transaction.clock_at = moment
-    return moment
+    if transaction.clock_at is None:
+        return read_clock()
+    return transaction.clock_at + int((time.monotonic() - transaction.clock_read_s) * 1_000_000)
+
+
+def read_clock() -> int:
+    """Like `now`, but always ask the server. Leases and clock checks mustn't depend on this machine's clock."""
+    return int(prepared.execute(_CLOCK, ()).fetchone()[0]) if is_postgres() else clock.wall_us()
+
+
+def start_clock() -> None:
+    """Read the server's clock, and let `now` count on from there for the rest of this write transaction.
+
+    Call this right after requesting a lock. Counting starts when the response arrives, so it's never ahead of the
+    server, and the next transaction to get the lock has later timestamps.
+    """
+    if transaction := _postgres_transaction():
+        transaction.clock_at = read_clock()
+        transaction.clock_read_s = time.monotonic()
 
 
 def clock_column() -> Any:
@@ -406,7 +421,10 @@ def _open_postgres(settings: config.Database) -> Database:
     def serve(calls: list[Call]) -> None:
         (call,) = calls
         try:
-            result = transactions.read(call.work) if call.is_read else transactions.write(call.work, call.waited_s)
+            if call.is_read:
+                transactions.read(call.work, call.future.set_result)
+                return
+            result = transactions.write(call.work, call.waited_s)
         except TransactionPostponed:
             # The call was blocked by a lock and rolled back. Requeue it so that it doesn't hold a connection while
             # waiting.
@@ -417,5 +435,5 @@ def _open_postgres(settings: config.Database) -> Database:
             notifier.on_commit()
             call.resolve(result, None)
 
-    lane = Lane("postgres", POSTGRES_CONNECTIONS, 1, serve)
+    lane = Lane("postgres", MAX_CONNECTIONS, 1, serve)
     return Database(engine, lane, lane, notifier)

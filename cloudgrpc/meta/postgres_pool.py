@@ -6,12 +6,13 @@ threads would have to wait through one network timeout after another.
 
 from __future__ import annotations
 
+import bisect
 import contextlib
 import itertools
 import logging
 import os
-import queue
 import socket
+import threading
 import time
 from typing import TYPE_CHECKING, Any
 
@@ -20,6 +21,13 @@ import psycopg2
 
 from cloudgrpc.meta import connection
 from cloudgrpc.meta.postgres_session import SNAPSHOT, STANDBY_MESSAGE, UNLIMITED, Session, TransactionTimeouts
+from cloudgrpc.meta.postgres_slots import (
+    MAX_CONNECTIONS,
+    MIN_CONNECTIONS,
+    ConnectionSlots,
+    compute_pool_size,
+    read_tightest_limit,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -31,6 +39,16 @@ if TYPE_CHECKING:
 # new connection has to prepare all its statements again.
 RESOLVE_S = 300
 
+# How long a call waits for a connection. Clients give most requests 10 s, so they still get the reason.
+CONNECTION_WAIT_S = 8
+FULL_RETRY_S = 0.2
+
+# How often the server is asked how many connections it has left.
+RESIZE_S = 5
+
+# How long an unused connection stays open.
+SPARE_S = 300
+
 # A context manager that converts psycopg2 errors to peewee errors.
 _PEEWEE_ERRORS = peewee.__exception_wrapper__  # type: ignore[attr-defined]
 
@@ -38,23 +56,33 @@ _QUERY_LOG = logging.getLogger("peewee")
 
 
 class PostgresPool(peewee.PostgresqlDatabase):
-    """Lends each thread a connection from `connect` until `close`. The thread count limits the pool size."""
+    """Lends each thread a connection from `connect` until `close`."""
 
     def __init__(self, settings: config.Database) -> None:
         super().__init__(
             settings.name, **connection.build_parameters(settings, "gateway") | {"connection_factory": Session}
         )
         self._settings = settings
-        # The threads share only the queue, which has its own lock.
+        # Disable peewee's lock, which it would hold while connecting.
         self._lock = contextlib.nullcontext()
         # The oldest idle connection is used first, so a few connections do most of the work and only they cache many
         # plans.
-        self._idle = queue.PriorityQueue[tuple[int, Session]]()
+        self._idle = list[Session]()
+        self._idle_lock = threading.Lock()
+        # All open connections, whether idle or lent.
+        self._sessions = set[Session]()
+        self._slots = ConnectionSlots()
+        self._resized_s = 0.0
         self._numbers = itertools.count()
         self._servers = settings.servers
         self.read_timeouts = TransactionTimeouts(
             settings.lock_timeout_s, settings.scan_timeout_s, settings.scan_timeout_s
         )
+
+    @property
+    def size(self) -> int:
+        """The number of transactions that can currently run concurrently."""
+        return min(self._slots.size, MAX_CONNECTIONS)
 
     def begin(self, isolation_level: str | None = None, timeouts: TransactionTimeouts = UNLIMITED) -> None:
         with _PEEWEE_ERRORS:
@@ -76,11 +104,11 @@ class PostgresPool(peewee.PostgresqlDatabase):
         with _PEEWEE_ERRORS:
             return self.lent.run_unprepared(sql, params or ())
 
-    def execute_prepared(self, statement: SqlStatement, arguments: Sequence[object]) -> Any:
+    def execute_prepared(self, statement: SqlStatement, arguments: Sequence[object], *, may_defer: bool = False) -> Any:
         if _QUERY_LOG.isEnabledFor(logging.DEBUG):
             _QUERY_LOG.debug((statement.sql, statement.parameters(arguments)))
         with _PEEWEE_ERRORS:
-            return self.lent.run_prepared(statement, arguments)
+            return self.lent.run_prepared(statement, arguments, may_defer=may_defer)
 
     def open_connection(self) -> Session:
         """Open a connection to the primary that is not part of the pool. Raises: psycopg2.Error."""
@@ -135,30 +163,76 @@ class PostgresPool(peewee.PostgresqlDatabase):
             self.lent.close()
         self.close()
         while idle := self._take_idle():
-            idle.close()
+            self._discard(idle)
 
     def _take_idle(self) -> Session | None:
-        try:
-            _, oldest = self._idle.get_nowait()
-        except queue.Empty:
-            return None
-        return oldest
+        with self._idle_lock:
+            return self._idle.pop(0) if self._idle else None
+
+    def _discard(self, session: Session) -> None:
+        self._sessions.discard(session)
+        session.close()
 
     def _connect(self) -> Session:
+        """Borrow a connection, waiting if the pool or the server has none left. Raises: psycopg2.Error."""
+        deadline_s = time.monotonic() + CONNECTION_WAIT_S
+        while True:
+            self._slots.take(deadline_s)
+            try:
+                return self._reuse_or_open()
+            except Exception as error:
+                self._slots.release()
+                is_full = connection.is_full(str(error), is_connected=bool(self._sessions))
+                if not is_full or time.monotonic() > deadline_s:
+                    raise
+            self._slots.resize(compute_pool_size(len(self._sessions)))
+            time.sleep(FULL_RETRY_S)
+
+    def _reuse_or_open(self) -> Session:
         while idle := self._take_idle():
             if not _has_address_changed(idle):
                 return idle
-            idle.close()
+            self._discard(idle)
         session = self.open_connection()
         session.number = next(self._numbers)
         session.set_up(self.read_timeouts)
+        self._sessions.add(session)
+        self._resize(session)
         return session
 
     def _close(self, conn: Any) -> None:
-        if conn.is_idle:
-            self._idle.put((conn.number, conn))
-        else:
-            conn.close()
+        """Take back a borrowed connection."""
+        try:
+            if conn.is_idle and time.monotonic() > self._resized_s + RESIZE_S:
+                self._resize(conn)
+            if conn.is_idle:
+                conn.returned_s = time.monotonic()
+                with self._idle_lock:
+                    bisect.insort(self._idle, conn, key=lambda session: session.number)
+                    self._close_spares()
+            else:
+                self._discard(conn)
+        finally:
+            self._slots.release()
+
+    def _resize(self, session: Session) -> None:
+        """Adjust the pool's size to the connections that the server has left."""
+        self._resized_s = time.monotonic()
+        size = MAX_CONNECTIONS
+        # A pooler makes its clients wait by itself. If the server hides its statistics, we rely on its rejections.
+        if not session.is_pooled:
+            with contextlib.suppress(psycopg2.Error):
+                allowed, taken = read_tightest_limit(session.cursor())
+                size = compute_pool_size(allowed - taken + len(self._sessions))
+        self._slots.resize(size)
+
+    def _close_spares(self) -> None:
+        """Close idle connections that exceed the pool's size or are no longer used. The caller holds `_idle_lock`."""
+        while self._idle and len(self._sessions) > MIN_CONNECTIONS:
+            is_unused = time.monotonic() > self._idle[-1].returned_s + SPARE_S
+            if not is_unused and len(self._sessions) <= self._slots.size:
+                break
+            self._discard(self._idle.pop())
 
 
 def _has_address_changed(session: Session) -> bool:

@@ -4,6 +4,8 @@ A session is configured once with the settings for a prepared read. A transactio
 and sends them and its BEGIN together with its next query. A connection pooler may give each transaction a different
 session, which other programs also use. So behind a pooler, each transaction first checks which session it has, and
 sends all its settings as transaction-local.
+
+A write whose result isn't needed can be deferred. It's then sent together with the next statement or the COMMIT.
 """
 
 from __future__ import annotations
@@ -55,6 +57,11 @@ PLANNER_SETTINGS: dict[Planning, Settings] = {
 # plan is, the sooner it's replaced.
 REPLAN_S = 15.0
 
+# A transaction isn't retried if its COMMIT gets no response. So writes are only deferred this soon after the server
+# last responded in it. Otherwise the COMMIT could be the first to find that the session had timed out.
+MAX_DEFER_S = 0.5
+MAX_DEFERRED_WRITES = 64
+
 _SET = SqlStatement("SELECT set_config(name, value, %s) FROM unnest(%s, %s) AS setting (name, value)", order=range(3))
 
 
@@ -85,8 +92,23 @@ class PostgresTransaction:
     planning: Planning | None = None
     # The settings known to be in effect on the server.
     settings: Settings = field(default_factory=dict)
-    # The cached server time. A snapshot transaction only queries the clock once.
+    # The cached server time (see `db.now`), and the monotonic time at which it arrived.
     clock_at: int | None = None
+    clock_read_s: float = 0.0
+    # The SQL of the writes that haven't been sent yet.
+    deferred: list[bytes] = field(default_factory=list)
+    # The monotonic time of the server's last response.
+    responded_s: float = -math.inf
+
+    @property
+    def can_defer(self) -> bool:
+        """Whether a write may wait. Migrations and restores, which have no timeouts, handle their writes' errors."""
+        return (
+            not self.is_snapshot
+            and self.timeouts is not UNLIMITED
+            and len(self.deferred) < MAX_DEFERRED_WRITES
+            and time.monotonic() < self.responded_s + MAX_DEFER_S
+        )
 
 
 class Session(connection.PostgresConnection):
@@ -97,6 +119,8 @@ class Session(connection.PostgresConnection):
     number: int
     # The monotonic time at which the hostname was last resolved.
     resolved_s: float
+    # The monotonic time at which it was last returned to the pool.
+    returned_s: float
     transaction: PostgresTransaction | None = None
 
     def set_up(self, default_timeouts: TransactionTimeouts) -> None:
@@ -104,7 +128,7 @@ class Session(connection.PostgresConnection):
         cur = self.cursor()
         cur.execute("SELECT source FROM pg_settings WHERE name = 'random_page_cost'")
         ((cost_source,),) = cur.fetchall()
-        self._is_pooled = connection.is_pooled(self)
+        self.is_pooled = connection.is_pooled(self)
         self._general = GENERAL_SETTINGS | (SSD_COSTS if cost_source == "default" else {})
         self._prepared = set[str]()
         # The total time spent in prepared statements since the plans were last discarded.
@@ -113,7 +137,7 @@ class Session(connection.PostgresConnection):
         self._lasting: Settings = {}
         # A primary can only become a standby by restarting, which closes its sessions, so one check is enough.
         self._is_known_primary = False
-        if not self._is_pooled:
+        if not self.is_pooled:
             self._lasting = self._general | default_timeouts.settings | PLANNER_SETTINGS["by_index"]
             cur.execute(_SET.sql, (False, list(self._lasting), list(self._lasting.values())))
 
@@ -127,7 +151,7 @@ class Session(connection.PostgresConnection):
         ((is_standby, backend_pid),) = cur.fetchall()
         if is_standby:
             raise psycopg2.OperationalError(STANDBY_MESSAGE)
-        if self._is_pooled:
+        if self.is_pooled:
             self._prepared = _get_prepared_names(self.server, backend_pid)
         else:
             self._is_known_primary = True
@@ -137,53 +161,57 @@ class Session(connection.PostgresConnection):
         try:
             if self.is_idle:
                 return
-            has_deferred_triggers = commits and self.transaction and not self.transaction.is_snapshot
-            preamble = self._build_preamble("by_index") if has_deferred_triggers else ""
-            self.cursor().execute(preamble + ("COMMIT" if commits else "ROLLBACK"))
+            if commits:
+                fires_triggers = self.transaction and not self.transaction.is_snapshot
+                self._send((self._build_preamble("by_index") if fires_triggers else "") + "COMMIT")
+            else:
+                self.cursor().execute("ROLLBACK")
         finally:
             self.transaction = None
 
     def run_unprepared(self, sql: str, parameters: Sequence[object]) -> cursor:
         """Run an unprepared statement, which the server plans for a single use."""
         transaction = self.transaction
-        cur = self.cursor()
         if transaction is None:
-            cur.execute(sql, parameters)
-        elif sql.startswith("ROLLBACK TO"):
+            return self._send(sql, parameters)
+        if sql.startswith("ROLLBACK TO"):
             # Rolling back also undoes any settings changed since the savepoint.
             transaction.settings = {}
-            cur.execute(sql)
-        else:
-            # Only queries may scan whole tables, because other statements may fire triggers, whose plans are cached.
-            # The exceptions are migrations and restores, which run without timeouts and need scans.
-            may_scan = sql.startswith(("SELECT", "WITH", "(")) or transaction.timeouts == UNLIMITED
-            planning = transaction.planning or ("free" if may_scan else "by_index")
-            cur.execute(self._build_preamble(planning) + sql, parameters)
-        return cur
+            # Writes from before the savepoint were sent with it, so these all came later.
+            transaction.deferred.clear()
+            return self._send(sql)
+        # Only queries may scan whole tables, because other statements may fire triggers, whose plans are cached.
+        # The exceptions are migrations and restores, which run without timeouts and need scans.
+        may_scan = sql.startswith(("SELECT", "WITH", "(")) or transaction.timeouts == UNLIMITED
+        planning = transaction.planning or ("free" if may_scan else "by_index")
+        return self._send(self._build_preamble(planning) + sql, parameters)
 
-    def run_prepared(self, statement: SqlStatement, arguments: Sequence[object]) -> cursor:
-        """Run a prepared statement, whose plan the server caches."""
+    def run_prepared(self, statement: SqlStatement, arguments: Sequence[object], *, may_defer: bool) -> cursor | None:
+        """Run a prepared statement, whose plan the server caches. Return None if it was deferred."""
         if self.transaction is None:
             return self.run_unprepared(statement.sql, statement.parameters(arguments))
         planning = self.transaction.planning or "by_index"
         execute_sql = self._execute_sql(statement, arguments, planning)
-        cur = self.cursor()
+        if may_defer and self.transaction.can_defer:
+            self.transaction.deferred.append(
+                self.cursor().mogrify(self._build_preamble(planning) + execute_sql, arguments)
+            )
+            return None
         if self._spent_s >= REPLAN_S:
             execute_sql = f"DISCARD PLANS; {execute_sql}"
             self._spent_s = 0
         began_s = time.monotonic()
         try:
-            cur.execute(self._build_preamble(planning) + execute_sql, arguments)
+            return self._send(self._build_preamble(planning) + execute_sql, arguments)
         finally:
             self._spent_s += time.monotonic() - began_s
-        return cur
 
     def open_raw_cursor(self) -> cursor:
         """Start the transaction on the server if necessary, and return a raw driver cursor, which COPY needs."""
-        plain = self.cursor()
-        if preamble := self._build_preamble("by_index"):
-            plain.execute(preamble)
-        return plain
+        preamble = self._build_preamble("by_index")
+        if preamble or (self.transaction and self.transaction.deferred):
+            self._send(f"{preamble}SELECT")
+        return self.cursor()
 
     def reset_statements(self) -> None:
         """Reset all prepared statements after the server rejects one. Call this between transactions."""
@@ -194,6 +222,20 @@ class Session(connection.PostgresConnection):
     @property
     def is_idle(self) -> bool:
         return not self.closed and self.get_transaction_status() == psycopg2.extensions.TRANSACTION_STATUS_IDLE
+
+    def _send(self, sql: str, parameters: Sequence[object] | None = None) -> cursor:
+        """Run the deferred writes and then `sql`, in one round trip."""
+        cur = self.cursor()
+        transaction = self.transaction
+        if transaction and transaction.deferred:
+            statements = [*transaction.deferred, cur.mogrify(sql, parameters)]
+            transaction.deferred.clear()
+            cur.execute(b"; ".join(statements))
+        else:
+            cur.execute(sql, parameters)
+        if transaction and not self.is_idle:
+            transaction.responded_s = time.monotonic()
+        return cur
 
     def _build_preamble(self, planning: Planning) -> str:
         """Return the SQL that must precede the next statement. The caller must send it."""
@@ -218,14 +260,14 @@ class Session(connection.PostgresConnection):
         """Return the SQL that executes a statement, preparing it first if the session doesn't have it yet."""
         cur = self.cursor()
         variant = statement.for_server(arguments, cur, planning)
-        if variant.name not in self._prepared and self._is_pooled:
+        if variant.name not in self._prepared and self.is_pooled:
             # Another gateway may have prepared it in this session.
             cur.execute("SELECT name FROM pg_prepared_statements")
             self._prepared.update(name for (name,) in cur)
         if variant.name not in self._prepared:
             # PREPARE can block on a migration's locks, so it needs the timeouts. A rollback doesn't undo it.
             preamble = "" if statement is _SET else self._build_preamble(planning)
-            cur.execute(preamble + variant.prepare_sql)
+            self._send(preamble + variant.prepare_sql)
             self._prepared.add(variant.name)
         return variant.execute_sql
 

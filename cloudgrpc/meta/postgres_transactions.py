@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 
 MAX_ATTEMPTS = 4
 
-# The maximum number of transactions that can hold a connection while waiting for a lock. Previously postponed
+# The share of the pool's connections that transactions can hold while waiting for a lock. Previously postponed
 # transactions have a higher limit, so that new ones can't starve them.
-MAX_WAITERS = 10
-MAX_WAITERS_WITH_POSTPONED = 14
+WAITERS_PERCENT = 50
+WAITERS_WITH_POSTPONED_PERCENT = 70
 
 # The lock timeout for all other transactions.
 BRIEF_WAIT_S = 0.02
@@ -65,8 +65,21 @@ class TransactionRunner:
         self._waiters = 0
         self._lock = threading.Lock()
 
-    def read(self, work: Callable[[], object]) -> object:
-        return self._run_with_retries(work, SNAPSHOT, self._pool.read_timeouts)
+    def read(self, work: Callable[[], object], deliver: Callable[[object], None]) -> None:
+        """Run a read-only transaction, and deliver its result without waiting for the COMMIT, which can't change it."""
+        is_delivered = False
+
+        def run_once() -> None:
+            nonlocal is_delivered
+            if not is_delivered:
+                deliver(work())
+                is_delivered = True
+
+        try:
+            self._run_with_retries(run_once, SNAPSHOT, self._pool.read_timeouts)
+        except (peewee.PeeweeException, psycopg2.Error):
+            if not is_delivered:
+                raise
 
     def write(self, work: Callable[[], object], waited_s: float) -> object:
         """Run a transaction that may lock rows. `waited_s` is the time since it was first postponed, or 0.
@@ -78,7 +91,8 @@ class TransactionRunner:
         Raises: TransactionPostponed.
         """
         remaining_s = max(self._write_timeouts.lock_s - waited_s, BRIEF_WAIT_S)
-        with self._take_waiter_slot(MAX_WAITERS_WITH_POSTPONED if waited_s else MAX_WAITERS) as may_wait:
+        percent = WAITERS_WITH_POSTPONED_PERCENT if waited_s else WAITERS_PERCENT
+        with self._take_waiter_slot(self._pool.size * percent // 100) as may_wait:
             lock_s = min(remaining_s, MAX_LOCK_WAIT_S) if may_wait else BRIEF_WAIT_S
             began_s = time.monotonic()
             try:

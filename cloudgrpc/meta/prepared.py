@@ -97,6 +97,15 @@ def change(build: Callable[P, Any]) -> PreparedQuery[P, int]:
     return PreparedQuery(build, lambda cursor: cursor.rowcount, int)
 
 
+def deferred(build: Callable[P, Any]) -> PreparedQuery[P, None]:
+    """Prepare a write that PostgreSQL may only receive with the next statement or the COMMIT, to save a round trip.
+
+    Later queries see its effect. But it fails late, so use `change` if the caller handles its error, or relies on its
+    row locks for something outside the database.
+    """
+    return PreparedQuery(build, None)
+
+
 def insert_row(table: type[peewee.Model], **values: object) -> None:
     """Insert a row as `table.create` does. The table's defaults must be constants."""
     _insert_query(table, *values)(*values.values())
@@ -113,11 +122,11 @@ def fetch_records(kind: Callable[..., Row], query: Any) -> list[Row]:
     return _make_named_converter(kind)(cursor, cursor.fetchall())
 
 
-def execute(statement: SqlStatement, arguments: Sequence[object]) -> Any:
+def execute(statement: SqlStatement, arguments: Sequence[object], *, may_defer: bool = False) -> Any:
     """Run a compiled query and return its cursor. SQLite's driver caches the plans itself."""
     database = DATABASE.obj
     if isinstance(database, PostgresPool):
-        return database.execute_prepared(statement, arguments)
+        return database.execute_prepared(statement, arguments, may_defer=may_defer)
     return database.execute_sql(statement.sql, statement.parameters(arguments))
 
 
@@ -125,7 +134,8 @@ def execute(statement: SqlStatement, arguments: Sequence[object]) -> Any:
 def batch_inserts(*inserts: PreparedQuery[..., int]) -> Iterator[None]:
     """Buffer the rows passed to these plain INSERTs within the block, and insert them in batches.
 
-    The INSERTs run in the order given. Queries inside the block may not see the buffered rows.
+    The INSERTs run in the order given. Queries inside the block may not see the buffered rows. They fail
+    late, like `deferred` writes.
     """
     _held.rows = {insert: [] for insert in inserts}
     try:
@@ -138,14 +148,14 @@ def batch_inserts(*inserts: PreparedQuery[..., int]) -> Iterator[None]:
 class PreparedQuery(Generic[P, Result]):
     """A query that's compiled the first time it's called.
 
-    `read` extracts the result from the cursor. `nothing` returns the result for an empty ID list, and the result of
-    each batch is added to it.
+    `read` extracts the result from the cursor, and is None for a deferred write. `nothing` returns the result for an
+    empty ID list, and the result of each batch is added to it.
     """
 
     def __init__(
         self,
         build: Callable[P, Any],
-        read: Callable[[Any], Result],
+        read: Callable[[Any], Result] | None,
         nothing: Callable[[], Any] | None = None,
         kind: object = None,
     ) -> None:
@@ -174,14 +184,18 @@ class PreparedQuery(Generic[P, Result]):
                 _flush_inserts()
             return 1  # type: ignore[return-value]
         statement = self.statement(len(values))
+        read = self._read
         if self._ids_at is None:
-            return self._read(execute(statement, values))
-        result: Any = self._nothing()  # type: ignore[misc]
+            cursor = execute(statement, values, may_defer=read is None)
+            return read(cursor) if read else None  # type: ignore[return-value]
+        result: Any = self._nothing() if self._nothing else None
         ids = values[self._ids_at]
         for start in range(0, len(ids), BATCH_SIZE):
             batch = list(values)
             batch[self._ids_at] = list(ids[start : start + BATCH_SIZE])
-            result += self._read(_execute_with_ids(statement, batch, self._ids_at))
+            cursor = _execute_with_ids(statement, batch, self._ids_at, may_defer=read is None)
+            if read:
+                result += read(cursor)
         return result  # type: ignore[no-any-return]
 
     def build_query(self, count: int) -> Any:
@@ -200,7 +214,7 @@ class PreparedQuery(Generic[P, Result]):
         statement = _expand_insert(single.sql, len(new_rows), len(single.order))
         parameters = [value for row_values in new_rows for value in single.parameters(row_values)]
         if len(new_rows) <= MAX_PREPARED_ROWS:
-            execute(statement, parameters)
+            execute(statement, parameters, may_defer=True)
         else:
             DATABASE.execute_sql(statement.sql, parameters)
 
@@ -302,10 +316,10 @@ def _make_named_converter(kind: Any) -> Callable[[Any, list[Any]], list[Any]]:
     return convert
 
 
-def _execute_with_ids(statement: SqlStatement, arguments: Sequence[Any], ids_at: int) -> Any:
+def _execute_with_ids(statement: SqlStatement, arguments: Sequence[Any], ids_at: int, *, may_defer: bool) -> Any:
     """Run a query with an ID list at `ids_at`. PostgreSQL takes an array; SQLite needs a parameter per ID."""
     if _ID_LIST_MARKER not in statement.sql:
-        return execute(statement, arguments)
+        return execute(statement, arguments, may_defer=may_defer)
     ids = _pad_ids(arguments[ids_at])
     parameters: list[object] = []
     for at, value in zip(statement.order, statement.parameters(arguments), strict=True):

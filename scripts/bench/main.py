@@ -39,7 +39,13 @@ LOG_PARTS = ("saves", "day", "recovery")
 DATABASE_PARTS = ("sqlite", "postgres")
 RELEASE_0_5_0 = "ab349c22"
 RELEASE_0_6_0 = "0e1ede37"
-DEFAULT_BASELINES = {MAIN_TABLE: "", "crowd": RELEASE_0_5_0, "dav": RELEASE_0_5_0, "restore": RELEASE_0_6_0}
+DEFAULT_BASELINES = {
+    MAIN_TABLE: "",
+    "latency": "",
+    "crowd": RELEASE_0_5_0,
+    "dav": RELEASE_0_5_0,
+    "restore": RELEASE_0_6_0,
+}
 MAX_ACCOUNTS = 5000
 MAX_SECONDS = 600
 
@@ -91,7 +97,7 @@ def build_parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--baseline",
         metavar="COMMIT",
-        help="commit to compare against (default: 0.5.0 for crowd and dav, 0.6.0 for restore, none for the main table)",
+        help="commit to compare against (default: 0.5.0 for crowd and dav, 0.6.0 for restore, otherwise none)",
     )
     parser.add_argument(
         "--no-baseline",
@@ -132,7 +138,7 @@ def parse_options(words: list[str]) -> argparse.Namespace:
     if options.only != "crowd" and any(getattr(options, name) != parser.get_default(name) for name in crowd_options):
         parser.error(
             "--accounts, --baseline, --no-baseline and --gateways need --only crowd;"
-            " the main table, dav and restore also take a baseline"
+            " the main table, dav, latency and restore also take a baseline"
         )
     if options.with_scans and options.only != "crowd":
         parser.error("--with-scans needs --only crowd")
@@ -146,6 +152,7 @@ def parse_options(words: list[str]) -> argparse.Namespace:
         "log": LOG_PARTS,
         "restore": DATABASE_PARTS,
         "large": DATABASE_PARTS,
+        "latency": DATABASE_PARTS,
         "search": DATABASE_PARTS,
     }
     parts = parts_by_benchmark.get(options.only, PARTS)
@@ -225,10 +232,11 @@ def measure_scale(options: argparse.Namespace) -> int:
 
 
 def measure_files(options: argparse.Namespace) -> int:
-    from bench import change_log, export, restore, scans, search, statements
+    from bench import change_log, database_latency, export, restore, scans, search, statements
 
     benchmarks = {
         "export": export,
+        "latency": database_latency,
         "log": change_log,
         "restore": restore,
         "scans": scans,
@@ -356,6 +364,7 @@ BENCHMARKS: dict[str, Callable[[argparse.Namespace], int]] = {
     "photos": measure_transfers,
     "statements": measure_files,
     "export": measure_files,
+    "latency": measure_files,
     "log": measure_files,
     "restore": measure_files,
     "search": measure_files,

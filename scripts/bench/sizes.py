@@ -76,6 +76,11 @@ SIZES: dict[str, dict[str, WorkloadSize]] = {
         "similar_names": WorkloadSize(full=1000, tiny=3),
     },
     "calls": {"rows": ROWS, "repeats": WorkloadSize(full=21, tiny=1)},
+    "latency": {
+        "files": WorkloadSize(full=60, tiny=2),
+        "rounds": WorkloadSize(full=3, tiny=1),
+        "repeats": WorkloadSize(full=15, tiny=1),
+    },
     "statements": {
         "rest_s": WorkloadSize(full=60, tiny=0.1),
         "active_s": WorkloadSize(full=20, tiny=0.1),

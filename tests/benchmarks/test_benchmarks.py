@@ -27,6 +27,7 @@ WITHOUT_ROOT = {
     "calls",
     "large",
     "statements",
+    "latency",
     "month",
     "restore",
     "search",

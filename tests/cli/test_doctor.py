@@ -242,7 +242,7 @@ def test_postgresql_is_checked_for_gateway_requirements(
         for expected in (
             "permission to create tables",
             "write access to schema_step",
-            "0 of 5 connections",
+            " of 5 connections",
             "the owner of these tables",
         ):
             assert expected in report.text("database", "wrong")

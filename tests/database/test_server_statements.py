@@ -128,11 +128,11 @@ def test_plan_made_for_empty_table_is_replaced_once_slow(postgres_database, tmp_
     monkeypatch.setattr(postgres_session, "REPLAN_S", float("inf"))
     with opened(database_settings(postgres_database), tmp_path) as meta:
         meta.sql(tables)
-        meta.read(sizes, ["z"])
+        meta.run(sizes, ["z"])
         meta.sql("INSERT INTO note SELECT n::text, n FROM generate_series(1, 5000) AS n")
-        assert meta.read(measure_work, lambda: sizes(["z"])) >= 5000
+        assert meta.run(measure_work, lambda: sizes(["z"])) >= 5000
         monkeypatch.setattr(postgres_session, "REPLAN_S", 0)
-        assert meta.read(measure_work, lambda: sizes(["z"])) < 10
+        assert meta.run(measure_work, lambda: sizes(["z"])) < 10
 
 
 def test_custom_random_page_cost_is_respected(postgres_database, tmp_path):

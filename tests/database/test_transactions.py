@@ -23,6 +23,7 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import DATABASE, Lease
+from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS
 from cloudgrpc.system.fair_semaphore import ACCOUNT
 from support.metadata.meta_database import Meta, database_settings, opened
 from support.metadata.plain_events import PlainEvent
@@ -462,8 +463,8 @@ def test_event_is_rolled_back_with_failed_transaction(database: Meta) -> None:
 
 def fill_pool(meta: Meta) -> None:
     """Open as many connections as the pool allows, and leave them idle."""
-    all_in = threading.Barrier(meta_db.POSTGRES_CONNECTIONS)
-    meta.race([lambda: all_in.wait(PATIENCE_S)] * meta_db.POSTGRES_CONNECTIONS)
+    all_in = threading.Barrier(MAX_CONNECTIONS)
+    meta.race([lambda: all_in.wait(PATIENCE_S)] * MAX_CONNECTIONS)
 
 
 def _set_busy_timeout(*, milliseconds: int) -> None:

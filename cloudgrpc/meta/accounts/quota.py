@@ -469,7 +469,7 @@ def _read_live_and_rejected_bytes(owner_id: str, except_name: str) -> Any:
     return query.where(Account.account_id == owner_id)
 
 
-@prepared.change
+@prepared.deferred
 def _add_bytes(owner_id: str, used_bytes: int, reserved_bytes: int) -> Any:
     return Account.update(
         used_bytes=Account.used_bytes + used_bytes, reserved_bytes=Account.reserved_bytes + reserved_bytes
@@ -487,7 +487,7 @@ def _read_item_counts(owner_id: str) -> Any:
     ).where(Account.account_id == owner_id)
 
 
-@prepared.change
+@prepared.deferred
 def _add_item_counts(owner_id: str, entries: int, versions: int, property_bytes: int) -> Any:
     return Account.update(
         entry_count=Account.entry_count + entries,

@@ -17,6 +17,7 @@ from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta.clock import confirmed_time
 from cloudgrpc.meta.connection import build_parameters
 from cloudgrpc.meta.db_errors import reports_damage
+from cloudgrpc.meta.postgres_slots import read_tightest_limit
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -38,10 +39,6 @@ SELECT current_setting('server_version_num')::int / 10000,
        pg_encoding_to_char((SELECT encoding FROM pg_database WHERE datname = current_database())),
        to_regclass('schema_step') IS NOT NULL,
        coalesce(has_schema_privilege(current_schema(), 'CREATE'), false),
-       current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int,
-       (SELECT count(*)::int FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()),
-       (SELECT rolconnlimit FROM pg_roles WHERE rolname = current_user),
-       (SELECT datconnlimit FROM pg_database WHERE datname = current_database()),
        current_setting('fsync') = 'on' AND current_setting('full_page_writes') = 'on'
            AND current_setting('synchronous_commit') <> 'off',
        pg_is_in_recovery()
@@ -199,9 +196,7 @@ def inspect_postgres(settings: config.Database) -> PostgresInspection:
     """Check a PostgreSQL database. Raises: DatabaseUnavailable."""
     with _connect_postgres(settings, CONNECT_S) as cursor:
         before = time.time()
-        major, version, clock, encoding, has_steps, may_create, max_connections, taken, role, base, durable, standby = (
-            _fetch_row(cursor, SERVER_INFO_SQL)
-        )
+        major, version, clock, encoding, has_steps, may_create, durable, standby = _fetch_row(cursor, SERVER_INFO_SQL)
         # Assume the server read its clock halfway through the round trip.
         asked_at = (before + time.time()) / 2
         unusable = _fetch_names(cursor, UNUSABLE_TABLES_SQL) if has_steps else []
@@ -213,9 +208,7 @@ def inspect_postgres(settings: config.Database) -> PostgresInspection:
             encoding,
             _fetch_names(cursor, MIGRATIONS_SQL) if has_steps and "schema_step" not in unusable else [],
             may_create,
-            # The server, role and database each have a connection limit. -1 means unlimited.
-            min(limit for limit in (max_connections, role, base) if limit >= 0),
-            taken,
+            *read_tightest_limit(cursor),
             durable,
             standby,
             unusable,

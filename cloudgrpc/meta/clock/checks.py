@@ -14,7 +14,7 @@ from cloudgrpc.errors import ClockDiffers
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock import confirmed_time, liveness, uptime
 from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.db import locked, now, read_clock
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.nodes.models import Node
 
@@ -39,7 +39,7 @@ def check(read: Callable[[int], ClockReading], repair: TimestampRepair) -> tuple
     suspends time-based deletions. `repair` corrects the timestamps that an incorrect clock wrote to other tables.
     """
     before = _lock()
-    reading = read(now())
+    reading = read(read_clock())
     verdict = evaluate_reading(before, reading)
     is_uneventful = not verdict.finding and not verdict.confirmed_by
     if is_uneventful and confirmed_time.defer_check(reading.now):

@@ -492,7 +492,7 @@ def _absorb(update: AbsorbFile, batch: _Batch) -> None:
     _drop(DropEntries(file.owner_id, [replacement.entry_id]), batch)
 
 
-@prepared.change
+@prepared.deferred
 def _write_version(file_id: str, version_id: str, moment: int, source_id: str) -> Any:
     """Point a file at a version, and hide the file if the entry `source_id` is marked as hidden."""
     source = Entry.alias("source")

@@ -487,7 +487,7 @@ def _start_hold(account_id: str, key_id: str, held_at: int | None) -> Any:
     return DeletingKey.update(held_at=held_at).where(_is_device(account_id, key_id))
 
 
-@prepared.change
+@prepared.deferred
 def _upsert_device(account_id: str, key_id: str, device: str, moment: int) -> Any:
     query = DeletingKey.insert(account=account_id, key_id=key_id, device=device, began_at=moment)
     return query.on_conflict(

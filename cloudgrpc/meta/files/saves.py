@@ -81,13 +81,13 @@ def reconcile_version(principal: Principal, owner_id: str, file_id: str, write: 
         freed_names.forget(file_id)
     if rules.is_ordinary_version(_list_newest_sizes(file_id)):
         return file_id, versions.get_newest_number(file_id)
-    file = Entry.get_by_id(file_id)
     filled_at = write.began_at or now()
     newest, *older = _list_newest_versions(file_id)
     if older and scratch_files.is_placeholder(file_id, older[0].version_id):
         filled_at = older[0].created_at
         changes.delete_versions(owner_id, [older.pop(0).version_id])
     if not older and principal.key:
+        file = Entry.get_by_id(file_id)
         scratch_files.mark(principal, file_id, file.name, newest.version_id if write.is_placeholder else "")
         file_id = _merge_at_freed_name(principal, file, filled_at, may_revive=not write.is_placeholder)
     kept_number = _drop_unchanged_version(principal, owner_id, file_id) if write.only_if_changed else None
@@ -398,10 +398,12 @@ def _is_truncation(principal: Principal, earlier: Version) -> bool:
 def _is_unchanged(principal: Principal, owner_id: str, newest: Version, earlier: Version) -> bool:
     if earlier.is_extra or (newest.size_bytes, newest.link_target) != (earlier.size_bytes, earlier.link_target):
         return False
+    if not digests.have_same_content(newest, earlier, sealing.get_wrapped_key(owner_id), principal):
+        return False
     # Users re-upload a file to replace a damaged version, so that mustn't count as a repeat.
     good = Copy.select(Copy.chunk).where((Copy.chunk == Extent.chunk) & (Copy.state == "good"))
     is_damaged = Extent.select().where((Extent.version == earlier.version_id) & IS_CONTENT & ~fn.EXISTS(good)).exists()
-    return not is_damaged and digests.have_same_content(newest, earlier, sealing.get_wrapped_key(owner_id), principal)
+    return not is_damaged
 
 
 def _list_newest_versions(file_id: str) -> list[Version]:

@@ -26,7 +26,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import is_postgres, locked, now, rows
+from cloudgrpc.meta.db import is_postgres, locked, now, rows, start_clock
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links.models import AlbumMember
 from cloudgrpc.meta.sharing.models import FolderOffer, Share, is_unexpired
@@ -320,7 +320,7 @@ def _get_top_purged_at(entry_id: str) -> Any:
     return select_entries(chain, Entry.purged_at).order_by(chain.c.step.desc()).limit(1)
 
 
-@prepared.exists
+@prepared.deferred
 def _lock(account_id: str) -> Any:
     return locked(Account.select(Account.account_id).where(Account.account_id == account_id))
 
@@ -444,9 +444,11 @@ def lock(account_ids: Iterable[str]) -> None:
 
     SQLite doesn't need locks, because it only allows one writer at a time.
     """
-    if is_postgres():
-        for account_id in sorted(set(account_ids)):
+    if is_postgres() and (ordered_ids := sorted(set(account_ids))):
+        for account_id in ordered_ids:
             _lock(account_id)
+        # This sends the lock requests, and is a separate statement that runs once they've been granted.
+        start_clock()
 
 
 def find_live_child(parent_id: str, name: str) -> ChildEntry | None:

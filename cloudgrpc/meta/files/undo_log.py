@@ -89,7 +89,7 @@ def sweep(limit: int) -> int:
     return _sweep(confirmed_now() - RETENTION_US, limit)
 
 
-@prepared.change
+@prepared.deferred
 def _insert_state(entry_id: str, key_id: str, moment: int, *, is_loss: bool) -> Any:
     """Copy an entry's current parent, name and version to the undo log, as its state until the given time.
 

@@ -18,7 +18,7 @@ from peewee import SQL, Value, fn
 
 from cloudgrpc.core import jobs
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.db import locked, now, read_clock
 from cloudgrpc.meta.jobs.models import Job
 from cloudgrpc.meta.models import limit_condition, new_id
 
@@ -185,7 +185,7 @@ def claim(
     job = _get_state_for_update(kind.name, subject)
     if job is None or job.due_at is None:
         return None
-    moment = now()
+    moment = read_clock()
     has_lease = job.lease_id is not None
     if job.due_at > moment and (has_lease or not is_urgent):
         return None
@@ -219,7 +219,7 @@ def claim(
 
 def renew(attempt: JobAttempt) -> None:
     """Extend the lease of an attempt that is still running."""
-    _renew(attempt.kind.name, attempt.subject, attempt.lease_id, now() + attempt.kind.lease_us)
+    _renew(attempt.kind.name, attempt.subject, attempt.lease_id, read_clock() + attempt.kind.lease_us)
 
 
 def postpone(attempt: JobAttempt, delay_us: int | None = None) -> None:
@@ -387,7 +387,7 @@ def _insert_unless_present(
     ).on_conflict_ignore()
 
 
-@prepared.change
+@prepared.deferred
 def _schedule(kind: str, subject: str, *, account_id: str, moment: int, due_at: int) -> Any:
     """Insert a job that is due at `due_at`. If it already exists, restart it and clear its lease and failures."""
     insertion = Job.insert(kind=kind, subject=subject, account_id=account_id, created_at=moment, due_at=due_at)

@@ -122,12 +122,12 @@ def delete_tail(upload_id: str) -> Any:
     return UploadTail.delete().where(UploadTail.upload == upload_id)
 
 
-@prepared.change
+@prepared.deferred
 def delete_upload_chunks(ids: Sequence[str]) -> Any:
     return UploadChunk.delete().where(UploadChunk.upload.in_(ids))
 
 
-@prepared.change
+@prepared.deferred
 def mark_committed(upload_id: str, entry_id: str, chunks_stored: int, digest: str, version: int) -> Any:
     return Upload.update(
         state="committed", entry_id=entry_id, chunks_stored=chunks_stored, digest=digest, version=version

@@ -27,6 +27,7 @@ from cloudgrpc.meta.files import changes, large_deletions, purging, totals, tree
 from cloudgrpc.meta.files.models import Entry, Extent, Version
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS
 from cloudgrpc.meta.replication import consistency, copies, orphans, spread
 from cloudgrpc.meta.replication.models import Chunk, Copy
 from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
@@ -86,11 +87,7 @@ class Meta:
         the first function runs, unless there aren't enough connections.
         """
         functions = list(works)
-        start = (
-            threading.Barrier(len(functions))
-            if self.is_postgres and len(functions) <= meta_db.POSTGRES_CONNECTIONS
-            else None
-        )
+        start = threading.Barrier(len(functions)) if self.is_postgres and len(functions) <= MAX_CONNECTIONS else None
 
         async def all_at_once() -> list[Any]:
             runs = (self.database.run(_with_barrier(work, start)) for work in functions)

@@ -32,7 +32,8 @@ class TcpProxy:
         self._sockets: list[socket.socket] = []
         self._pumps: list[threading.Thread] = []
         self._listener = socket.create_server((HOST, own_port))
-        self.address = f"{HOST}:{self._listener.getsockname()[1]}"
+        self.port: int = self._listener.getsockname()[1]
+        self.address = f"{HOST}:{self.port}"
         self._accepting = threading.Thread(target=self._accept, daemon=True)
         self._accepting.start()
 
