@@ -19,6 +19,7 @@ from weakref import WeakValueDictionary
 
 from cloudgrpc.chunks.base import (
     CHUNK_ID,
+    LAST_ID,
     ChunkData,
     DiskUsage,
     FreeSpace,
@@ -159,6 +160,10 @@ class BucketStore:
         check_page_token(after)
         ids: list[str] = []
         with self._translate_errors():
+            # Health probes ask for this page. It's always empty, and on S3 a LIST costs as much as twelve GETs.
+            if after == LAST_ID:
+                await self._owner.check()
+                return []
             async with contextlib.aclosing(self._bucket.list_objects("chunks", after and _key(after))) as listing:
                 async for key, _ in listing:
                     if not _is_chunk(key):

@@ -13,6 +13,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 
 from cloudgrpc import errors
 from cloudgrpc.actions.nodes.node_disk import NodeDisk
+from cloudgrpc.chunks.base import LAST_ID
 from cloudgrpc.chunks.bucket import BucketError
 from cloudgrpc.chunks.bucket_store import BucketStore
 from cloudgrpc.config import Config, Data, Store
@@ -66,6 +67,14 @@ def test_throttled_requests_and_lost_responses_are_retried(s3: S3Server, start: 
         with s3.failing("GET", status, times=2):
             assert store.get(chunk.chunk_id) == chunk
     assert usage_counts(store) == (4, 4000)
+
+
+def test_health_probe_detects_outage_without_listing(s3: S3Server, start: Any) -> None:
+    store = start()
+    with s3.failing(LISTS, 403):
+        assert store.page(LAST_ID, 1) == []
+    with s3.failing("", 503), pytest.raises(errors.NodeUnavailable):
+        store.page(LAST_ID, 1)
 
 
 def test_outage_is_never_reported_as_data_loss_or_success(s3: S3Server, start: Any) -> None:
