@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 import pytest
 import requests
 
+from support.clients.app_client import SyncAppClient
 from support.clients.cookie_client import CookieClient
 from support.clients.dav_client import RCLONE_PROPFIND, DavClient
 from support.clients.direct_client import DATA, upload_with_checksum
@@ -72,6 +73,36 @@ def test_checksums_are_reported_for_every_upload_method(dav: DavClient) -> None:
     assert all(re.fullmatch(r"sealed:[\w+/=]+", stored_checksums(dav, name)) for name in expected)
 
 
+@pytest.mark.parametrize("is_chunked", [False, True])
+def test_md5_of_app_upload_is_deferred_until_rclone_asks(idle_cluster: LocalCluster, is_chunked: bool) -> None:
+    app = SyncAppClient(new_user(idle_cluster))
+    data = content(CHUNK + 1)
+    sha1, md5 = expected_checksums(data).split()
+
+    def upload(name: str, checksum: str, status: int = 201) -> None:
+        if not is_chunked:
+            app("PUT", f"/{name}", status, data, OC_Checksum=checksum)
+            return
+        parts = f"/remote.php/dav/uploads/{app.user_id}/{name}"
+        app.send("MKCOL", parts, 201)
+        app.send("PUT", f"{parts}/1", 201, data)
+        app.send("MOVE", f"{parts}/.file", status, Destination=f"{app.address}/{name}", OC_Checksum=checksum)
+
+    for number, wrong in enumerate(expected_checksums(b"other").split()):
+        upload(f"wrong{number}", wrong, 400)
+    upload("a", sha1)
+    upload("b", sha1)
+    upload("declared", md5)
+    rclone = DavClient(app.user, app.root)
+    app.agent = rclone.agent
+    upload("rclone", sha1)
+    app.agent = SyncAppClient.agent
+    both = expected_checksums(data)
+    assert app.checksums("/") == {"a": sha1, "b": sha1, "declared": both, "rclone": both}
+    assert rclone.checksums("/a", "0") == {"a": both}
+    assert set(rclone.checksums("/").values()) == {both}
+
+
 def test_checksums_follow_content_and_cannot_be_set_by_client(dav: DavClient) -> None:
     dav("PUT", "/a", 201, b"first")
     dav("PUT", "/b", 201, MEDIUM)
@@ -130,7 +161,10 @@ def test_unreadable_file_reports_unique_checksum_until_it_is_readable(
     for name in "ab":
         dav.user.upload(name, MEDIUM)
     dav.user.upload("small", b"small")
+    app = SyncAppClient(dav.user)
+    app("PUT", "/deferred", 201, MEDIUM, X_OC_Mtime="5")
     cluster.stop("node1")
+    assert "MD5:" in DavClient(dav.user, app.root).checksums("/")["deferred"]
     reported = dav.checksums("/")
     assert reported["small"] == expected_checksums(b"small")
     assert len({reported["a"], reported["b"], expected_checksums(MEDIUM)}) == 3

@@ -20,7 +20,7 @@ from weakref import WeakValueDictionary
 from cloudgrpc.actions.transfers.downloads import FileChunks
 from cloudgrpc.actions.transfers.readability import check_readable
 from cloudgrpc.chunks.sealed_store import INLINE_BYTES
-from cloudgrpc.core.transfers.checksums import Checksums, make_placeholder_checksums
+from cloudgrpc.core.transfers.checksums import MAX_EAGER_BYTES, Checksums, is_complete, make_placeholder_checksums
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import CloudError, Missing
@@ -76,7 +76,7 @@ class ContentChecksums:
 
     async def get_or_compute(self, account_id: str, version_ids: Sequence[str]) -> dict[str, str]:
         """Return the checksums of these versions, however long it takes, for an account that may read them."""
-        results = await self._db.read(checksums.get_stored, version_ids)
+        results = await self._db.read(checksums.get_complete, version_ids)
         missing = [version_id for version_id in version_ids if version_id not in results]
         semaphore = self._per_account.setdefault(account_id, asyncio.Semaphore(MAX_READS_PER_ACCOUNT))
         tasks = {}
@@ -114,31 +114,37 @@ class ContentChecksums:
             read = _ContentRead(is_awaited)
             self._reads[version_id] = read
             read.task = asyncio.create_task(self._try_compute(version_id, read))
-            read.task.add_done_callback(lambda _: self._reads.pop(version_id))
         read.is_awaited |= is_awaited
         return read.task
 
     async def _try_compute(self, version_id: str, read: _ContentRead) -> str | None:
         try:
             # Another request or gateway may have computed the checksums in the meantime.
-            done = await self._db.read(checksums.get_stored, [version_id])
+            done = await self._db.read(checksums.get_complete, [version_id])
             if version_id in done:
                 return done[version_id]
             if read.is_awaited:
                 return await self._compute(version_id, read)
-            return await self._compute_as_job(version_id, read)
+            computed = await self._compute_as_job(version_id, read)
+            # A client that has joined in the meantime needs the MD5 too, and can't wait for a delayed job.
+            if read.is_awaited and not is_complete(computed or ""):
+                computed = await self._compute(version_id, read)
         except CloudError as error:
             if not isinstance(error, Missing):
                 log.warning("couldn't compute checksums for version %s: %s", version_id, error.code)
             return None
+        else:
+            return computed
+        finally:
+            # A done callback would run later, and let a client join a read that has finished without the MD5.
+            del self._reads[version_id]
 
     async def _compute_as_job(self, version_id: str, read: _ContentRead) -> str | None:
         """Run `_compute` as a job, so that the job queue delays the next attempt if this one fails."""
         stored = await self._db.read(checksums.get_content, version_id)
         attempt = await self._db.run(checksums.start_verification, version_id)
         if attempt is None:
-            # A client may have joined this read in the meantime, and shouldn't have to wait for the job.
-            return await self._compute(version_id, read) if read.is_awaited else None
+            return None
         check = functools.partial(check_readable, self._context, stored.name, version_id, length=stored.size_bytes)
         async with self._jobs.running(attempt, check=check):
             return await self._compute(version_id, read)
@@ -151,7 +157,8 @@ class ContentChecksums:
         stored = await self._db.read(checksums.get_content, version_id)
         page = functools.partial(chunk_lists.list_chunks, version_id, cipher=stored.seal)
         count = count_chunks(stored.size_bytes)
-        content = ContentDigest(Checksums())
+        defer_md5 = not read.is_awaited and stored.size_bytes > MAX_EAGER_BYTES
+        content = ContentDigest(Checksums(defer_md5=defer_md5))
         while content.position < count:
             end = min(count, content.position + CHUNKS_PER_STEP)
             if not read.is_awaited:

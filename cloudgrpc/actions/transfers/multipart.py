@@ -76,7 +76,15 @@ class MultipartUploads:
         return upload
 
     async def put(
-        self, principal: Principal, upload: MultipartUpload, number: int, name: str, size_bytes: int, *, read: Read
+        self,
+        principal: Principal,
+        upload: MultipartUpload,
+        number: int,
+        name: str,
+        size_bytes: int,
+        *,
+        read: Read,
+        defer_md5: bool = False,
     ) -> None:
         """Store a part. On error, none of it is kept, and any earlier part with the same number remains.
 
@@ -93,9 +101,8 @@ class MultipartUploads:
                     read = _chain_reads(
                         self._make_reader(upload, [(leading_chunk, ChunkSlice(0, 0, leading_chunk.length))]), read
                     )
-                await self._store(
-                    principal, upload, part, part.positions, read, content=self._get_digest_before(upload, part)
-                )
+                content = self._get_digest_before(upload, part, defer_md5=defer_md5)
+                await self._store(principal, upload, part, part.positions, read, content=content)
         except BaseException:
             with contextlib.suppress(CloudError):
                 await run(multipart.finish_part, principal, upload.upload_id, part, is_whole=False, keep=keep)
@@ -114,7 +121,7 @@ class MultipartUploads:
         content = self._digests.get_latest(upload.upload_id)
         known_ids = (chunk.chunk_id if chunk else "" for chunk in layout.ready[: content.position])
         if not (content.covers_chunks(known_ids) and content.expect(stated)):
-            content = ContentDigest(Checksums(stated))
+            content = ContentDigest(Checksums(stated, defer_md5=request.defer_md5))
             self._digests.discard(upload.upload_id)
         async with self._abort_on_data_loss(upload):
             for is_ready, group in itertools.groupby(layout.ready[content.position :], key=bool):
@@ -166,14 +173,16 @@ class MultipartUploads:
         await self._db.run(uploads.abort, upload.upload_id)
         self._digests.discard(upload.upload_id)
 
-    def _get_digest_before(self, upload: MultipartUpload, part: PartAttempt) -> ContentDigest | None:
+    def _get_digest_before(
+        self, upload: MultipartUpload, part: PartAttempt, *, defer_md5: bool
+    ) -> ContentDigest | None:
         """Return the running digest up to the part's first chunk, if it's known."""
         if not part.size_bytes:
             return None
         content = self._digests.resume_at(upload.upload_id, part.positions.start)
         if (part.start_bytes - part.lead_bytes) % CHUNK_BYTES:
             return None
-        return content if part.positions.start else ContentDigest(Checksums())
+        return content if part.positions.start else ContentDigest(Checksums(defer_md5=defer_md5))
 
     async def _store(
         self,

@@ -95,7 +95,7 @@ class _Upload:
 
     def encrypt(self, *, compress: bool) -> None:
         request = self.file.request
-        content = ContentDigest(for_upload(request.size_bytes, request.stated_checksums))
+        content = ContentDigest(for_upload(request.size_bytes, request.stated_checksums, defer_md5=request.defer_md5))
         # A small file has one chunk, or none if it is empty.
         for chunk in self.plan.planned:
             parts = [self.file.content]

@@ -78,7 +78,7 @@ class Uploads:
         )
         read = with_access_checks(self._context.db, request.principal, request.parent_id, read)
         planned = chunk_range.plan()
-        content = ContentDigest(for_upload(request.size_bytes, request.stated_checksums))
+        content = ContentDigest(for_upload(request.size_bytes, request.stated_checksums, defer_md5=request.defer_md5))
         try:
             async with self._get_begin_lock(request):
                 begun = await run(upload_start.begin, upload_id, request, planned, self._lease_us, self.limits)

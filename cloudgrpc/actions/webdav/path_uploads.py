@@ -65,6 +65,7 @@ def make_upload_request(request: DavRequest, target: DavUploadTarget, file: Inco
         attributes=file.attributes,
         only_if_changed=True,
         stated_checksums=file.stated_checksums,
+        defer_md5=request.is_by_app,
     )
 
 

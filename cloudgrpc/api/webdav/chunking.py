@@ -116,7 +116,9 @@ class ChunkedUploadRoutes:
         upload = await self._multipart_uploads.find_open(caller, name)
         read = RequestBody(request).read_strict
         try:
-            await self._multipart_uploads.put(caller, upload, number, part_name, size_bytes, read=read)
+            await self._multipart_uploads.put(
+                caller, upload, number, part_name, size_bytes, read=read, defer_md5=headers.is_sync_app(request)
+            )
         except QuotaExceeded:
             # Discard the stored parts, or the quota they use would block smaller photos that do fit. Only do this for
             # Android: it's the only app known to check which parts exist on every attempt, so it will notice that

@@ -65,7 +65,7 @@ def build_dav_request(request: Request, caller: Caller, names: Names, mount: mou
 
     Sync apps are detected by User-Agent, because other clients use the same URL prefixes.
     """
-    is_by_app = _SYNC_APP.search(request.headers.get("user-agent", "")) is not None
+    is_by_app = is_sync_app(request)
     if is_by_app and caller.key and caller.key.is_for_backups:
         # Reject sync apps that use a backup key. They delete and overwrite files unconditionally, so they need the
         # trash and previous versions as a safety net.
@@ -75,6 +75,10 @@ def build_dav_request(request: Request, caller: Caller, names: Names, mount: mou
     return DavRequest(
         caller, names, conditions, mount.root, is_by_app, makes_parents, mount.is_for_apps, is_android(request)
     )
+
+
+def is_sync_app(request: Request) -> bool:
+    return _SYNC_APP.search(request.headers.get("user-agent", "")) is not None
 
 
 def is_android(request: Request) -> bool:

@@ -43,13 +43,18 @@ class _Adler32:
 
 
 class Checksums:
-    """Running checksums of the bytes added so far. `stated` has the checksums that the client declared."""
+    """Running checksums of the bytes added so far. `stated` has the checksums that the client declared.
 
-    def __init__(self, stated: DeclaredChecksums = ()) -> None:
+    MD5 is the slowest, and sync apps never use it. With `defer_md5`, it's only computed if the client declared it.
+    SHA-1 can't wait, because the apps detect conflicts with it, and their listings only include stored checksums.
+    """
+
+    def __init__(self, stated: DeclaredChecksums = (), *, defer_md5: bool = False) -> None:
         self._stated = stated
+        reported = ("SHA1",) if defer_md5 else REPORTED_ALGORITHMS
         self._hashes = {
             name: _Adler32() if name == "ADLER32" else hashlib.new(name.lower(), usedforsecurity=False)
-            for name in {*REPORTED_ALGORITHMS, *dict(stated)}
+            for name in {*reported, *dict(stated)}
         }
 
     def add(self, data: bytes | memoryview) -> None:
@@ -69,7 +74,8 @@ class Checksums:
     @property
     def text(self) -> str:
         """The checksums in the format of the oc:checksums property."""
-        return " ".join(f"{name}:{self._hashes[name].hexdigest()}" for name in REPORTED_ALGORITHMS)
+        names = [name for name in REPORTED_ALGORITHMS if name in self._hashes]
+        return " ".join(f"{name}:{self._hashes[name].hexdigest()}" for name in names)
 
     def check(self, file_name: str) -> None:
         """Verify the content against the declared checksums. Raises: ChecksumWrong."""
@@ -78,9 +84,16 @@ class Checksums:
                 raise ChecksumWrong(name=file_name, algorithm=name)
 
 
-def for_upload(size_bytes: int, stated: DeclaredChecksums | None) -> Checksums | None:
+def for_upload(size_bytes: int, stated: DeclaredChecksums | None, *, defer_md5: bool) -> Checksums | None:
     """Return a hasher to run during an upload, or None if the checksums can be computed on demand later."""
-    return Checksums(stated or ()) if stated is not None or size_bytes <= MAX_EAGER_BYTES else None
+    if size_bytes <= MAX_EAGER_BYTES:
+        return Checksums(stated or ())
+    return None if stated is None else Checksums(stated, defer_md5=defer_md5)
+
+
+def is_complete(text: str) -> bool:
+    """Return whether a version's stored checksums include every reported algorithm."""
+    return all(f"{name}:" in text for name in REPORTED_ALGORITHMS)
 
 
 def make_placeholder_checksums(version_id: str) -> str:

@@ -9,6 +9,7 @@ from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.jobs import DIGEST
+from cloudgrpc.core.transfers.checksums import is_complete
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
@@ -59,6 +60,11 @@ def get_stored(version_ids: Sequence[str]) -> dict[str, str]:
     return {version_id: text for version_id, text in decrypted.items() if text}
 
 
+def get_complete(version_ids: Sequence[str]) -> dict[str, str]:
+    """Like `get_stored`, but also omit versions whose MD5 was deferred."""
+    return {version_id: text for version_id, text in get_stored(version_ids).items() if is_complete(text)}
+
+
 def get_content(version_id: str) -> StoredContent:
     """Look up a version, regardless of who owns it. Raises: Missing, KeyDamaged, MasterKeyMissing."""
     row = _get_row(version_id)
@@ -92,7 +98,7 @@ def store_computed(version_id: str, digest: str, checksums: str) -> None:
     A claim is a digest that a client reported for a direct upload, whose bytes the gateway didn't see. A false claim is
     corrected and reported to the owner. The version is kept, because it may contain someone's work.
 
-    `digest` and `checksums` (SHA-1 and MD5, for WebDAV) are passed in unencrypted, and are stored encrypted if the
+    `digest` and `checksums` (for WebDAV) are passed in unencrypted, and are stored encrypted if the
     version is encrypted.
 
     Raises: Missing, KeyDamaged, MasterKeyMissing.

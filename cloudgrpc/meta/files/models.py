@@ -167,6 +167,7 @@ class Version(Table):
     claimed_by = TextField(default="")
 
     # The WebDAV checksums, as "SHA1:<hex> MD5:<hex>", encrypted like the digest. Empty until they've been computed.
+    # The MD5 may be missing until a client asks for it.
     checksums = TextField(default="")
 
     # Whether the version is kept beyond the version limit (see `core.files.retention`). An extra version doesn't count

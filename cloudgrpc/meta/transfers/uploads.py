@@ -57,6 +57,8 @@ class UploadRequest:
     only_if_changed: bool = False
     # The checksums that the content must match, or None if the client doesn't use checksums.
     stated_checksums: DeclaredChecksums | None = None
+    # Whether the client is known not to ask for the file's MD5 afterwards.
+    defer_md5: bool = False
     # Only for files that the server had already accepted on another timeline.
     ignores_quota: bool = False
 

@@ -48,7 +48,8 @@ def add_extras(caller: Caller, resources: Sequence[DavResource], extra_fields: E
     if extra_fields.checksums:
         files = {resource.entry.version_id: resource for resource in resources if isinstance(resource.entry, File)}
         for version_id, text in checksums.get_stored(list(files)).items():
-            files[version_id].checksums = text
+            # Keep an unreadable file's placeholders, because the stored checksums may have no MD5.
+            files[version_id].checksums = files[version_id].checksums or text
     for entry_id in favourites.filter_ids(caller, list(by_id)) if extra_fields.favourites else ():
         by_id[entry_id].is_favourite = True
     for entry_id in _select_linked(caller.account_id, now(), list(by_id)) if extra_fields.links else ():

@@ -110,7 +110,7 @@ def find(request: DavRequest, *, with_usage: bool, with_checksums: bool = False)
         resource = replace(resource, usage=storage_use.get_summary(resolved.drive_id))
     if with_checksums and isinstance(resource.entry, File):
         version_id = resource.entry.version_id
-        resource.checksums = checksums.get_stored([version_id]).get(version_id, "")
+        resource.checksums = checksums.get_complete([version_id]).get(version_id, "")
     return resolved, resource
 
 
