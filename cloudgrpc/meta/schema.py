@@ -116,6 +116,14 @@ def list_applied_migrations() -> list[str]:
     return sorted(name for (name,) in DATABASE.execute_sql("SELECT name FROM schema_step").fetchall())
 
 
+def check_not_newer(known_migrations: Collection[str]) -> list[str]:
+    """Check that a newer gateway hasn't migrated the database, and return its migrations. Raises: SchemaNewer."""
+    applied = list_applied_migrations()
+    if unknown := [name for name in applied if name not in known_migrations]:
+        raise SchemaNewer(steps=", ".join(unknown))
+    return applied
+
+
 def has_tables() -> bool:
     """Return whether a gateway or a copy from SQLite has created the tables."""
     return bool(DATABASE.obj.table_exists("schema_step"))

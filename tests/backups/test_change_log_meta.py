@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from cloudgrpc.core.backups import backup_format
+from cloudgrpc.errors import SchemaNewer
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import account_admin
 from cloudgrpc.meta.accounts.models import SiteSetting
@@ -234,3 +235,13 @@ def test_segment_is_timestamped_before_change_marks_are_read(database, log, capl
         written = log.ship()
     read_at_s = next(record.created for record in caplog.records if "change_mark" in record.message)
     assert written.made.made_at / 1_000_000 <= read_at_s
+
+
+def test_segment_is_not_written_for_newer_schema(database: Meta, alice: Caller) -> None:
+    ((last,),) = database.rows("SELECT max(name) FROM schema_step")
+    database.sql(f"UPDATE schema_step SET name = '9999_future' WHERE name = '{last}'")
+    try:
+        with pytest.raises(SchemaNewer):
+            database.read(change_marks.write_segment, io.BytesIO(), "test")
+    finally:
+        database.sql(f"UPDATE schema_step SET name = '{last}' WHERE name = '9999_future'")

@@ -30,11 +30,14 @@ class ReadinessResult:
 
 class ReadinessCheck:
     def __init__(self, nodes: NodeRegistry) -> None:
+        self.is_stopping = False
         self._nodes = nodes
         self._shared_check = SingleFlight(self._run_check, PATIENCE_S)
 
     async def check(self) -> ReadinessResult:
         """Check readiness, returning within `PATIENCE_S` even if the database hangs."""
+        if self.is_stopping:
+            return ReadinessResult(False, False, ["The gateway is shutting down."])
         try:
             return await self._shared_check.get_result()
         except TimeoutError:

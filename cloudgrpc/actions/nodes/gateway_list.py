@@ -1,11 +1,15 @@
-"""Let gateways discover each other's node-facing addresses, so that a node can open tunnels to all of them."""
+"""Let gateways discover each other, so that nodes can tunnel to all of them and one can take over from another."""
 
 from __future__ import annotations
 
+import asyncio
 import math
+import secrets
+import socket
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.errors import CloudError
+from cloudgrpc.meta.nodes import live_gateways, nodes
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
@@ -20,8 +24,13 @@ class GatewayList:
 
     def __init__(self, database: Database, address: str) -> None:
         self.others: list[str] = []
+        self.hostname = socket.gethostname()
         self._db = database
         self._address = address
+        self._process_id = secrets.token_hex(8)
+        self._has_withdrawn = False
+        # Stops a renewal in progress from bringing back a withdrawn lease.
+        self._lease_lock = asyncio.Lock()
         # The monotonic time until which a gateway from an older release may be running. Until the first renewal, assume
         # that there is one.
         self._older_until = math.inf if address else 0.0
@@ -45,3 +54,17 @@ class GatewayList:
             self._older_until = clock.monotonic() + lease_us / 1_000_000
         elif self._older_until == math.inf:
             self._older_until = 0.0
+        async with self._lease_lock:
+            if not self._has_withdrawn:
+                await self._db.run(live_gateways.renew, self._process_id, self.hostname, lease_us)
+
+    async def withdraw(self) -> set[str]:
+        """Record that this gateway is stopping, and return the hostnames of those known to be serving."""
+        if not self._address:
+            return set()
+        self._has_withdrawn = True
+        try:
+            async with self._lease_lock:
+                return await self._db.run(live_gateways.withdraw, self._process_id)
+        except CloudError:
+            return set()

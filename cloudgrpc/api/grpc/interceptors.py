@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import functools
 import hmac
@@ -34,6 +35,9 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 VISITOR_METADATA_KEYS = frozenset({rpc.CLIENT_KEY, "user-agent"})
+
+# The streams that a stopping gateway waits for. Event streams and tunnels never finish, and unary calls are brief.
+TRANSFER_METHODS = ("/UploadFile", "/PutChunks", "/DownloadFile", "/ExportAccount")
 
 Context = grpc.aio.ServicerContext[Any, Any]
 
@@ -95,6 +99,24 @@ class RequestMeter(grpc.aio.ServerInterceptor):
             return response
 
         return handle_unary
+
+
+class TransferTracker(grpc.aio.ServerInterceptor):
+    """Tracks the uploads and downloads in progress, so that a stopping gateway can let them finish."""
+
+    def __init__(self) -> None:
+        self._calls: set[asyncio.Task[Any]] = set()
+
+    def is_busy(self) -> bool:
+        return bool(self._calls)
+
+    async def intercept_service(
+        self, continuation: Callable[[grpc.HandlerCallDetails], Awaitable[Handler]], details: grpc.HandlerCallDetails
+    ) -> Handler:
+        if str(details.method).endswith(TRANSFER_METHODS) and (call := asyncio.current_task()):
+            self._calls.add(call)
+            call.add_done_callback(self._calls.discard)
+        return await continuation(details)
 
 
 class ErrorInterceptor(grpc.aio.ServerInterceptor):

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, SQL, Select, TextField, fn
 
 from cloudgrpc.core.backups.change_log import REMOVED_PREFIX
-from cloudgrpc.meta import prepared, schema
+from cloudgrpc.meta import prepared, schema, schema_steps
 from cloudgrpc.meta.backups import backup
 from cloudgrpc.meta.backups.change_triggers import KEY_FIELDS
 from cloudgrpc.meta.backups.models import ChangeLog, ChangeMark
@@ -67,9 +67,9 @@ def write_segment(file: BinaryIO, program: str) -> WrittenSegment:
     # The statistics for the marks table are always stale, so PostgreSQL might scan a whole table to find three rows.
     prefer_indexes()
     sections = [section for table in marked_tables for section in _build_sections(table)]
-    return WrittenSegment(
-        backup.write_rows(file, program, sections, schema.list_applied_migrations()), start, id_ranges
-    )
+    # An older gateway would leave out the columns that it doesn't know, and a restore would lose them.
+    migrations = schema.check_not_newer(schema_steps.list_names())
+    return WrittenSegment(backup.write_rows(file, program, sections, migrations), start, id_ranges)
 
 
 def delete_written(written: WrittenSegment) -> None:

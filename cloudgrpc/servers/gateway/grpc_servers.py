@@ -139,6 +139,7 @@ def build_client_server(
         ErrorInterceptor(components.audit.record_rejection, components.users.site.adapt_advice),
         AdmissionInterceptor(build_request_runner(components), proxies),
         ClusterSecretInterceptor(secret),
+        components.monitoring.grpc_transfers,
     ]
     server = grpc.aio.server(interceptors=interceptors, options=rpc.SERVER_OPTIONS)
     grpc_only_rpcs = _build_credential_guard(components).wrap_servicers(

@@ -1,7 +1,7 @@
 """Tell the reverse proxy whether to send requests to this gateway.
 
 The proxy polls each gateway's readiness check, and balances requests across those that pass. When a gateway is told to
-stop, it first fails the check and then finishes its in-flight requests (connection draining). This lets a machine's
+stop, it first fails the check and then finishes its in-flight requests (connection draining). This lets
 gateways restart one at a time without failing any requests.
 """
 
@@ -18,6 +18,8 @@ from cloudgrpc.errors import CloudError
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from cloudgrpc.actions.monitoring.readiness import ReadinessCheck
+    from cloudgrpc.actions.nodes.gateway_list import GatewayList
     from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Config
 
@@ -31,6 +33,9 @@ PROXY_DETECTION_S = 2.0
 # after which systemd kills a service.
 DRAIN_TIMEOUT_S = 60.0
 
+# How long a stopping gateway waits for the database to say whether other gateways are serving.
+WITHDRAW_TIMEOUT_S = 3.0
+
 # How long the first gateway waits for the nodes before serving without them. It's enough for two probes.
 NODE_WAIT_S = 7.0
 
@@ -41,9 +46,13 @@ class ProxyReadiness:
     If a firewall blocks an additional gateway's cluster port, that gateway stays idle instead of failing requests.
     """
 
-    def __init__(self, config: Config, nodes: NodeRegistry, stop: asyncio.Event) -> None:
+    def __init__(
+        self, config: Config, nodes: NodeRegistry, gateways: GatewayList, readiness: ReadinessCheck, stop: asyncio.Event
+    ) -> None:
         self._config = config
         self._nodes = nodes
+        self._gateways = gateways
+        self._readiness = readiness
         self._stop = stop
         self._started_s = time.monotonic()
         self._is_watched_by_proxy = False
@@ -66,15 +75,33 @@ class ProxyReadiness:
         """Wait until the gateway is told to stop, the proxy has noticed, and in-flight requests have finished."""
         await self._stop.wait()
         deadline = time.monotonic() + DRAIN_TIMEOUT_S
-        if self._is_watched_by_proxy:
+        self._readiness.is_stopping = True
+        has_remote_gateway = await self._withdraw()
+        may_have_load_balancer = has_remote_gateway and bool(self._config.http.port)
+        if self._is_watched_by_proxy or may_have_load_balancer:
             await asyncio.sleep(PROXY_DETECTION_S)
         # If there's no other gateway, waiting for in-flight requests would only prolong the outage for everyone else.
-        if not await self._is_another_in_service():
+        if not (has_remote_gateway or await self._is_local_gateway_in_service()):
             return
         while is_busy() and time.monotonic() < deadline:  # noqa: ASYNC110 - no event says that a port is idle
             await asyncio.sleep(0.1)
 
-    async def _is_another_in_service(self) -> bool:
+    async def _withdraw(self) -> bool:
+        """Tell the other gateways that this one is stopping, and return whether one on another server is serving."""
+        withdrawal = asyncio.create_task(self._gateways.withdraw())
+        # Unlike `asyncio.timeout`, this doesn't wait for a stuck transaction to be cancelled.
+        await asyncio.wait([withdrawal], timeout=WITHDRAW_TIMEOUT_S)
+        if not withdrawal.done():
+            withdrawal.cancel()
+            # The database may only be busy, so rely on the last list that it gave us.
+            return bool(self._gateways.others)
+        hostnames = withdrawal.result()
+        if self._config.gateway.processes > 1:
+            # This server's other gateways are asked directly, because one may be running without being in service.
+            hostnames.discard(self._gateways.hostname)
+        return bool(hostnames)
+
+    async def _is_local_gateway_in_service(self) -> bool:
         gateway_count = self._config.gateway.processes
         if gateway_count <= 1:
             return False

@@ -37,6 +37,7 @@ from cloudgrpc.servers.gateway.grpc_servers import build_client_server, build_cl
 from cloudgrpc.servers.gateway.http_servers import HttpServers
 from cloudgrpc.servers.gateway.join_endpoint import choose_listening_host
 from cloudgrpc.servers.gateway.proxy_readiness import ProxyReadiness
+from cloudgrpc.servers.gateway.schema_watch import watch_schema
 from cloudgrpc.servers.gateway.tasks import build_maintenance
 from cloudgrpc.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
 from cloudgrpc.servers.renewal import keep_renewed, make_gateway_renewer
@@ -170,7 +171,9 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         if certificates and cluster_server:
             cluster_credentials = rpc.server_credentials(certificates.tls, demand=True)
             rpc.listen(cluster_server, *config.own_cluster_endpoint, "[cluster] listen", cluster_credentials)
-        proxy_readiness = ProxyReadiness(config, components.cluster.nodes, stop)
+        proxy_readiness = ProxyReadiness(
+            config, components.cluster.nodes, components.cluster.gateways, components.monitoring.readiness, stop
+        )
         http = HttpServers(proxy_readiness)
         await http.start(config, components, database, user_rpcs, certificates)
         await components.monitoring.health.update_statuses()
@@ -184,7 +187,9 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
             # work continues while in-flight requests finish.
             await run_until_stopped(
                 asyncio.Event(),
-                proxy_readiness.wait_until_drained(http.is_busy),
+                proxy_readiness.wait_until_drained(
+                    lambda: http.is_busy() or components.monitoring.grpc_transfers.is_busy()
+                ),
                 full_disk.run(),
                 *_build_background_coroutines(config, components, certificates),
             )
@@ -244,6 +249,8 @@ def _build_background_coroutines(
     It isn't renewed while an upgrade is being tested, because nothing may change until a rollback is ruled out.
     """
     work = [build_maintenance(components).run()]
+    if config.database.host:
+        work.append(watch_schema(components.dependencies.database))
     is_first_process = config.gateway.number == 1
     if certificates and is_first_process and not (config.data_folder / UPGRADE_TEST_MARKER).exists():
         work.append(

@@ -18,6 +18,7 @@ from cloudgrpc.actions.monitoring.traffic import TrafficLog
 from cloudgrpc.actions.nodes.local_disks import LocalDisks
 from cloudgrpc.api.grpc import health
 from cloudgrpc.api.grpc.health import HealthReporter, full_service_names
+from cloudgrpc.api.grpc.interceptors import TransferTracker
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.servers.gateway.alerting import AlertProbes, build_alerts
 from cloudgrpc.servers.gateway.placeholder_secrets import PlaceholderSecretMonitor
@@ -47,6 +48,7 @@ class MonitoringComponents:
         self.speeds = SpeedMonitor(shared.metrics, TrafficLog(config.data_folder, config.gateway.number))
         sample_speeds = make_periodic_task(self.speeds.run_once, speeds.SAMPLE_INTERVAL_S, begins_with_pause=True)
         registry.add(process_tasks={"speeds": sample_speeds}, close=self.speeds.close)
+        self.grpc_transfers = TransferTracker()
         self.readiness = ReadinessCheck(cluster.nodes)
         registry.add(close=self.readiness.close)
         # Only a plaintext cluster (no certificates in `trust`) serves nodes on the client port.

@@ -1,0 +1,25 @@
+"""Record which gateway processes are serving, as leases that expire if a process crashes.
+
+The addresses in `nodes.announce_gateway` can't tell us this. Several gateways may share one, and nodes still need a
+gateway's address while it drains.
+"""
+
+from __future__ import annotations
+
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.models import Lease
+from cloudgrpc.meta.nodes import nodes
+
+LEASE_PREFIX = "serving as "
+
+
+def renew(process_id: str, hostname: str, lease_us: int) -> None:
+    nodes.acquire_leases([LEASE_PREFIX + process_id], hostname, lease_us)
+
+
+def withdraw(process_id: str) -> set[str]:
+    """Delete this process's lease and any left by crashes. Return the hostnames of the gateways still serving."""
+    is_gateway = Lease.name.startswith(LEASE_PREFIX)
+    is_own = Lease.name == LEASE_PREFIX + process_id
+    Lease.delete().where(is_gateway, is_own | (Lease.until_at < now())).execute()
+    return {lease.holder for lease in Lease.select().where(is_gateway)}
