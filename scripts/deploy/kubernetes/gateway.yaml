@@ -3,12 +3,16 @@ kind: Deployment
 metadata: {name: gateway}
 spec:
   replicas: 2
+  # A new version may migrate the database, which isn't safe while an older gateway is running.
+  strategy: {type: Recreate}
   selector:
     matchLabels: {app: gateway}
   template:
     metadata:
       labels: {app: gateway}
     spec:
+      # Covers the preStop hook (5 s), draining (60 s) and sending the last changes to the nodes.
+      terminationGracePeriodSeconds: 100
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:

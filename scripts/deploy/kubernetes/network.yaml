@@ -4,6 +4,7 @@ metadata: {name: drive}
 spec:
   type: LoadBalancer
   externalTrafficPolicy: Local  # keeps people's addresses, by which rate limits count
+  sessionAffinity: ClientIP  # an upload whose parts reach different gateways has to be read back from the nodes
   selector: {app: gateway}
   ports: [{name: https, port: 443, targetPort: 8443}]
 ---
