@@ -17,6 +17,12 @@ IS_ON_TOP = """(element) => {
     const {x, y, width, height} = element.getBoundingClientRect();
     return [y + 2, y + height - 2].every((at) => element.contains(document.elementFromPoint(x + width / 2, at)));
 }"""
+STORED_DESTINATIONS = """() => new Promise((resolve) => {
+    indexedDB.open("cloudgrpc-destinations").onsuccess = ({target}) => {
+        const request = target.result.transaction("destinations").objectStore("destinations").getAll();
+        request.onsuccess = () => resolve(request.result.map(({folder}) => folder?.name));
+    };
+})"""
 ABORT_WRITES = "() => { IDBObjectStore.prototype.put = function () { this.transaction.abort(); }; }"
 FILL_STORAGE = (
     """() => { IDBObjectStore.prototype.put = () => { throw new DOMException("", "QuotaExceededError"); }; }"""
@@ -67,8 +73,13 @@ def close_tab(tab, connection=None):
     tab.cluster.wait(lambda: not tab.page.evaluate("navigator.locks.query()")["held"], what="the closed tab's locks")
 
 
+def reload_when_stored(tab, folder_name):
+    tab.cluster.wait(lambda: folder_name in tab.page.evaluate(STORED_DESTINATIONS))
+    tab.page.reload()
+
+
 def choose_folder(tab, name):
-    tab.press("Folder Files")
+    tab.touch(tab.page.locator("#save-folder"))
     tab.touch(tab.page.get_by_role("dialog").get_by_role("button", name=name))
     expect(tab.page.get_by_role("dialog").get_by_role("heading", level=3)).to_have_text(name)
     tab.press("Save here")
@@ -169,11 +180,36 @@ def test_persistent_storage_is_requested_once_browser_has_only_copy(phone, conne
     phone.cluster.wait(lambda: phone.page.evaluate("window.hasAsked"))
 
 
-def test_kept_photo_goes_to_root_if_its_folder_was_deleted(phone, user, folder, connection):
+def test_scan_keeps_its_name_and_private_folder_after_reload(phone, user, folder):
+    medical = user.mkdir("Medical")
+    user.share(folder, new_user(user.cluster).email)
+    phone.press("Add")
+    phone.press("Scan", "menuitem")
+    choose(phone, "Take a photo", "button", jpeg())
+    expect(phone.page.locator(".save-form")).to_contain_text("Shared with")
+    phone.field("Name").fill("Results")
+    choose_folder(phone, "Medical")
+    reload_when_stored(phone, "Medical")
+    phone.sees("Only you")
+
+    phone.page.goto("/files/Bills")
+    phone.page.locator(".empty").wait_for()
+    phone.press("Add")
+    phone.press("Scan", "menuitem")
+    phone.press("Save to “{folder}”", folder="Medical")
+    phone.lists("Results.pdf")
+    assert (user.names(medical), user.names(folder)) == (["Results.pdf"], [])
+
+
+def test_kept_photo_asks_for_another_folder_if_its_own_was_deleted(phone, user, folder, connection):
     photograph_offline(phone, connection)
     close_tab(phone, connection)
     user.delete(folder)
     phone.page.goto("/")
+    phone.press("View", "link")
+    phone.press("Choose a folder")
+    phone.press("Save here")
+    phone.press("Save to “{folder}”", folder="Files")
     phone.lists("page.jpg")
     wait_for_kept(phone)
 
@@ -200,7 +236,8 @@ def test_shared_pdf_waits_for_name_and_folder(phone, user, folder, bill, tmp_pat
     phone.press("View", "link")
     phone.field("Name").fill("Water 1/2027")
     choose_folder(phone, "Bills")
-    phone.press("Save")
+    reload_when_stored(phone, "Bills")
+    phone.press("Save to “{folder}”", folder="Bills")
     phone.lists("Water 1-2027.pdf")
     assert user.download(user.ls(folder).files[0].file_id) == bill.read_bytes()
     wait_for_kept(phone)
@@ -211,7 +248,7 @@ def test_shared_files_confirmed_offline_are_uploaded_on_next_visit(phone, user, 
     photo.write_bytes(jpeg())
     connection.drop()
     phone.share(bill, photo)
-    phone.press("Save")
+    phone.press("Save to “{folder}”", folder="Files")
     phone.page.wait_for_url(f"{phone.address}/")
     close_tab(phone, connection)
     phone.page.goto("/")
@@ -221,7 +258,7 @@ def test_shared_files_confirmed_offline_are_uploaded_on_next_visit(phone, user, 
 def test_shared_file_survives_cancelled_name_conflict_and_can_be_discarded(phone, user, bill):
     user.upload(bill.name, b"another bill")
     phone.share(bill)
-    phone.press("Save")
+    phone.press("Save to “{folder}”", folder="Files")
     phone.page.get_by_role("dialog").wait_for()
     phone.keys("Escape")
     phone.press("View", "link")
@@ -262,7 +299,7 @@ def test_scan_saves_rotated_and_reordered_pages_as_one_small_pdf(visit, user, fo
     tab.assert_accessible()
     tab.page.evaluate("scrollTo(0, 0)")
     tab.page.screenshot(path=tmp_path / "pages.png")
-    save = tab.page.get_by_role("button", name=tab.say("Save PDF"))
+    save = tab.page.get_by_role("button", name=tab.say("Save to “{folder}”", folder="Bills"))
     assert save.evaluate(IS_ON_TOP)
 
     tab.press("Enlarge page {n}", n=1)
@@ -283,7 +320,7 @@ def test_scan_saves_rotated_and_reordered_pages_as_one_small_pdf(visit, user, fo
     tab.page.goto("/")
     tab.press("Continue", "link")
     tab.field("Name").fill("Lease")
-    tab.press("Save PDF")
+    tab.press("Save to “{folder}”", folder="Bills")
     tab.lists("Lease.pdf")
     wait_for_kept(tab)
     content = user.download(user.ls(folder).files[0].file_id)

@@ -45,7 +45,7 @@ def test_receipt_captured_with_scan_is_found_by_a_word_on_it(visit, user, tmp_pa
     phone.press("Scan", "menuitem")
     choose(phone, "Take a photo", "button", printed_pages.photograph(tilt=9, height=3000))
     phone.field("Name").fill("Paper")
-    phone.press("Save PDF")
+    phone.press("Save to “{folder}”", folder="Files")
     phone.lists("IMG_1.jpg", "Paper.pdf")
     wait_for_previews(user.cluster)
     phone.search("brouette")

@@ -6,6 +6,8 @@ import { size, time } from "../lib/format.ts";
 import { t, translate } from "../lib/language.ts";
 import { address, navigate, pathTo } from "../lib/router.ts";
 import { account, isSelling, storage } from "../lib/session.ts";
+import { RefreshError } from "../ui/loading_states.tsx";
+import { UncaughtErrorNote } from "../ui/error_boundary.tsx";
 import { Brand } from "../ui/brand.tsx";
 import { Dialogs, Toasts } from "../ui/dialogs.tsx";
 import { submitHandler } from "../ui/forms.ts";
@@ -14,7 +16,7 @@ import { lazyView } from "../ui/lazy.tsx";
 import { Link } from "../ui/link.tsx";
 import { Icon } from "../ui/parts.tsx";
 import { StorageBanner } from "../features/accounts/index.ts";
-import { confirmedAt, isFolderList, searchUrl } from "../features/files/index.ts";
+import { confirmedAt, hasRefreshFailed, isFolderList, refresh, searchUrl } from "../features/files/index.ts";
 import { PasskeyOffer } from "../features/passkeys/index.ts";
 import { BackupReminder } from "../features/backup/index.ts";
 import { announcement, NotificationsButton } from "../features/notifications/index.ts";
@@ -208,6 +210,8 @@ function Banners(): JSX.Element {
             : t("Can't reach the server. What you see may be out of date.")}
         </Note>
       )}
+      {isOnline.value && hasRefreshFailed.value && <RefreshError retry={refresh} />}
+      <UncaughtErrorNote />
       {isReadOnly.value && (
         <Note icon="info">{t("The server is currently read-only. You can still view and download files.")}</Note>
       )}

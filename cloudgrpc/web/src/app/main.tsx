@@ -1,14 +1,15 @@
 /** The web app's entry point. The views are listed in routes.tsx. */
 import { effect, untracked } from "@preact/signals";
 import { type JSX, render } from "preact";
-import { isOnline, setSignInPrompt } from "../lib/api.ts";
+import { setSignInPrompt } from "../lib/api.ts";
 import { language, loadMessages, t, translate } from "../lib/language.ts";
 import { withoutMarks } from "../lib/direction_marks.ts";
 import { clearSessionCaches, installPage, reloadIfOutdated, watchCacheOwner, watchRefusals } from "../lib/offline.ts";
 import { adaptToBrowser } from "../lib/old_browsers.ts";
 import { address, startRouter } from "../lib/router.ts";
 import { account, isSignedIn, refreshAccount, refreshOffer, refreshStorage, resumeSigningOut } from "../lib/session.ts";
-import { watchConnection } from "../lib/connection.ts";
+import { onReconnect, watchConnection } from "../lib/connection.ts";
+import { ErrorBoundary, watchUncaughtErrors } from "../ui/error_boundary.tsx";
 import { showLogoInTab, siteName } from "../ui/brand.tsx";
 import { SignInPage, signInWithDialog } from "../features/accounts/index.ts";
 import { importOrUpload, resumeBackup } from "../features/backup/index.ts";
@@ -27,6 +28,9 @@ import { currentRoute, ROUTES } from "./routes.tsx";
 const RETRY_MS = 5000;
 const INSTALL_DELAY_MS = 2000; // so the first view doesn't compete for bandwidth
 
+/** The account that this page started with. */
+let userId: string | undefined;
+
 function App(): JSX.Element {
   const Page = currentRoute().view;
   if (!isSignedIn.value || Page === SignInPage) return <SignInPage />;
@@ -39,9 +43,10 @@ function App(): JSX.Element {
 
 /** Check again who is signed in, since another tab may have switched accounts. */
 async function refreshSession(): Promise<void> {
-  const before = account.value?.userId;
   await refreshAccount();
-  if (before && before !== account.value?.userId) return location.reload();
+  const before = userId;
+  userId = account.value?.userId;
+  if (before && before !== userId) return location.reload();
   if (!before) {
     resumeBackup();
     // Use an effect so that this runs again when the language changes.
@@ -55,6 +60,7 @@ function refreshSessionWithRetry(): void {
 }
 
 adaptToBrowser();
+watchUncaughtErrors();
 resumeSigningOut();
 setSignInPrompt(() =>
   clearSessionCaches().then(signInWithDialog).catch((error) => {
@@ -88,13 +94,20 @@ effect(() => {
     (isSignedIn.value || place === "help" || place === "terms" ? translate(currentRoute().title) : t("Sign in"));
   document.title = `${withoutMarks(name)} – ${siteName}`;
 });
-effect(() => {
-  if (!isOnline.value || !account.peek()) return;
+onReconnect(() => {
   loadMessages("first");
-  untracked(refresh);
-  untracked(refreshSession).catch(() => {});
+  if (!isSignedIn.value) return;
+  refresh();
+  refreshSession().catch(() => {});
 });
 document.addEventListener("visibilitychange", () => {
   if (!document.hidden && isSignedIn.value) refreshSession().catch(() => {});
 });
-loadMessages("first").then(() => render(<App />, document.body));
+loadMessages("first").then(() =>
+  render(
+    <ErrorBoundary>
+      <App />
+    </ErrorBoundary>,
+    document.body,
+  )
+);

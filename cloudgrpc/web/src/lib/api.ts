@@ -11,6 +11,7 @@ import {
 } from "./deadlines.ts";
 import { loadMessages } from "./language.ts";
 import { type Method, READS, type Requests, type Responses } from "./rpc_types.ts";
+import { DownloadError } from "./bundles.ts";
 
 export { isOnline };
 export type { Method, Requests, Responses };
@@ -35,7 +36,7 @@ export function isError(error: unknown, code: string): boolean {
 }
 
 export function isConnectionError(error: unknown): boolean {
-  return error instanceof ApiError && error.isOffline;
+  return error instanceof DownloadError || (error instanceof ApiError && error.isOffline);
 }
 
 /** Whether the gateway is currently rejecting changes. */
@@ -167,7 +168,7 @@ const CONTENT_URL = /^\/(?:files|pages)\/([^/?]+)/;
 const OVERLOAD_TRIES = 10;
 
 export async function fetchAndTrackOnline(url: string, options: RequestOptions): Promise<Response> {
-  const { method = "GET", silenceMs = method === "GET" ? CONTENT_SILENCE_MS : 0 } = options;
+  const { method = "GET", silenceMs = /GET|HEAD/.test(method) ? CONTENT_SILENCE_MS : 0 } = options;
   try {
     const request = fetchWithDeadline(url, { ...options, silenceMs }, recordProgress);
     const answer = await (silenceMs ? watchForSilence(request) : request);

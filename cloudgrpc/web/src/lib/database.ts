@@ -16,6 +16,8 @@ export const inBackupFolders = defineStore("cloudgrpc-backup-folder", "folder");
 export const inUnwantedPhotos = defineStore("cloudgrpc-unwanted", "photos");
 /** Unsaved text edits. */
 export const inDrafts = defineStore("cloudgrpc-drafts", "drafts");
+/** The names and folders chosen for kept files that haven't been saved yet. */
+export const inDestinations = defineStore("cloudgrpc-destinations", "destinations");
 /** Thumbnail requests whose responses may be in the browser's HTTP cache. */
 export const inThumbnailBatches = defineStore("cloudgrpc-thumbnails", "batches");
 
@@ -27,7 +29,7 @@ export interface KeptFile {
   /** False for a file shared from another app, until the user agrees to upload it. */
   isConfirmed: boolean;
   /** The destination of an upload that isn't part of a backup, the account that owns it, and the tab that sends it. */
-  target?: { folderId: string; path: string };
+  target?: { folderId: string; path: string; name?: string | undefined };
   userId?: string | undefined;
   tab?: string;
   /** Only set for a page of an unfinished scan. `turns` counts clockwise quarter turns. */

@@ -13,7 +13,7 @@ interface LoadState<T> {
   data?: T;
   /** Why the newest request failed. Any `data` is from an earlier one. */
   error?: unknown;
-  /** Whether `data` is from before a change or a failed refresh. If so, never use it to say who has access. */
+  /** Whether `data` is being reloaded, or failed to reload. If so, never use it to say who has access. */
   isStale?: boolean;
 }
 
@@ -30,7 +30,7 @@ export interface LoadOptions<T> {
   /** The pause between reloads while the tab is visible. 0 means no polling. */
   pollMs?: number | ((state: LoadState<T>) => number);
   reloadAfter?: Change[];
-  /** Set this if loading is too costly to retry automatically after a connection error. */
+  /** Set this if loading changes something or is costly, so that it isn't retried after a connection error. */
   isManual?: boolean;
 }
 
@@ -46,13 +46,11 @@ export class Loader<T> {
   /** Load the data and keep it up to date. Return a function that stops this. */
   start(): () => void {
     const resume = () => {
-      if (this.options.onReturn || this.isDue || this.shouldRetry()) this.schedule(DEBOUNCE_MS);
+      if (this.options.onReturn || this.isDue || this.shouldRetry()) this.reloadSoon();
     };
     const stopReconnects = onReconnect(resume);
     const stopChanges = onChange((change) => {
-      if (!this.options.reloadAfter?.includes(change)) return;
-      this.markStale();
-      this.schedule(DEBOUNCE_MS);
+      if (this.options.reloadAfter?.includes(change)) this.reloadSoon();
     });
     const events = [[self, "focus"], [self, "online"], [document, "visibilitychange"]] as const;
     for (const [target, kind] of events) target.addEventListener(kind, resume);
@@ -74,6 +72,11 @@ export class Loader<T> {
   };
 
   set = (data: T): void => this.settle({ data });
+
+  private reloadSoon(): void {
+    this.markStale();
+    this.schedule(DEBOUNCE_MS);
+  }
 
   private markStale(): void {
     this.state.value = { ...this.state.peek(), isStale: true };

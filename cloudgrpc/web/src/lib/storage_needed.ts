@@ -1,7 +1,8 @@
 /** Ask the gateway how much more storage is needed. The web app doesn't calculate this itself. */
-import { useEffect, useState } from "preact/hooks";
-import { call, isOnline } from "./api.ts";
+import { useEffect, useRef } from "preact/hooks";
+import { call } from "./api.ts";
 import { storage } from "./session.ts";
+import { useLoaded } from "./loading.ts";
 
 const DEBOUNCE_MS = 300; // debounce, as queued files are rejected one at a time
 
@@ -16,23 +17,20 @@ interface Shortage {
  * `waitingBytes` is the size of the files that didn't fit. If it's undefined, no request is made.
  */
 export function useShortage(waitingBytes: number | undefined): Shortage | undefined {
-  const [found, setFound] = useState<Shortage>();
+  const { data, reload } = useLoaded(async () => {
+    if (waitingBytes === undefined) return undefined;
+    const offer = await call("PaymentService/GetStorageTiers", { waitingBytes: String(Math.ceil(waitingBytes)) });
+    return { neededBytes: Number(offer.neededBytes ?? 0), isFreeingEnough: !!offer.isFreeingEnough };
+  });
+  const inputs = [waitingBytes, storage.value?.keptBytes, storage.value?.quotaBytes].join();
+  const lastInputs = useRef(inputs);
   useEffect(() => {
-    if (waitingBytes === undefined) return;
-    let isCurrent = true;
-    const ask = async () => {
-      const offer = await call("PaymentService/GetStorageTiers", { waitingBytes: String(Math.ceil(waitingBytes)) });
-      if (isCurrent) {
-        setFound({ neededBytes: Number(offer.neededBytes ?? 0), isFreeingEnough: !!offer.isFreeingEnough });
-      }
-    };
-    const timer = setTimeout(() => ask().catch(() => {}), DEBOUNCE_MS);
-    return () => {
-      isCurrent = false;
-      clearTimeout(timer);
-    };
-  }, [waitingBytes, storage.value?.keptBytes, storage.value?.quotaBytes, isOnline.value]);
-  return found;
+    if (inputs === lastInputs.current) return;
+    lastInputs.current = inputs;
+    const timer = setTimeout(reload, DEBOUNCE_MS);
+    return () => clearTimeout(timer);
+  }, [inputs]);
+  return data;
 }
 
 export function useNeededBytes(waitingBytes: number | undefined): number | undefined {

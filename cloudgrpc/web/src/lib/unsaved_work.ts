@@ -2,7 +2,7 @@
  * Look after the files and text edits that exist only on this device. They outlive their session, and each belongs to
  * one account: the one in its `userId`, or otherwise the one that was last signed in here.
  */
-import { inDrafts, inKeptFiles, type InStore, type KeptFile } from "./database.ts";
+import { inDestinations, inDrafts, inKeptFiles, type InStore, type KeptFile } from "./database.ts";
 
 /** localStorage key: the ID of the account that was last signed in here. */
 export const CACHE_OWNER = "cached-account";
@@ -93,7 +93,9 @@ async function listOwn<T extends OwnedRecord>(inStore: InStore): Promise<T[]> {
 
 function deleteWhere(isDeleted: (record: OwnedRecord) => boolean): Promise<unknown> {
   return Promise.all(
-    [inKeptFiles, inDrafts].map((inStore) => replaceEach(inStore, (record) => isDeleted(record) ? undefined : record)),
+    [inKeptFiles, inDrafts, inDestinations].map((inStore) =>
+      replaceEach(inStore, (record) => isDeleted(record) ? undefined : record)
+    ),
   );
 }
 

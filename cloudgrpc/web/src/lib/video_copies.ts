@@ -1,4 +1,5 @@
 /** Track the state of a video's small copy, which plays on any phone and over slow connections. */
+import { fetchWithDeadline } from "./deadlines.ts";
 
 export type CopyState = "ready" | "waiting" | "none";
 
@@ -11,7 +12,7 @@ export function watchCopy(address: string, report: (state: CopyState) => void): 
   let [state, isStopped] = ["none" as CopyState, false];
   const poll = async () => {
     if (isStopped) return;
-    const answer = await fetch(`${address}&state=1`).catch(() => undefined);
+    const answer = await fetchWithDeadline(`${address}&state=1`).catch(() => undefined);
     // Keep the previous state if the connection drops or the server is restarting.
     if (answer && answer.status < 500) state = (await answer.json().catch(() => ({}))).state ?? "none";
     if (!isStopped) report(state);

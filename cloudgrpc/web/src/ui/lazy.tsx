@@ -1,8 +1,7 @@
 /** Lazy-load later.js and later.css when the user first opens one of their pages or dialogs. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { isOnline } from "../lib/api.ts";
-import { getAssetUrl } from "../lib/bundles.ts";
+import { downloadAsset, getAssetUrl } from "../lib/bundles.ts";
 import { errorText } from "../lib/errors.ts";
 import { loadMessages } from "../lib/language.ts";
 import { useLoaded } from "../lib/loading.ts";
@@ -14,18 +13,16 @@ import { toast } from "./dialogs.tsx";
 type LazyExports = Record<string, unknown>;
 
 const later = signal<LazyExports | undefined>(undefined);
-let failures = 0;
 let styles: Promise<unknown> | undefined;
 
 async function load(): Promise<LazyExports> {
   if (later.value) return later.value;
-  const content = getAssetUrl("later");
-  // Chrome caches failed imports, so each retry needs a different URL.
-  const code: Promise<LazyExports> = import(failures ? `${content}&try=${failures}` : content).catch((error) => {
-    failures++;
+  const code = downloadAsset<LazyExports>(getAssetUrl("later"), (url) => import(url));
+  styles ??= downloadAsset(getAssetUrl("later-styles"), loadStyles).catch((error) => {
+    styles = undefined;
     throw error;
   });
-  const [loaded] = await Promise.all([code, styles ??= loadStyles(), loadMessages("later")]);
+  const [loaded] = await Promise.all([code, styles, loadMessages("later")]);
   if (loaded.address === address) return later.value = loaded;
   // later.js has its own `address` signal instead of ours. This means that the gateway was upgraded while this page was
   // open, and the new code shares no state with the running app.
@@ -33,14 +30,13 @@ async function load(): Promise<LazyExports> {
   throw new Error("later.js belongs to another version");
 }
 
-function loadStyles(): Promise<unknown> {
-  const link = Object.assign(document.createElement("link"), { rel: "stylesheet", href: getAssetUrl("later-styles") });
+function loadStyles(href: string): Promise<unknown> {
+  const link = Object.assign(document.createElement("link"), { rel: "stylesheet", href });
   return new Promise((resolve, reject) => {
     link.onload = resolve;
     link.onerror = () => {
       link.remove();
-      styles = undefined;
-      reject(new Error("later.css did not load"));
+      reject();
     };
     document.head.append(link);
   });
@@ -49,7 +45,7 @@ function loadStyles(): Promise<unknown> {
 /** Return a view that is loaded when it's first opened. `Module` is the type of a `later.ts`. */
 export function lazyView<Module>(name: Extract<keyof Module, `${string}Page`>): () => JSX.Element {
   return function Lazy() {
-    const loading = useLoaded(load, isOnline.value);
+    const loading = useLoaded(load);
     const Page = later.value?.[name] as (() => JSX.Element) | undefined;
     return Page ? <Page /> : <Shown of={loading}>{() => null}</Shown>;
   };

@@ -10,8 +10,17 @@ const SKELETON_DELAY_MS = 400;
 
 /** Render the data once it has loaded. Until then, show a skeleton after 400 ms, or the error with a retry button. */
 export function Shown<T>({ of, children }: { of: Loaded<T>; children: (data: T) => ComponentChildren }): JSX.Element {
-  if (of.data !== undefined) return <>{children(of.data)}</>;
+  if (of.data !== undefined) return <>{!!of.error && <RefreshError retry={of.reload} />}{children(of.data)}</>;
   return of.error ? <LoadError error={of.error} retry={of.reload} /> : <Waiting />;
+}
+
+export function RefreshError({ retry }: { retry: () => void }): JSX.Element {
+  return (
+    <div class="note cut-off" role="status">
+      <p>{t("Couldn't refresh.")}</p>
+      <button type="button" class="button plain" onClick={retry}>{t("Try again")}</button>
+    </div>
+  );
 }
 
 export function LoadError({ error, retry }: { error: unknown; retry: () => void }): JSX.Element {

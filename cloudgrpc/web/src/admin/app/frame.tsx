@@ -12,6 +12,7 @@ import { Icon } from "../../ui/parts.tsx";
 import { call, currentAdmin } from "../lib/api.ts";
 import { cluster, clusterError, watchCluster } from "../lib/live_updates.ts";
 import { errorText, formatTimestamp } from "../lib/texts.ts";
+import { UncaughtErrorNote } from "../../ui/error_boundary.tsx";
 import { Section } from "../ui/parts.tsx";
 import { ActionButton } from "../ui/confirmations.tsx";
 import { roleName } from "../features/accounts/index.ts";
@@ -33,7 +34,7 @@ export function Frame(): JSX.Element {
   const { title, view: Page, detail: Detail } = places.get(place) ?? places.get("")!;
   const isUnderMore = [...places.keys()].indexOf(place) >= TAB_COUNT;
   const main = useRef<HTMLElement>(null);
-  useEffect(() => void watchCluster(), []);
+  useEffect(watchCluster, []);
   useEffect(() => main.current?.focus({ preventScroll: true }), [place, id]);
   useEffect(() => void (document.title = `${translate(title)} – ${t("Admin console")}`));
   const search = t("Search people");
@@ -78,6 +79,7 @@ export function Frame(): JSX.Element {
         </div>
       </nav>
       <main ref={main} class="page stack wide-gap" id="main" tabIndex={-1}>
+        <UncaughtErrorNote />
         {!!clusterError.value && (
           <div class="note warn" role="alert">
             <Icon name="offline" />

@@ -4,12 +4,20 @@ import { type JSX, render } from "preact";
 import { language, loadMessages, t } from "../../lib/language.ts";
 import { adaptToBrowser } from "../../lib/old_browsers.ts";
 import { startRouter } from "../../lib/router.ts";
-import { Waiting } from "../../ui/loading_states.tsx";
+import { LoadError, Waiting } from "../../ui/loading_states.tsx";
 import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
 import { call, currentAdmin } from "../lib/api.ts";
+import { Loader } from "../../lib/loading.ts";
+import { isConnectionError } from "../../lib/api.ts";
+import { watchConnection } from "../../lib/connection.ts";
+import { ErrorBoundary, watchUncaughtErrors } from "../../ui/error_boundary.tsx";
 import { Field } from "../ui/fields.tsx";
 import { ErrorMessage } from "../ui/confirmations.tsx";
 import { Frame, TopBar } from "./frame.tsx";
+
+const session = new Loader(async () => {
+  currentAdmin.value = await call("WhoAmI", {}).catch((error) => isConnectionError(error) ? Promise.reject(error) : {});
+});
 
 function SignInPage(): JSX.Element {
   const work = useAsyncAction();
@@ -38,13 +46,24 @@ function SignInPage(): JSX.Element {
 }
 
 function Console(): JSX.Element {
-  return !currentAdmin.value ? <Waiting /> : currentAdmin.value.role ? <Frame /> : <SignInPage />;
+  const { error } = session.state.value;
+  if (!currentAdmin.value) return error ? <LoadError error={error} retry={session.reload} /> : <Waiting />;
+  return currentAdmin.value.role ? <Frame /> : <SignInPage />;
 }
 
 adaptToBrowser();
+watchUncaughtErrors();
 startRouter();
 effect(() => {
   document.documentElement.lang = language.value;
 });
-call("WhoAmI", {}).catch(() => ({})).then((found) => currentAdmin.value = found);
-loadMessages("console").then(() => render(<Console />, document.body));
+watchConnection();
+session.start();
+loadMessages("console").then(() =>
+  render(
+    <ErrorBoundary>
+      <Console />
+    </ErrorBoundary>,
+    document.body,
+  )
+);

@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import { isError, requestJson, send } from "../../lib/api.ts";
 import { ADMIN_READS, type AdminCalls } from "../../lib/rpc_types.ts";
+import { CONTENT_SILENCE_MS, LONG_SILENCE_MS, type RequestOptions, SILENCE_MS } from "../../lib/deadlines.ts";
 
 export interface Admin {
   name?: string;
@@ -17,15 +18,23 @@ interface Calls extends AdminCalls {
   WhoAmI: [object, Admin];
 }
 
+const LONG_READS: (keyof Calls)[] = [
+  "MatchStatement",
+  "GetShopReport",
+  "GetSearchIndex",
+  "GetAllPayments",
+  "GetUserDetails",
+];
+
 /** The signed-in admin. Undefined until the gateway responds, and has no role if no one is signed in. */
 export const currentAdmin = signal<Admin | undefined>(undefined);
 
-export async function post(method: keyof Calls, request: object, signal?: AbortSignal): Promise<Response> {
+export async function post(method: keyof Calls, request: object, options: RequestOptions = {}): Promise<Response> {
   const content = request instanceof Blob
     ? { body: request }
     : { body: JSON.stringify(request), headers: { "Content-Type": "application/json" } };
   try {
-    return await send(`/admin/api/${method}`, { method: "POST", signal, ...content });
+    return await send(`/admin/api/${method}`, { method: "POST", ...options, ...content });
   } catch (error) {
     // Reloading also closes any dialogs and clears all the data that was fetched with the key.
     if (isError(error, "admin_key_wrong") && method !== "SignIn") location.reload();
@@ -33,22 +42,24 @@ export async function post(method: keyof Calls, request: object, signal?: AbortS
   }
 }
 
-/** Call an RPC. Reads are retried after a connection failure, unless the caller passes a timeout signal. */
+/** Call an RPC. A read has a deadline on silence, and is retried on connection errors if `isPatient`. */
 export function call<M extends keyof Calls>(
   method: M,
   request: Calls[M][0],
-  signal?: AbortSignal,
+  { isPatient = true } = {},
 ): Promise<Calls[M][1]> {
-  return requestJson(() => post(method, request, signal), !signal && ADMIN_READS.includes(method));
+  const isRead = method === "WhoAmI" || ADMIN_READS.includes(method);
+  const readSilenceMs = LONG_READS.includes(method) ? LONG_SILENCE_MS : SILENCE_MS;
+  return requestJson(() => post(method, request, { silenceMs: isRead ? readSilenceMs : 0 }), isPatient && isRead);
 }
 
 /** Yield the responses of a streaming RPC in batches, as they arrive. */
 export async function* stream<M extends keyof Calls>(
   method: M,
   request: Calls[M][0],
-  signal?: AbortSignal,
+  options: RequestOptions = { silenceMs: CONTENT_SILENCE_MS },
 ): AsyncGenerator<Calls[M][1][]> {
-  const reader = (await post(method, request, signal)).body!.pipeThrough(new TextDecoderStream()).getReader();
+  const reader = (await post(method, request, options)).body!.pipeThrough(new TextDecoderStream()).getReader();
   for (let rest = "";;) {
     const { done, value } = await reader.read();
     if (done) return;

@@ -9,8 +9,11 @@ import { Note } from "./parts.tsx";
 
 /** Shows nothing if the top-level folder with this name is private, or doesn't exist yet. */
 export function FolderAudience({ name }: { name: string }): JSX.Element | null {
-  const { data } = useFresh(() => call("FileService/ResolvePath", { path: `/${name}`, withMembers: true }), name);
-  if (!hasReaders(data?.audience)) return null;
+  const { data, error } = useFresh(
+    () => call("FileService/ResolvePath", { path: `/${name}`, withMembers: true }),
+    name,
+  );
+  if (error || !hasReaders(data?.audience)) return null;
   return (
     <Note icon="people">
       {t("Your “{folder}” folder is shared with {who}.", {

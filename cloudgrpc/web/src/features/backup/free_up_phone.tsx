@@ -83,13 +83,17 @@ function useFreshCheck(): FreshCheck {
   const stop = useRef(new AbortController());
   const restart = () => setRound((last) => last + 1);
 
-  const { data: check, error } = useLoaded(() => {
-    stop.current.abort();
-    stop.current = new AbortController();
-    setDoneShare(0);
-    // Round down to a whole percentage to avoid re-rendering for every file.
-    return checkPhone(chosenReads, (share) => setDoneShare(Math.floor(100 * share) / 100), stop.current.signal);
-  }, round);
+  const { data: check, error } = useLoaded(
+    () => {
+      stop.current.abort();
+      stop.current = new AbortController();
+      setDoneShare(0);
+      // Round down to a whole percentage to avoid re-rendering for every file.
+      return checkPhone(chosenReads, (share) => setDoneShare(Math.floor(100 * share) / 100), stop.current.signal);
+    },
+    round,
+    { isManual: true },
+  );
 
   useEffect(() => {
     const followVisibility = () => {

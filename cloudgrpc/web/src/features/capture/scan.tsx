@@ -14,7 +14,8 @@ import { HAS_MOUSE } from "../files/index.ts";
 import { keepAndUpload, openFilePicker, timestampedName } from "../transfers/index.ts";
 import { enlargePage } from "./enlarged_page.tsx";
 import { createPdf } from "./pdf.ts";
-import { type Folder, SaveForm } from "./save_form.tsx";
+import { deleteDestination, type Destination, type Folder, loadDestination, storeDestination } from "./destinations.ts";
+import { SaveForm } from "./save_form.tsx";
 import {
   addPages,
   hasUnkeptChanges,
@@ -27,23 +28,29 @@ import {
   swapPages,
 } from "./scanned_pages.ts";
 
+const DRAFT_ID = "scan";
+
 export function ScanPage(): JSX.Element {
   const userId = account.value?.userId; // wait for this: another account's pages must be set aside first
-  const isLoaded = useLoaded(async () => !!userId && await loadPages().then(() => true), userId).data;
+  const stored = useLoaded(async () => userId ? await openScan() : undefined, userId).data;
   useEffect(() => askBeforeLeaving(() => hasUnkeptChanges.value), []);
   return (
     <div class="column scan">
       <section>
         <h1 class="title">{t("Scan a document")}</h1>
-        {isLoaded && <Scan />}
+        {stored && <Scan stored={stored} />}
       </section>
     </div>
   );
 }
 
-function Scan(): JSX.Element {
+function Scan({ stored }: { stored: Destination }): JSX.Element {
   const [addingCount, setAddingCount] = useState(0);
-  const folder = useMemo(getStartingFolder, []);
+  const [destination, setDestination] = useState(stored);
+  const change = (next: Destination) => {
+    setDestination(next);
+    storeDestination(DRAFT_ID, next);
+  };
   const name = useMemo(() => `${t("Scanned document")} ${timestampedName("image.pdf", new Date())}`, []);
   const add = async (kind: "camera" | "images") => {
     const photos = await openFilePicker(kind);
@@ -84,11 +91,11 @@ function Scan(): JSX.Element {
       {!isEmpty && (
         <SaveForm
           name={name}
-          folder={folder}
-          button={t("Save PDF")}
+          destination={destination}
+          onChange={change}
           isDisabled={addingCount > 0}
           save={save}
-          discard={() => discard(folder)}
+          discard={() => discard(destination.folder)}
         />
       )}
     </>
@@ -141,9 +148,15 @@ function Page({ page, index }: { page: ScannedPage; index: number }): JSX.Elemen
   );
 }
 
-/** Return the folder that was open when the user chose "Scan". */
-function getStartingFolder(): Folder | undefined {
-  return JSON.parse(localStorage.getItem(SCAN_FOLDER) ?? "null") ?? undefined;
+/** Load the scan's pages, and return its destination. Only a new scan goes to the folder where the user chose "Scan". */
+async function openScan(): Promise<Destination> {
+  const [stored] = await Promise.all([loadDestination(DRAFT_ID), loadPages()]);
+  const startedIn = localStorage.getItem(SCAN_FOLDER);
+  const isContinued = stored && (pages.value.length > 0 || !startedIn);
+  const destination = isContinued ? stored : { folder: JSON.parse(startedIn ?? "null") ?? undefined };
+  if (!isContinued) await storeDestination(DRAFT_ID, destination);
+  localStorage.removeItem(SCAN_FOLDER);
+  return destination;
 }
 
 async function save(name: string, folder: Folder): Promise<void> {
@@ -153,7 +166,7 @@ async function save(name: string, folder: Folder): Promise<void> {
   const file = new File([await pdf.arrayBuffer()], name, { type: pdf.type });
   const isKept = await keepAndUpload([{ key: randomId(), file, path: name }], folder);
   // If the browser stored the pages but not the PDF, keep them in case the tab is closed during the upload.
-  if (isKept || hasUnkeptChanges.value) await removePages(saved);
+  if (isKept || hasUnkeptChanges.value) await removePages(saved).then(() => deleteDestination(DRAFT_ID));
   navigate(folder.path, { replace: true });
 }
 
@@ -161,5 +174,6 @@ async function discard(folder: Folder | undefined): Promise<void> {
   const text = t(plural("You'll lose {n} page.", "You'll lose {n} pages."), { n: pages.value.length });
   if (!await confirmAction({ title: t("Discard this scan?"), text, button: t("Discard") })) return;
   await removePages(pages.value);
+  await deleteDestination(DRAFT_ID);
   navigate(folder?.path ?? "/", { replace: true });
 }

@@ -3,7 +3,7 @@
  * until the user confirms it.
  */
 import type { JSX } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type { KeptFile } from "../../lib/database.ts";
 import { listKeptFiles } from "../../lib/unsaved_work.ts";
 import { size } from "../../lib/format.ts";
@@ -16,7 +16,8 @@ import { toast } from "../../ui/dialogs.tsx";
 import { Link } from "../../ui/link.tsx";
 import { FileName, KindIcon } from "../../ui/parts.tsx";
 import { deleteKeptFiles, keepAndUpload, storeKeptFiles, waitingChanges } from "../transfers/index.ts";
-import { type Folder, SaveForm } from "./save_form.tsx";
+import { deleteDestination, type Destination, type Folder, loadDestination, storeDestination } from "./destinations.ts";
+import { SaveForm } from "./save_form.tsx";
 
 const MAX_LISTED = 20;
 
@@ -26,8 +27,8 @@ export function isAwaitingConfirmation({ isConfirmed, scan }: KeptFile): boolean
 
 export function SaveFilesPage(): JSX.Element {
   const userId = account.value?.userId; // wait for this: another account's files must be set aside first
-  const files =
-    useLoaded(async () => userId ? (await listKeptFiles()).filter(isAwaitingConfirmation) : undefined, userId).data;
+  const { files, stored = {} } = useLoaded(async () => userId ? await loadWaitingFiles() : undefined, userId).data ??
+    {};
   const isMissed = address.value.query.has("missed");
   // Photos belong in the backup, which skips those that the drive already has.
   const isForBackup = !isMissed && !!files?.length && files.every(({ file, target }) => isPhoto(file) && !target);
@@ -39,10 +40,26 @@ export function SaveFilesPage(): JSX.Element {
         {isMissed && (
           <p class="note warn" role="alert">{t("The files you shared weren't received. Try sharing them again.")}</p>
         )}
-        {files && !isForBackup && (files.length ? <SharedFiles files={files} /> : <NoFiles isMissed={isMissed} />)}
+        {files && !isForBackup &&
+          (files.length ? <SharedFiles files={files} stored={stored} /> : <NoFiles isMissed={isMissed} />)}
       </section>
     </div>
   );
+}
+
+/** Return the waiting files that have the same folder as the first. The others wait their turn, and keep their folders. */
+async function loadWaitingFiles(): Promise<{ files: KeptFile[]; stored: Destination }> {
+  const waiting = (await listKeptFiles()).filter(isAwaitingConfirmation);
+  const drafts = await Promise.all(waiting.map(async (file) => {
+    const folder = file.target && { ...file.target, name: file.target.name ?? t("Folder") };
+    return { file, stored: await loadDestination(file.key) ?? { folder } };
+  }));
+  // A file without a folder has just been shared, so it's the one that the user expects to see.
+  const { stored } = drafts.find(({ stored }) => !stored.folder) ?? drafts[0] ?? { stored: {} };
+  const files = drafts.filter((draft) => draft.stored.folder?.folderId === stored.folder?.folderId).map(({ file }) =>
+    file
+  );
+  return { files, stored };
 }
 
 function NoFiles({ isMissed }: { isMissed: boolean }): JSX.Element {
@@ -56,9 +73,15 @@ function NoFiles({ isMissed }: { isMissed: boolean }): JSX.Element {
   );
 }
 
-function SharedFiles({ files }: { files: KeptFile[] }): JSX.Element {
+function SharedFiles({ files, stored }: { files: KeptFile[]; stored: Destination }): JSX.Element {
+  const [destination, setDestination] = useState(stored);
+  const change = (next: Destination) => {
+    setDestination(next);
+    for (const { key } of files) storeDestination(key, next);
+  };
   const save = async (name: string, folder: Folder) => {
     await keepAndUpload(name ? [{ ...files[0], path: name }] : files, folder);
+    for (const { key } of files) deleteDestination(key);
     navigate(folder.path, { replace: true });
   };
   const discard = async () => {
@@ -87,7 +110,8 @@ function SharedFiles({ files }: { files: KeptFile[] }): JSX.Element {
       </ul>
       <SaveForm
         name={files.length === 1 ? files[0].path : undefined}
-        button={t("Save")}
+        destination={destination}
+        onChange={change}
         save={save}
         discard={discard}
       />

@@ -15,7 +15,7 @@ import { useAsyncAction } from "../../ui/forms.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
 import { rich } from "../../ui/rich_text.tsx";
-import { refreshCount, reportTrashed, runForEach, withLiveVideos } from "../files/index.ts";
+import { reportTrashed, runForEach, withLiveVideos } from "../files/index.ts";
 import { findLastInFolders, getCopiesToDelete, getCopyToKeep, getExtraCopies } from "./duplicates.ts";
 import { type CleanupFile, type FileGroups, type ListName, loadNextPage, NO_GROUPS } from "./queries.ts";
 import { DuplicateRows, FileRows } from "./rows.tsx";
@@ -75,8 +75,7 @@ export function CleanupPage(): JSX.Element {
 
 /** Explain that deleting files doesn't free any storage until the trash is emptied. */
 function TrashHint(): JSX.Element {
-  const usage = useFresh(() => call("StorageService/GetStorageUsage", {}));
-  useReloadOnChange(usage.reload);
+  const usage = useFresh(() => call("StorageService/GetStorageUsage", {}), "", { reloadAfter: ["files"] });
   return (
     <p class="hint">
       {rich(msg("Deleted files use storage until you empty <link>the trash ({size})</link>."), {
@@ -89,14 +88,17 @@ function TrashHint(): JSX.Element {
 
 function FileList({ list }: { list: ListName }): JSX.Element {
   const shownCount = useRef(0);
-  const loaded = useFresh(async () => {
-    // Keep the rows added by "Show more" when reloading.
-    let read = await loadNextPage(list, NO_GROUPS);
-    while (read.nextPageToken && read.groups.length < shownCount.current) read = await loadNextPage(list, read);
-    return read;
-  });
+  const loaded = useFresh(
+    async () => {
+      // Keep the rows added by "Show more" when reloading.
+      let read = await loadNextPage(list, NO_GROUPS);
+      while (read.nextPageToken && read.groups.length < shownCount.current) read = await loadNextPage(list, read);
+      return read;
+    },
+    "",
+    { reloadAfter: ["files"] },
+  );
   shownCount.current = loaded.data?.groups.length ?? 0;
-  useReloadOnChange(loaded.reload);
   const work = useAsyncAction();
   const { groups, nextPageToken } = loaded.data ?? NO_GROUPS;
   const isOfCopies = list === "copies";
@@ -208,10 +210,4 @@ function CleanupSelectionBar(
 function removeDeleted({ groups, nextPageToken }: FileGroups, deleted: CleanupFile[], minCount: number): FileGroups {
   const left = groups.map((group) => group.filter((file) => !deleted.includes(file)));
   return { groups: left.filter((group) => group.length >= minCount), nextPageToken };
-}
-
-/** Reload after each deletion or undo, both of which increment `refreshCount`. */
-function useReloadOnChange(reload: () => unknown): void {
-  const firstRead = useRef(refreshCount.value);
-  useEffect(() => void (refreshCount.value !== firstRead.current && reload()), [refreshCount.value]);
 }

@@ -13,6 +13,7 @@ export { List } from "./browse/list.tsx";
 export {
   addEntries,
   confirmedAt,
+  hasRefreshFailed,
   isFolderList,
   listing,
   pollCount,

@@ -2,12 +2,13 @@
  * Fetch photos taken on this day in previous years, and change which days are shown. The server stores these settings.
  */
 import { signal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
+import { useEffect, useLayoutEffect } from "preact/hooks";
 import { call } from "../../lib/api.ts";
 import { formatDate, localInput } from "../../lib/format.ts";
 import type { OnThisDayChoices, SetOnThisDayChoicesRequest } from "../../lib/rpc_types.ts";
 import { serverNow } from "../../lib/session.ts";
-import { type Entry, fromFoundEntry, refreshCount } from "../files/index.ts";
+import { useFresh } from "../../lib/loading.ts";
+import { type Entry, fromFoundEntry } from "../files/index.ts";
 
 export interface EarlierDay {
   /** A date such as "2024-03-15". */
@@ -20,21 +21,18 @@ const MAX_INITIAL_WAIT_MS = 1500;
 
 /** Kept outside the component so that the row appears immediately when the user returns from a photo. */
 const earlierDays = signal<EarlierDay[] | undefined>(undefined);
-let requestCount = 0;
 
 /** Return the days to show, or undefined while still waiting for the first response. */
 export function useEarlierDays(): EarlierDay[] | undefined {
-  useEffect(() => void readDays(), [localToday(), refreshCount.value]);
-  useEffect(() => {
-    const timer = setTimeout(() => earlierDays.value ??= [], MAX_INITIAL_WAIT_MS);
-    // While the page was hidden, midnight may have passed, or another device may have hidden a day.
-    const readIfVisible = () => void (document.hidden || readDays());
-    document.addEventListener("visibilitychange", readIfVisible);
-    return () => {
-      clearTimeout(timer);
-      document.removeEventListener("visibilitychange", readIfVisible);
-    };
-  }, []);
+  const { data, error, isStale } = useFresh(fetchDays, localToday(), {
+    reloadAfter: ["files", "FileService/SetOnThisDayChoices"],
+  });
+  useLayoutEffect(() => {
+    // A stale response may include a day that has since been hidden.
+    if (data && !isStale) earlierDays.value = data;
+    if (error) earlierDays.value ??= [];
+  }, [data, error]);
+  useEffect(() => void setTimeout(() => earlierDays.value ??= [], MAX_INITIAL_WAIT_MS), []);
   return earlierDays.value;
 }
 
@@ -42,7 +40,6 @@ export function useEarlierDays(): EarlierDay[] | undefined {
 export async function updateSettings(change: SetOnThisDayChoicesRequest): Promise<OnThisDayChoices> {
   const { choices = {} } = await call("FileService/SetOnThisDayChoices", change);
   earlierDays.value = earlierDays.value?.filter(({ day }) => choices.enabled && !choices.hiddenDays?.includes(day));
-  readDays();
   return choices;
 }
 
@@ -52,18 +49,11 @@ export function formatFullDate(day: string): string {
 }
 
 /**
- * The user didn't ask for this row, so failures aren't retried or reported. The response isn't cached for offline use.
+ * The user didn't ask for this row, so failures aren't reported. The response isn't cached for offline use.
  */
-async function readDays(): Promise<void> {
-  const number = ++requestCount;
-  try {
-    const { days = [] } = await call("FileService/ListOnThisDay", { today: localToday() }, { isPatient: false });
-    // Ignore a superseded response, which may include a day that has since been hidden.
-    if (number !== requestCount) return;
-    earlierDays.value = days.map(({ day = "", photos = [] }) => ({ day, photos: photos.map(fromFoundEntry) }));
-  } catch {
-    earlierDays.value ??= [];
-  }
+async function fetchDays(): Promise<EarlierDay[]> {
+  const { days = [] } = await call("FileService/ListOnThisDay", { today: localToday() }, { isPatient: false });
+  return days.map(({ day = "", photos = [] }) => ({ day, photos: photos.map(fromFoundEntry) }));
 }
 
 /** Return the user's local date. The phone's clock may be years off, so only its time zone is used. */

@@ -5,7 +5,7 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { call, isOnline } from "../../lib/api.ts";
+import { call } from "../../lib/api.ts";
 import { money } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
@@ -17,7 +17,7 @@ import { Shown } from "../../ui/loading_states.tsx";
 import { Contact, Terms } from "../../ui/brand.tsx";
 import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
 import { Icon } from "../../ui/parts.tsx";
-import { callOnce, fetchRecentPayments, POLL_MS, usePolling } from "./calls.ts";
+import { callOnce, fetchRecentPayments, POLL_MS } from "./calls.ts";
 import {
   clearSavedOrder,
   loadSavedOrder,
@@ -55,7 +55,7 @@ export const enteredNumber = signal<string | undefined>(undefined);
 
 export function BuyPage(): JSX.Element {
   // Saved orders are stored per account, so the account has to be loaded first.
-  const known = useLoaded(async () => account.value ?? await refreshAccount(), isOnline.value);
+  const known = useLoaded(async () => account.value ?? await refreshAccount());
   return account.value ? <Purchase /> : <Shown of={known}>{() => null}</Shown>;
 }
 
@@ -65,9 +65,10 @@ function Purchase(): JSX.Element {
   const [unpaid, setUnpaid] = useState<Outcome & { path: string }>();
   const { path, parts, query } = address.value;
   const waitingBytes = /^\d{1,16}/.exec(query.get("need") ?? "")?.[0] ?? "0";
-  const loaded = useLoaded(() => call("PaymentService/GetStorageTiers", { waitingBytes }), unpaid);
+  const loaded = useLoaded(() => call("PaymentService/GetStorageTiers", { waitingBytes }), unpaid, {
+    pollMs: ({ error }) => error ? POLL_MS : 0,
+  });
   const offer = { ...loaded, data: loaded.data && adjustOfferForGift(loaded.data) };
-  usePolling(offer.reload, offer.error ? POLL_MS : 0, unpaid);
   if (order) {
     const handleOutcome = (outcome: Outcome) => {
       if (outcome.payment) showPayment(outcome.payment.paymentId!);
@@ -305,12 +306,17 @@ function PhoneNumberStep({ offer, choice, ordered, isRenewal }: PayProps): JSX.E
 function OrderProgress(
   { order, isNew, ended }: { order: Order; isNew: boolean; ended: (outcome: Outcome) => void },
 ): JSX.Element {
-  const [isUnanswered, setUnanswered] = useState(false);
   const shown = useRef<HTMLElement>(null);
-  const attempt = (way: typeof placeOrder) =>
-    way(order).then((outcome) => shown.current && ended(outcome), () => setUnanswered(true));
-  useEffect(() => void attempt(isNew ? placeOrder : recoverOrder), []);
-  usePolling(() => attempt(recoverOrder), isUnanswered ? POLL_MS : 0);
+  const isUnsent = useRef(isNew);
+  const attempt = async () => {
+    const way = isUnsent.current ? placeOrder : recoverOrder;
+    isUnsent.current = false;
+    const outcome = await way(order).catch(() => undefined);
+    if (outcome && shown.current) ended(outcome);
+    return { isUnanswered: !outcome };
+  };
+  const isUnanswered = useLoaded(attempt, "", { pollMs: ({ data }) => data?.isUnanswered ? POLL_MS : 0 }).data
+    ?.isUnanswered;
   return (
     <section ref={shown}>
       {isUnanswered || !isNew

@@ -87,7 +87,9 @@ function getStatusMessages({ refundedAt, isGiftUsed }: PaymentRecord): [title: M
 /** This section isn't printed, because receipts are passed to people who mustn't see the code. */
 function SendGift({ payment }: PaymentProps): JSX.Element {
   const { paymentId } = payment;
-  const voucher = useLoaded(() => callOnce("PaymentService/IssueGiftVoucher", { paymentId }), paymentId);
+  const voucher = useLoaded(() => callOnce("PaymentService/IssueGiftVoucher", { paymentId }), paymentId, {
+    isManual: true,
+  });
   const greeting = t("Here's a gift of storage for you: {storage}. Open this link to accept it:", {
     storage: describeStorage(payment),
   });

@@ -11,7 +11,7 @@ import { Shown } from "../../ui/loading_states.tsx";
 import { Contact } from "../../ui/brand.tsx";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { callOnce, canFinishSoon, isOpen, isTransfer, POLL_MS, SLOW_POLL_MS, usePolling } from "./calls.ts";
+import { callOnce, canFinishSoon, isOpen, isTransfer, POLL_MS, SLOW_POLL_MS } from "./calls.ts";
 import { asGiftOffer, listDurations } from "./tier_selection.ts";
 import { clearSavedOrder, isPaymentForRequest, loadSavedOrder } from "./order.ts";
 import {
@@ -98,11 +98,12 @@ async function readHistory(count: number): Promise<{ payments: PaymentRecord[]; 
 
 export function History(): JSX.Element | null {
   const count = useRef(PAGE);
-  const history = useLoaded(() => readHistory(count.current));
+  const history = useLoaded(() => readHistory(count.current), "", {
+    pollMs: ({ data, error }) => error || data?.payments.some(canFinishSoon) ? POLL_MS : SLOW_POLL_MS,
+  });
   const payments = history.data?.payments ?? [];
   const order = loadSavedOrder();
   const ordered = order && payments.find((each) => isPaymentForRequest(each, order.request));
-  usePolling(history.reload, history.error || payments.some(canFinishSoon) ? POLL_MS : SLOW_POLL_MS);
   useEffect(() => {
     if (payments.length) refreshPurchases();
     if (ordered) clearSavedOrder(order.request.requestId);

@@ -1,7 +1,8 @@
 /** A payment request, saved in the browser until the gateway reports its outcome. The request ID makes retries safe. */
 import type { InitiatePaymentRequest, PaymentRecord } from "../../lib/rpc_types.ts";
 import { account } from "../../lib/session.ts";
-import { callOnce, fetchRecentPayments, isConnectionError } from "./calls.ts";
+import { isConnectionError } from "../../lib/api.ts";
+import { callOnce, fetchRecentPayments } from "./calls.ts";
 
 export interface Order {
   request: InitiatePaymentRequest;

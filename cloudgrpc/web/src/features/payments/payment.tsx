@@ -1,13 +1,13 @@
 /** The page at /payment/ID, which always shows the latest status reported by the gateway. */
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { isError, isOnline } from "../../lib/api.ts";
+import { useEffect, useRef } from "preact/hooks";
+import { isConnectionError, isError, isOnline } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { money, size, time } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";
 import { address } from "../../lib/router.ts";
-import type { CheckPaymentStatusResponse as Report } from "../../lib/rpc_types.ts";
 import { refreshPurchases } from "../../lib/session.ts";
+import { useFresh } from "../../lib/loading.ts";
 import { LoadError, Waiting } from "../../ui/loading_states.tsx";
 import { Contact } from "../../ui/brand.tsx";
 import { confirmAction } from "../../ui/dialogs.tsx";
@@ -15,17 +15,7 @@ import { useAsyncAction } from "../../ui/forms.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
 import { enteredNumber } from "./buy.tsx";
-import {
-  callOnce,
-  canFinishSoon,
-  isConnectionError,
-  isOpen,
-  isTransfer,
-  POLL_MS,
-  readPayment,
-  SLOW_POLL_MS,
-  usePolling,
-} from "./calls.ts";
+import { callOnce, canFinishSoon, isOpen, isTransfer, POLL_MS, readPayment, SLOW_POLL_MS } from "./calls.ts";
 import { enteredNumbers } from "./order.ts";
 import {
   BackToFiles,
@@ -50,26 +40,20 @@ export function PaymentPage(): JSX.Element {
 }
 
 function Payment({ id }: { id: string }): JSX.Element {
-  const [{ payment, quotaBytes, at, error }, setSeen] = useState<Report & { at?: Date; error?: unknown }>({});
-  const calls = useRef({ begun: 0, shown: 0 });
-  const hadEnded = useRef(false);
-  const checkStatus = async () => {
-    const turn = ++calls.current.begun;
-    const news = await readPayment(id).then(
-      ({ payment, quotaBytes }) => ({ payment, quotaBytes, at: new Date(), error: undefined }),
-      (error) => ({ error }),
-    );
-    if (turn < calls.current.shown) return; // a newer response has already arrived
-    calls.current.shown = turn;
-    setSeen((last) => ({ ...last, ...news }));
-  };
-  const isUnknown = isError(error, "payment_unknown");
-  useEffect(() => void checkStatus(), []);
-  // Money may still arrive for a payment that failed or was cancelled.
-  usePolling(
-    checkStatus,
-    isUnknown || payment?.completedAt ? 0 : !payment || error || canFinishSoon(payment) ? POLL_MS : SLOW_POLL_MS,
+  const { data, error, reload: checkStatus } = useFresh(
+    async () => ({ ...await readPayment(id), at: new Date() }),
+    id,
+    {
+      pollMs: ({ data, error }) => {
+        // Money may still arrive for a payment that failed or was cancelled.
+        if (isError(error, "payment_unknown") || data?.payment?.completedAt) return 0;
+        return !data?.payment || error || canFinishSoon(data.payment) ? POLL_MS : SLOW_POLL_MS;
+      },
+    },
   );
+  const { payment, quotaBytes, at } = data ?? {};
+  const hadEnded = useRef(false);
+  const isUnknown = isError(error, "payment_unknown");
   useEffect(() => {
     if (payment?.completedAt) refreshPurchases();
   }, [payment?.status]);

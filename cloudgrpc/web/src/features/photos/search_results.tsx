@@ -1,6 +1,6 @@
 /** Search results for albums, months and photos, shown above the files whose names match. */
 import type { JSX } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { isError } from "../../lib/api.ts";
 import { plural, t } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
@@ -19,7 +19,6 @@ import {
   fromFoundEntry,
   listing,
   type PhotoFilter,
-  refreshCount,
   timelineUrl,
 } from "../files/index.ts";
 import { SearchPage } from "../files/later.ts";
@@ -51,14 +50,9 @@ export function ResultsPage(): JSX.Element {
 /** Show the matching albums, months and photos. If the only result is one month, open it immediately. */
 function PhotoResults({ words }: { words: string }): JSX.Element | null {
   const dated = useLoaded(() => findMonths(words), words);
-  const own = useLoaded(() => findOwnPhotos(words), words);
-  const shared = useLoaded(() => findSharedPhotos(words), words);
   // "Search again" refreshes the list of files, and must also find the photos that have been read since.
-  const loadedWords = useRef<string | undefined>(undefined);
-  useEffect(() => {
-    if (loadedWords.current === words) [own, shared].forEach(({ reload }) => reload());
-    loadedWords.current = words;
-  }, [words, refreshCount.value]);
+  const own = useLoaded(() => findOwnPhotos(words), words, { reloadAfter: ["files"] });
+  const shared = useLoaded(() => findSharedPhotos(words), words, { reloadAfter: ["files"] });
   const months = dated.data ?? [];
   const albums = own.data?.albums ?? [];
   const groups = [...own.data?.groups ?? [], ...shared.data ?? []];

@@ -1,7 +1,7 @@
 /** The row above the timeline that switches between the user's own photos and folders shared with them. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useLayoutEffect } from "preact/hooks";
 import { call, paginate } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
@@ -9,8 +9,9 @@ import { withoutMarks } from "../../lib/direction_marks.ts";
 import { navigate } from "../../lib/router.ts";
 import type { SharedFileEntry } from "../../lib/rpc_types.ts";
 import { NO_EMAIL_SUFFIX } from "../../lib/session.ts";
+import { useLoaded } from "../../lib/loading.ts";
 import { confirmAction, toast } from "../../ui/dialogs.tsx";
-import { refreshCount, timelineUrl } from "../files/index.ts";
+import { timelineUrl } from "../files/index.ts";
 
 // The maximum number of pending shares to show. It's limited because anyone can offer a share.
 const MAX_PENDING_SHARES = 2;
@@ -36,17 +37,18 @@ export function sourceName({ sharedByEmail = "", filename }: SharedFileEntry): s
 
 /** Return the folders for the row, or undefined until the first response arrives or the wait times out. */
 export function useSources(): SharedFileEntry[] | undefined {
-  useEffect(() => void loadSources().catch(() => sources.value ??= []), [refreshCount.value]);
+  const { data, error } = useLoaded(fetchSources, "", { reloadAfter: ["files"] });
+  useLayoutEffect(() => void (sources.value = data ?? sources.value ?? (error ? [] : undefined)), [data, error]);
   useEffect(() => void setTimeout(() => sources.value ??= [], LOAD_TIMEOUT_MS), []);
   return sources.value;
 }
 
-async function loadSources(): Promise<void> {
+async function fetchSources(): Promise<SharedFileEntry[]> {
   const [accepted, { sharedFiles: waiting = [] }] = await Promise.all([
     fetchSharedFolders(),
     call("FileService/GetSharedFiles", { pageSize: MAX_PENDING_SHARES, consent: "waiting" }, { isPatient: false }),
   ]);
-  sources.value = [...accepted, ...waiting.filter(({ isFolder }) => isFolder)];
+  return [...accepted, ...waiting.filter(({ isFolder }) => isFolder)];
 }
 
 interface Props {

@@ -1,8 +1,9 @@
 /** Watch the connection and free storage during uploads, keep the screen awake, and warn before the page is closed. */
 import { effect } from "@preact/signals";
-import { isOnline, send } from "../../lib/api.ts";
+import { isOnline } from "../../lib/api.ts";
 import { askBeforeLeaving } from "../../lib/unload_warning.ts";
 import { account, refreshStorage, storage } from "../../lib/session.ts";
+import { probe } from "../../lib/connection.ts";
 import { changeCount, getUploads } from "./list.ts";
 import { processQueue } from "./queue.ts";
 import { syncKeptUploads } from "./resuming/kept_uploads.ts";
@@ -18,7 +19,8 @@ export function watchUploads(): () => void {
   let looks = 0;
   registerTab();
   const timer = setInterval(() => {
-    if (!isOnline.value && document.hidden && isBusy()) probeConnection();
+    // The app's own probe only runs while the page is visible.
+    if (!isOnline.value && document.hidden && isBusy()) probe();
     if (++looks % POLLS_PER_STORAGE_CHECK === 0 && getUploads().some(({ state }) => state === "full")) {
       refreshStorage().catch(() => {});
     }
@@ -47,11 +49,6 @@ export function watchUploads(): () => void {
 
 function isBusy(): boolean {
   return getUploads().some(isActive);
-}
-
-/** Probe the connection from a hidden tab. The app's own probe only runs while the page is visible. */
-function probeConnection(): void {
-  send("/static/mark.svg", { method: "HEAD" }).catch(() => {});
 }
 
 /** Resume the uploads that now fit in the free storage. */

@@ -3,6 +3,7 @@ import { ApiError } from "../../../lib/api.ts";
 import type { StreamEventsRequest, SystemEvent } from "../../../lib/rpc_types.ts";
 import { num, stream } from "../../lib/api.ts";
 import { cluster, sleep } from "../../lib/live_updates.ts";
+import { CONTENT_SILENCE_MS } from "../../../lib/deadlines.ts";
 
 const RETRY_MS = 2000;
 const STREAM_LIFETIME_MS = 50_000; // a connection can die silently, so each stream is reopened after this long
@@ -26,7 +27,9 @@ export async function followEvents(
       report(known.events);
       setTimeout(disconnect, STREAM_LIFETIME_MS);
       for await (
-        const events of stream("StreamSystemEvents", { ...filter, afterId: String(known.lastId) }, connection.signal)
+        const events of stream("StreamSystemEvents", { ...filter, afterId: String(known.lastId) }, {
+          signal: connection.signal,
+        })
       ) {
         known = appendEvents(known, events, limit);
         report(known.events);
@@ -62,7 +65,7 @@ async function fetchLatestEvents(filter: StreamEventsRequest, limit: number, sig
   for (let back = limit;; back *= 8) {
     let known: FeedState = { events: [], lastId };
     const request = { ...filter, afterId: String(Math.max(0, lastId - back)), stopAtEnd: true };
-    for await (const events of stream("StreamSystemEvents", request, signal)) {
+    for await (const events of stream("StreamSystemEvents", request, { signal, silenceMs: CONTENT_SILENCE_MS })) {
       known = appendEvents(known, events, limit);
     }
     if (known.events.length >= limit || back >= lastId) return known;

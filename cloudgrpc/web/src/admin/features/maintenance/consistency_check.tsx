@@ -19,7 +19,7 @@ export function checkCluster(): void {
 function ConsistencyCheck(): JSX.Element {
   const [stop] = useState(() => new AbortController());
   useEffect(() => () => stop.abort(), []);
-  const { data, error } = useLoaded(() => fetchFindings(stop.signal));
+  const { data, error } = useLoaded(() => fetchFindings(stop.signal), "", { isManual: true });
   if (!data) return error ? <ErrorMessage error={error} /> : <Badge of={[t("Checking…"), "busy"]} />;
   const [summary, findings] = data;
   const hasProblems = summary.lost || summary.wrong || summary.missing || summary.nodesUnreachable;
@@ -46,7 +46,7 @@ function ConsistencyCheck(): JSX.Element {
 
 async function fetchFindings(signal: AbortSignal): Promise<[CheckSummary, string[]]> {
   const findings = [];
-  for await (const answers of stream("CheckCluster", {}, signal)) {
+  for await (const answers of stream("CheckCluster", {}, { signal })) {
     for (const { level = "progress", subject = "", message, summary } of answers) {
       if (summary) return [summary, findings];
       const isRoutine = ["note", "missing"].includes(level) && subject.startsWith("chunk ");

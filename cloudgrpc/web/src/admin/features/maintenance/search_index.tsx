@@ -1,12 +1,12 @@
 /** The progress of content search, and the admin's agreement to download existing files for it. */
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
 import { formatCommand } from "../../../lib/commands.ts";
 import { size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import type { GetSearchIndexResponse } from "../../../lib/rpc_types.ts";
 import { call, num } from "../../lib/api.ts";
 import { formatCount } from "../../lib/texts.ts";
+import { useLoaded } from "../../../lib/loading.ts";
 import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
 import { Item } from "../../ui/parts.tsx";
 
@@ -15,16 +15,10 @@ const REFRESH_MS = 20_000;
 
 /** With `onlyWaiting`, the item is cheap to load, and only appears if files are waiting for the admin. */
 export function SearchIndexItem({ onlyWaiting = false }: { onlyWaiting?: boolean }): JSX.Element | null {
-  const [progress, setProgress] = useState<GetSearchIndexResponse>();
   // A failed request leaves the last figures in place. The console reports a lost connection itself.
-  const refresh = () => call("GetSearchIndex", { onlyWaiting }).then(setProgress, () => {});
-  useEffect(() => void refresh(), []);
-  useEffect(() => {
-    const isReadingScans = progress?.hasOcr && num(progress.waitingScans);
-    if (!num(progress?.pendingFiles) && !isReadingScans) return;
-    const timer = setTimeout(refresh, REFRESH_MS);
-    return () => clearTimeout(timer);
-  }, [progress]);
+  const { data: progress, reload: refresh } = useLoaded(() => call("GetSearchIndex", { onlyWaiting }), "", {
+    pollMs: ({ data }) => num(data?.pendingFiles) || (data?.hasOcr && num(data.waitingScans)) ? REFRESH_MS : 0,
+  });
 
   const waitingBytes = num(progress?.waitingBytes);
   if (!progress || (onlyWaiting && !waitingBytes)) return null;

@@ -17,7 +17,9 @@ import { removeAllAccess } from "../oidc_review.tsx";
 import { hasNoEmail } from "../sign_in_link.ts";
 
 export function OidcLink({ onRemoved }: { onRemoved: () => void }): JSX.Element | null {
-  const listed = useFresh(() => call("AuthService/GetOidcLink", {}));
+  const listed = useFresh(() => call("AuthService/GetOidcLink", {}), "", {
+    reloadAfter: ["AuthService/RemoveOidcLink"],
+  });
   const work = useAsyncAction();
   const { email = "", userId } = account.value ?? {};
   const oldIssuer = listed.data?.link?.issuer;
@@ -33,7 +35,7 @@ export function OidcLink({ onRemoved }: { onRemoved: () => void }): JSX.Element 
       { provider },
     );
     if (!await confirmAction({ title: t("Remove this sign-in method?"), text, button: t("Remove") })) return;
-    await call("AuthService/RemoveOidcLink", {}).finally(listed.reload);
+    await call("AuthService/RemoveOidcLink", {});
     localStorage.removeItem(USES_OIDC);
     onRemoved();
   };

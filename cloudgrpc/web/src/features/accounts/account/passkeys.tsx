@@ -21,21 +21,25 @@ import {
 import { deviceName } from "./devices.ts";
 
 export function Passkeys(): JSX.Element | null {
-  const listed = useFresh(async () => {
-    const { passkeys = [], options } = await call("AuthService/ListPasskeys", {});
-    // Tell the browser which passkeys are still valid. The list is reloaded after a passkey is removed, so the browser
-    // forgets that passkey immediately.
-    signalAccepted(options);
-    if (!passkeys.length && passkeyChoice.peek() === "has") setPasskeyChoice("");
-    return passkeys;
-  });
+  const listed = useFresh(
+    async () => {
+      const { passkeys = [], options } = await call("AuthService/ListPasskeys", {});
+      // Tell the browser which passkeys are still valid. The list is reloaded after a passkey is removed, so the browser
+      // forgets that passkey immediately.
+      signalAccepted(options);
+      if (!passkeys.length && passkeyChoice.peek() === "has") setPasskeyChoice("");
+      return passkeys;
+    },
+    "",
+    { reloadAfter: ["AuthService/AddPasskey", "AuthService/RemovePasskey"] },
+  );
   const work = useAsyncAction();
   const remove = async (passkeyId = "") => {
     const text = t(
       "You won't be able to sign in with this passkey any more. Other devices that signed in with it will be signed out.",
     );
     if (!await confirmAction({ title: t("Remove this passkey?"), text, button: t("Remove") })) return;
-    await call("AuthService/RemovePasskey", { passkeyId }).finally(listed.reload);
+    await call("AuthService/RemovePasskey", { passkeyId });
   };
   if (isSecureContext && !canUsePasskeys() && !listed.data?.length) return null;
   return (
@@ -77,7 +81,7 @@ export function Passkeys(): JSX.Element | null {
       </Shown>
       {canUsePasskeys() && (
         <div class="buttons">
-          <button type="button" class="button" onClick={() => work.run(() => addPasskey().finally(listed.reload))}>
+          <button type="button" class="button" onClick={() => work.run(addPasskey)}>
             <Icon name="plus" />
             {t("Add a passkey on this device")}
           </button>

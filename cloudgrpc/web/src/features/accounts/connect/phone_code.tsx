@@ -4,6 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { account } from "../../../lib/session.ts";
+import { useLoaded } from "../../../lib/loading.ts";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { loadQrEncoder, QrCode, type Squares } from "../../../ui/qr_code.tsx";
@@ -32,18 +33,15 @@ export function PhoneCode({ name }: { name: string }): JSX.Element {
   const [code, setCode] = useState<Code | undefined>(undefined);
   const [isUsed, setUsed] = useState(false);
   const work = useAsyncAction();
+  const listed =
+    useLoaded(async () => code && await call("AuthService/ListAccessKeys", {}), code, { pollMs: code ? POLL_MS : 0 })
+      .data;
   useEffect(() => {
-    if (!code) return;
-    const pollKeys = async () => {
-      const { keys } = await call("AuthService/ListAccessKeys", {});
-      const key = keys?.find(({ keyId }) => keyId === code.keyId);
-      if (key && !key.lastUsedAt) return;
-      setUsed(!!key);
-      setCode(undefined);
-    };
-    const timer = setInterval(() => document.hidden || pollKeys().catch(() => {}), POLL_MS);
-    return () => clearInterval(timer);
-  }, [code]);
+    const key = listed?.keys?.find(({ keyId }) => keyId === code?.keyId);
+    if (!listed || (key && !key.lastUsedAt)) return;
+    setUsed(!!key);
+    setCode(undefined);
+  }, [listed]);
   if (isUsed) {
     return (
       <>

@@ -15,12 +15,13 @@ import { revokeKeys } from "./revoke_keys.tsx";
 import { KeyFields, KeyList, readKeyOptions, showKey } from "./parts.tsx";
 
 export function AccessKeys(): JSX.Element {
-  const listed = useFresh(() => call("AuthService/ListAccessKeys", {}));
+  const listed = useFresh(() => call("AuthService/ListAccessKeys", {}), "", {
+    reloadAfter: ["AuthService/AddAccessKey", "AuthService/EndAccessKey"],
+  });
   const revoke = async ({ keyId, name = "" }: AccessKeyInfo) => {
     const text = t("Apps that use this key will lose access immediately. Your files won't be deleted.");
     if (!await confirmAction({ title: t("Revoke the key {name}?", { name }), text, button: t("Revoke key") })) return;
     await revokeKeys([{ keyId }]).catch((error) => toast(errorText(error)));
-    await listed.reload();
   };
   const button = (key: AccessKeyInfo) => (
     <button
@@ -44,7 +45,7 @@ export function AccessKeys(): JSX.Element {
         <button
           type="button"
           class="button"
-          onClick={() => openDialog((close) => <NewKeyDialog close={close} reload={listed.reload} />)}
+          onClick={() => openDialog((close) => <NewKeyDialog close={close} />)}
         >
           <Icon name="plus" />
           {t("New key")}
@@ -55,15 +56,12 @@ export function AccessKeys(): JSX.Element {
   );
 }
 
-function NewKeyDialog({ close, reload }: { close: () => void; reload: () => unknown }): JSX.Element {
+function NewKeyDialog({ close }: { close: () => void }): JSX.Element {
   const work = useAsyncAction();
   const top = useLoaded(() => call("FileService/ListFiles", { pageSize: 100, naturalOrder: true }));
   const submit = submitHandler((fields) =>
     work.run(async () => {
-      // Reload even after a failure: if only the response was lost, the key appears in the list and can be revoked.
-      const { key } = await call("AuthService/AddAccessKey", { options: readKeyOptions(fields) }).finally(() =>
-        void reload()
-      );
+      const { key } = await call("AuthService/AddAccessKey", { options: readKeyOptions(fields) });
       close();
       setTimeout(() => showKey(key, <WebDavInstructions />)); // wait until this dialog has restored focus
     })

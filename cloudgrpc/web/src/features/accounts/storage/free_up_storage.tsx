@@ -9,12 +9,12 @@ import { refreshStorage, storage } from "../../../lib/session.ts";
 import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { useAsyncAction } from "../../../ui/forms.ts";
 
-export function DeletePreviousVersions({ reload }: { reload: () => unknown }): JSX.Element {
+export function DeletePreviousVersions(): JSX.Element {
   const work = useAsyncAction();
   const remove = () =>
     work.run(async () => {
       await deletePreviousVersions().catch((error) => toast(errorText(error)));
-      await Promise.all([reload(), refreshStorage()]);
+      await refreshStorage();
     });
   return (
     <div class="buttons">

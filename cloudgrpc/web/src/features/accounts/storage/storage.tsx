@@ -7,7 +7,7 @@ import { fileKind, type Kind } from "../../../lib/kinds.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
 import { useShortage } from "../../../lib/storage_needed.ts";
-import { hasNoShop, isSelling, refreshPurchases, refreshStorage, storage } from "../../../lib/session.ts";
+import { hasNoShop, isSelling, refreshPurchases, storage } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { Icon, KindIcon } from "../../../ui/parts.tsx";
@@ -33,17 +33,18 @@ const NAMES: Record<Exclude<Kind, "folder">, Message> = {
 const GAP_PERCENT = 0.3; // gap between file types, in percent of the bar's width
 
 export function StoragePage(): JSX.Element {
-  const usage = useFresh(() => call("StorageService/GetStorageUsage", {}));
+  const usage = useFresh(() => call("StorageService/GetStorageUsage", {}), "", {
+    reloadAfter: ["UploadService/CancelUpload", "HistoryService/DeleteOlderVersions"],
+  });
   useEffect(() => void refreshPurchases(), []);
-  const reload = () => void Promise.allSettled([usage.reload(), refreshStorage()]);
   return (
     <div class="column">
       <section>
         <h1 class="title">{t("Storage")}</h1>
         <UnfinishedPayments />
-        <Shown of={usage}>{(data) => <Used usage={data} reload={usage.reload} />}</Shown>
+        <Shown of={usage}>{(data) => <Used usage={data} />}</Shown>
       </section>
-      {Number(usage.data?.reservedBytes ?? 0) > 0 && <UnfinishedUploads onChange={reload} />}
+      {Number(usage.data?.reservedBytes ?? 0) > 0 && <UnfinishedUploads />}
       <Sources />
       <Prices />
       <History />
@@ -51,7 +52,7 @@ export function StoragePage(): JSX.Element {
   );
 }
 
-function Used({ usage, reload }: { usage: Usage; reload: () => unknown }): JSX.Element | null {
+function Used({ usage }: { usage: Usage }): JSX.Element | null {
   if (!storage.value) return null;
   const { usedBytes, quotaBytes } = storage.value;
   const kinds = sumByKind(usage);
@@ -96,7 +97,7 @@ function Used({ usage, reload }: { usage: Usage; reload: () => unknown }): JSX.E
           </li>
         )}
       </ul>
-      {Number(usage.versionBytes ?? 0) > 0 && <DeletePreviousVersions reload={reload} />}
+      {Number(usage.versionBytes ?? 0) > 0 && <DeletePreviousVersions />}
       <AutoFreeCheckbox />
     </>
   );

@@ -9,12 +9,13 @@ import { t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/direction_marks.ts";
 import type { UploadStatus } from "../../../lib/rpc_types.ts";
+import { refreshStorage } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 
-export function UnfinishedUploads({ onChange }: { onChange: () => void }): JSX.Element {
-  const uploads = useFresh(listUnfinishedUploads);
+export function UnfinishedUploads(): JSX.Element {
+  const uploads = useFresh(listUnfinishedUploads, "", { reloadAfter: ["UploadService/CancelUpload"] });
   const discard = async ({ uploadId, filename = "" }: UploadStatus) => {
     const title = t("Discard the upload of {name}?", { name: withoutMarks(filename) });
     if (
@@ -27,8 +28,7 @@ export function UnfinishedUploads({ onChange }: { onChange: () => void }): JSX.E
       return;
     }
     await call("UploadService/CancelUpload", { uploadId }).catch((error) => toast(errorText(error)));
-    await uploads.reload();
-    onChange();
+    refreshStorage().catch(() => {});
   };
   return (
     <section>

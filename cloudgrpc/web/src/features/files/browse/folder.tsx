@@ -1,6 +1,6 @@
 /** The folder page. */
 import type { JSX } from "preact";
-import { isError } from "../../../lib/api.ts";
+import { isError, isOnline } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { size } from "../../../lib/format.ts";
 import { fileKind } from "../../../lib/kinds.ts";
@@ -20,7 +20,7 @@ import { crumbDropHandlers } from "./dragging.ts";
 import { LayoutButtons } from "./list_header.tsx";
 import { HAS_MOUSE } from "./layout.ts";
 import { List } from "./list.tsx";
-import { foldersShowingClutter, getFolderName, listing, refresh } from "./listing.ts";
+import { foldersShowingClutter, getFolderName, hasRefreshFailed, listing, refresh } from "./listing.ts";
 import { foldersShowingSidecars } from "./queries.ts";
 
 type LazyExports = typeof import("../history/history.tsx") & typeof import("../trash/rewind.tsx");
@@ -63,7 +63,7 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
           )}
         </div>
       </div>
-      {!error && <SharedWith audience={audience} />}
+      {!error && isOnline.value && !hasRefreshFailed.value && <SharedWith audience={audience} />}
       {path === "/" && !isDriveUnused() && (
         <div class="chips tab-only">
           {QUICK_LINKS.map(({ href, icon, name }) => (

@@ -1,6 +1,13 @@
 /** The list being shown (a folder, search results or another list), kept up to date. Previews step through it too. */
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
-import { ApiError, call, isError, isOnline, refusalCount, setOrdinaryDeletionCheck } from "../../../lib/api.ts";
+import {
+  call,
+  isConnectionError,
+  isError,
+  isOnline,
+  refusalCount,
+  setOrdinaryDeletionCheck,
+} from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { checkCachedShares } from "../../../lib/offline.ts";
 import { address, navigate, parse, pathTo } from "../../../lib/router.ts";
@@ -66,6 +73,7 @@ export const shownEntries = computed(() => {
 });
 export const shownIds = computed(() => shownEntries.value.map(({ id }) => id));
 export const selectedEntries = computed(() => shownEntries.value.filter(({ id }) => selection.value.picked.has(id)));
+export const hasRefreshFailed = signal(false);
 /** The number of times a list has been refreshed. Every change causes a refresh. */
 export const refreshCount = signal(0);
 /**
@@ -170,6 +178,7 @@ export async function refresh(): Promise<void> {
       if (!isComplete && !fresh.months) updateListing(fresh);
     }
     if (read !== refreshCount.peek()) return;
+    hasRefreshFailed.value = false;
     if (isOnline.value) confirmationTimes.set(path, new Date());
     if (path === "/" && isOnline.value) checkCachedShares(fresh.shares ?? []);
     let months = fresh.months && applyCounts(listing.value.months ?? [], fresh.months);
@@ -237,6 +246,7 @@ function createEmptyListing(path: string): Listing {
 
 function openListing(path: string): void {
   const last = listing.value;
+  hasRefreshFailed.value = false;
   cachedLists.delete(last.path);
   if (last.isComplete && !last.shared) cachedLists.set(last.path, last);
   if (cachedLists.size > MAX_CACHED_LISTS) cachedLists.delete([...cachedLists.keys()][0]);
@@ -263,7 +273,7 @@ export function updateListing(fresh: Partial<Listing> & Pick<Listing, "entries">
 async function handleLoadError(error: unknown): Promise<void> {
   const { id, path, isComplete, permission } = listing.value;
   const isGone = isError(error, "not_found");
-  if (isComplete && !isGone && !isError(error, "session_ended")) return;
+  if (isComplete && !isGone && !isError(error, "session_ended")) return void (hasRefreshFailed.value = true);
   // Another device may have renamed or moved the folder.
   const moved = isGone && id && permission === "own" &&
     await call("FileService/ResolvePath", { folderId: id }).catch(() => undefined);
@@ -275,7 +285,7 @@ async function handleLoadError(error: unknown): Promise<void> {
 async function poll(): Promise<void> {
   const { id, path, stamp, error, months, shared, isMiscounted } = listing.value;
   if (document.hidden || isRefreshing || pendingChanges || !isOnline.value) return;
-  if (error instanceof ApiError && error.isOffline) return refresh();
+  if (isConnectionError(error)) return refresh();
   if (!path) pollCount.value++;
   if (!stamp) return;
   // Refresh while any loaded photo is still unprocessed. Processing sets the photo's date, which may move it to another
@@ -288,10 +298,11 @@ async function poll(): Promise<void> {
       pageSize: 1,
       knownStamp: stamp,
     });
-    if (now.stamp === stamp) confirmationTimes.set(path, new Date());
+    if (now.stamp === stamp && !hasRefreshFailed.value) confirmationTimes.set(path, new Date());
     else await Promise.all([refresh(), refreshStorage()]);
   } catch (error) {
     if (isError(error, "not_found")) await refresh();
+    else if (listing.value.path === path && !isError(error, "session_ended")) hasRefreshFailed.value = true;
     stopIfSignedOut(error);
   }
 }

@@ -6,6 +6,7 @@ import { sortByName } from "../../../lib/collation.ts";
 import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import type { Audience, SharedFileEntry } from "../../../lib/rpc_types.ts";
+import { pathTo } from "../../../lib/router.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
@@ -22,6 +23,8 @@ export interface Destination {
 interface OpenFolder extends Destination {
   /** The parent folder. Going up from a shared folder leads to the user's own files. */
   above?: Destination;
+  /** The URL of the folder's page. */
+  url: string;
   folders: Entry[];
   /** The shared folders that the user can edit. They're listed with the user's top-level folders. */
   shared: SharedFileEntry[];
@@ -34,7 +37,7 @@ interface Props {
   button: string;
   entries: Entry[];
   isMove: boolean;
-  close: (folder?: Destination) => void;
+  close: (folder?: OpenFolder) => void;
 }
 
 /** Open the folder picker in the folder containing `entries`. The entries themselves can't be chosen. */
@@ -43,8 +46,8 @@ export function askForFolder(
   button: string,
   entries: Entry[],
   { isMove = false } = {},
-): Promise<Destination | undefined> {
-  return openDialog<Destination>((close) => (
+): Promise<OpenFolder | undefined> {
+  return openDialog<OpenFolder>((close) => (
     <FolderPicker title={title} button={button} entries={entries} isMove={isMove} close={close} />
   ));
 }
@@ -59,6 +62,7 @@ async function fetchFolder(folderId: string, shares: Promise<SharedFileEntry[]>)
   return {
     id: folder.folderId ?? "",
     name: folder.folderName || t("Files"),
+    url: permission === "own" ? pathTo(splitPath(path)) : `/shared/${folderId}`,
     above: isTop ? undefined : above,
     folders,
     shared: isTop ? await shares : [],

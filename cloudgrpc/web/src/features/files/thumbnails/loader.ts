@@ -5,6 +5,8 @@
  * then fetched from the gateway. They are displayed using object URLs.
  */
 import { refusalCount } from "../../../lib/api.ts";
+import { fetchWithDeadline } from "../../../lib/deadlines.ts";
+import { recordProgress } from "../../../lib/connection.ts";
 import { findCachedBatches, recordBatch } from "./cache_index.ts";
 import { readRecords } from "./records.ts";
 
@@ -76,7 +78,7 @@ async function download(names: string[]): Promise<void> {
   const missing = new Set(names);
   try {
     // Bypass the cache: it may have a response for the same names, containing the errors that we're retrying.
-    const response = await fetch(getBatchUrl(names), { cache: "reload" });
+    const response = await fetchWithDeadline(getBatchUrl(names), { cache: "reload" }, recordProgress);
     if (response.ok) recordBatch(getBatchUrl(names), names);
     for await (const { name, picture } of readRecords(response)) {
       if (missing.delete(name)) settle(name, picture);

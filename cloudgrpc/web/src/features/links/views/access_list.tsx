@@ -4,6 +4,8 @@ import { formatList } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import type { Loaded } from "../../../lib/loading.ts";
 import type { AccessGrant, Audience } from "../../../lib/rpc_types.ts";
+import { isOnline } from "../../../lib/api.ts";
+import { RefreshError } from "../../../ui/loading_states.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 import { formatPerson, hasReaders, listReaders } from "../../files/index.ts";
 import { isWorking, type Shareable } from "../links.ts";
@@ -27,6 +29,14 @@ interface Row {
 }
 
 export function AccessList({ file, links, access, editsPeople }: Props): JSX.Element | null {
+  if (access.error || links.loaded.error || !isOnline.value) {
+    return (
+      <section class="access">
+        <h3>{t("Who has access")}</h3>
+        <RefreshError retry={() => Promise.all([access.reload(), links.loaded.reload()])} />
+      </section>
+    );
+  }
   const { audience = {}, inside = {} } = access.data!;
   const isDirect = ({ fileId }: AccessGrant) => !!file.albumId || fileId === file.fileId;
   const ownLinkIds = new Set(Object.values(links.byWay).flat().map(({ linkId }) => linkId));
@@ -53,22 +63,23 @@ export function AccessList({ file, links, access, editsPeople }: Props): JSX.Ele
   return (
     <section class="access">
       <h3>{t("Who has access")}</h3>
-      <Rows rows={[...rows, ...describeUnlisted(audience)]} />
+      <Rows isStale={!!access.isStale} rows={[...rows, ...describeUnlisted(audience)]} />
       {editsPeople && <PeopleList fileId={file.fileId!} access={access} reloadLinks={links.loaded.reload} />}
       {hasReaders(inside) && (
         <>
           <h3>{t("Who has access to items inside")}</h3>
-          <Rows rows={[...insideRows, ...describeUnlisted(inside)]} />
+          <Rows isStale={!!access.isStale} rows={[...insideRows, ...describeUnlisted(inside)]} />
         </>
       )}
     </section>
   );
 }
 
-function Rows({ rows }: { rows: Row[] }): JSX.Element {
+/** Stale rows keep their space, so that nothing moves under the user's finger. */
+function Rows({ rows, isStale }: { rows: Row[]; isStale: boolean }): JSX.Element {
   const distinct = new Map(rows.map((row) => [`${row.text}\n${row.details}`, row]));
   return (
-    <ul>
+    <ul style={{ visibility: isStale ? "hidden" : "" }}>
       {[...distinct].map(([key, { icon, text, details }]) => (
         <li key={key}>
           <Icon name={icon} />

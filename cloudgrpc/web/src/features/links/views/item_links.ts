@@ -33,8 +33,7 @@ export function useItemLinks(file: Shareable, onChange: () => unknown): ItemLink
     // A selection's links can't be fetched again.
     if (before && file.fileIds) return before;
     const [links, preview] = await Promise.all([fetchExistingLinks(file), previewSharing(file)]);
-    // A refresh must not undo what the user did while it was loading.
-    return latest.current && latest.current !== before ? latest.current : { ...links, preview };
+    return { ...links, preview };
   });
   latest.current = loaded.data;
   const change = (edit: (links: LinkInfo[]) => LinkInfo[]) => {

@@ -23,7 +23,6 @@ import { getOpenTabs, TAB_ID } from "./saved_uploads.ts";
 
 type KeptUpload = KeptFile & { target: Target };
 
-const ROOT: Target = { folderId: "", path: "/" };
 const FOLDER_ERRORS = ["not_found", "read_only_share", "share_ended"] as const;
 
 /** A counter that goes up whenever kept files may be waiting for the user to decide what to do with them. */
@@ -33,8 +32,11 @@ export const waitingChanges = signal(0);
 const tracked = new Map<Upload, KeptUpload & { isRemoved?: boolean }>();
 
 /** Upload files and keep them until that has succeeded. Returns whether the browser could store them. */
-export async function keepAndUpload(files: Pick<KeptFile, "key" | "file" | "path">[], to: Target): Promise<boolean> {
-  const target = { folderId: to.folderId, path: to.path };
+export async function keepAndUpload(
+  files: Pick<KeptFile, "key" | "file" | "path">[],
+  to: KeptUpload["target"],
+): Promise<boolean> {
+  const target = { folderId: to.folderId, path: to.path, name: to.name };
   const userId = getOwnerId();
   const records = files.map(({ key, file, path }) => ({
     key,
@@ -117,12 +119,16 @@ export function syncKeptUploads(): void {
     } else if (!isRemoved && record.target.folderId && hasLostFolder(upload)) {
       tracked.delete(upload);
       removeFromList([upload]);
-      toast(
-        t("The folder you chose is no longer available, so “{name}” will be saved in Files.", { name: upload.name }),
-      );
-      keepAndUpload([record], ROOT);
+      toast(t("The folder you chose is no longer available."));
+      askWhereToSave(record);
     }
   }
+}
+
+async function askWhereToSave(record: KeptUpload): Promise<void> {
+  if (await storeKeptFiles([{ ...record, isConfirmed: false }])) waitingChanges.value++;
+  // The phone is full, so this tab may have the only copy. The user's root folder is always private.
+  else keepAndUpload([record], { folderId: "", path: "/" });
 }
 
 function getOwnerId(): string | undefined {

@@ -1,5 +1,6 @@
 /** Requests that report upload progress, which `fetch` can't do. */
 import { ApiError, connectionError, isOnline, readError, send, signInAgain } from "../../../lib/api.ts";
+import { recordProgress } from "../../../lib/connection.ts";
 
 /**
  * Send one request. `onSent` is called with the number of body bytes sent so far.
@@ -57,6 +58,7 @@ function sendWithProgress(
     for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
     request.upload.onprogress = ({ loaded }) => {
       resetTimeout(STALL_TIMEOUT_MS);
+      recordProgress();
       onSent?.(loaded);
     };
     request.upload.onload = () => resetTimeout(RESPONSE_TIMEOUT_MS);
