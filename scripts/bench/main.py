@@ -41,6 +41,7 @@ RELEASE_0_5_0 = "ab349c22"
 RELEASE_0_6_0 = "0e1ede37"
 DEFAULT_BASELINES = {
     MAIN_TABLE: "",
+    "app-upload": "",
     "latency": "",
     "crowd": RELEASE_0_5_0,
     "dav": RELEASE_0_5_0,
@@ -138,7 +139,7 @@ def parse_options(words: list[str]) -> argparse.Namespace:
     if options.only != "crowd" and any(getattr(options, name) != parser.get_default(name) for name in crowd_options):
         parser.error(
             "--accounts, --baseline, --no-baseline and --gateways need --only crowd;"
-            " the main table, dav, latency and restore also take a baseline"
+            " the main table, app-upload, dav, latency and restore also take a baseline"
         )
     if options.with_scans and options.only != "crowd":
         parser.error("--with-scans needs --only crowd")
@@ -232,9 +233,10 @@ def measure_scale(options: argparse.Namespace) -> int:
 
 
 def measure_files(options: argparse.Namespace) -> int:
-    from bench import change_log, database_latency, export, restore, scans, search, statements
+    from bench import app_upload, change_log, database_latency, export, restore, scans, search, statements
 
     benchmarks = {
+        "app-upload": app_upload,
         "export": export,
         "latency": database_latency,
         "log": change_log,
@@ -358,6 +360,7 @@ BENCHMARKS: dict[str, Callable[[argparse.Namespace], int]] = {
     "start": measure_start,
     "web": measure_transfers,
     "dav": measure_transfers,
+    "app-upload": measure_files,
     "scale": measure_scale,
     "calls": measure_calls,
     "large": measure_large,

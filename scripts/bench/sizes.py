@@ -54,6 +54,7 @@ SIZES: dict[str, dict[str, WorkloadSize]] = {
         "listed_files": WorkloadSize(full=10_000, tiny=200),
         "scrolled_frames": WorkloadSize(full=300, tiny=5),
     },
+    "app-upload": {"size": BIG_FILE, "rounds": WorkloadSize(full=3, tiny=1)},
     "dav": {"size": BIG_FILE, "files": SMALL_FILES, "rounds": WorkloadSize(full=1, tiny=1)},
     "scale": {
         "rows": ROWS,

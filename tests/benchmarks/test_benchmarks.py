@@ -19,6 +19,7 @@ pytestmark = pytest.mark.slow
 TESTED_SEPARATELY = {MAIN_TABLE, "crowd", "dav", "start"}
 WITH_BROWSER = {"web", "photos"}
 WITHOUT_ROOT = {
+    "app-upload",
     "idle",
     "web",
     "export",
@@ -52,6 +53,8 @@ def test_every_benchmark_has_a_tiny_size() -> None:
 def test_benchmark_prints_figures(name: str) -> None:
     if name in WITH_BROWSER:
         installed("chromium")
+    if name == "app-upload":
+        installed("nextcloudcmd")
     if name == "scans":
         installed("tesseract")
     if name not in WITHOUT_ROOT:
