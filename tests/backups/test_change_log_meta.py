@@ -237,7 +237,7 @@ def test_segment_is_timestamped_before_change_marks_are_read(database, log, capl
     assert written.made.made_at / 1_000_000 <= read_at_s
 
 
-def test_segment_is_not_written_for_newer_schema(database: Meta, alice: Caller) -> None:
+def test_segment_is_not_written_for_newer_schema(database, log):
     ((last,),) = database.rows("SELECT max(name) FROM schema_step")
     database.sql(f"UPDATE schema_step SET name = '9999_future' WHERE name = '{last}'")
     try:

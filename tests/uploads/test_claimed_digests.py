@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import importlib
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -9,12 +10,14 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.app_client import SyncAppClient
 from support.clients.cookie_client import CookieClient
 from support.clients.dav_client import DavClient
 from support.clients.direct_client import DATA, upload_with_checksum
 from support.clients.file_transfers import digest, new_user
 from support.clients.grpc_user import CALL_S
 from support.clients.shell_user import ShellUser
+from support.program import free_port
 from support.settings import UNHURRIED
 
 if TYPE_CHECKING:
@@ -137,12 +140,15 @@ def test_maintenance_verifies_shared_files_and_corrects_false_digest(
     make_cluster: Callable[..., LocalCluster], engine: str, request: pytest.FixtureRequest
 ) -> None:
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
-    cluster = make_cluster(nodes=2, database=database, **UNHURRIED)
+    cluster = make_cluster(nodes=2, database=database, web_port=free_port(), **UNHURRIED)
     shared, alone = SharedFileScenario(cluster), new_user(cluster)
     honest = upload_with_checksum(shared.owner, "honest", OTHER, digest(OTHER), shared.folder)
     private = upload_with_checksum(alone, "private", DATA, digest(DATA))
     shared.forge()
     cluster.wait(lambda: shared.guest.metadata(honest).checksum == digest(OTHER), 60)
+    sha1, md5 = (hashlib.new(name, OTHER).hexdigest() for name in ("sha1", "md5"))
+    assert SyncAppClient(shared.owner).checksums("/f/honest", "0") == {"honest": f"SHA1:{sha1}"}
+    assert DavClient(shared.owner).checksums("/f/honest", "0") == {"honest": f"SHA1:{sha1} MD5:{md5}"}
     cluster.wait(lambda: correction_messages(shared.owner), 60)
     assert shown(shared.owner, shared.file_id) == shown(shared.guest, shared.file_id) == digest(OTHER)
     assert correction_messages(shared.owner) == [

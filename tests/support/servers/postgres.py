@@ -110,6 +110,13 @@ class Postgres:
         self._sql(f"CREATE DATABASE {name} TEMPLATE {template.name if template else 'DEFAULT'}")
         return Database(self.host, self.port, name, self.user)
 
+    def give_to_ordinary_user(self, database: Database) -> Database:
+        """Give a database to a new user who isn't a superuser, and return it with that user's credentials."""
+        owner = f"{database.name}_owner"
+        self._sql(f"CREATE USER {owner}")
+        self._sql(f"ALTER DATABASE {database.name} OWNER TO {owner}")
+        return Database(self.host, self.port, database.name, owner)
+
     def replace(self, database: Database, template: Database) -> None:
         """Replace a database with a copy of `template`, closing any connections to it."""
         self.drop(database)

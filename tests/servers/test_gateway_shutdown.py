@@ -1,0 +1,172 @@
+"""Test stopping one of several gateways that share only a database, as they do on separate machines."""
+
+from __future__ import annotations
+
+import operator
+import os
+import shutil
+import signal
+import threading
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import ExitStack, closing, contextmanager, suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import pytest
+import requests
+
+from cloudgrpc.client.session import Gateway
+from cloudgrpc.errors import SchemaNewer
+from cloudgrpc.servers.gateway.proxy_readiness import DRAIN_TIMEOUT_S
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import new_user
+from support.clients.grpc_user import CALL_S, upload_messages
+from support.cluster import LocalCluster
+from support.program import HOST, free_port
+from support.servers.postgres import Database, Postgres
+from support.servers.tcp_proxy import TcpProxy
+from support.waiting import wait_until
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    Pair = tuple[LocalCluster, LocalCluster]
+
+pytestmark = pytest.mark.slow
+
+CLIENTS = 24
+
+# Longer than a gateway takes to cut off its requests if it doesn't drain.
+STALL_S = 7
+
+
+class SmallPostgres(Postgres):
+    """Like the smallest managed plans: 22 connections, plus three reserved for the superuser."""
+
+    settings = (*Postgres.settings, "max_connections=25")
+
+
+@contextmanager
+def run_pair(folder: Path, database: Database) -> Iterator[Pair]:
+    first, second = (
+        LocalCluster(folder / name, 0, 100, database, production=True, http_port=free_port())
+        for name in ("first", "second")
+    )
+    with closing(first), closing(second):
+        first.start()
+        shutil.copytree(first.data / "secrets", second.data / "secrets")
+        first.start_node("node1", more_words=["--gateway", f"{first.address},{second.address}"])
+        second.start()
+        second.wait(lambda: get_readiness(second) == 200)
+        yield first, second
+
+
+@pytest.fixture
+def pair(postgres_database: Database, tmp_path: Path) -> Iterator[Pair]:
+    with run_pair(tmp_path, postgres_database) as (first, second):
+        first.wait(lambda: len(first.rows("SELECT 1 FROM lease WHERE name LIKE 'serving%'")) == 2)
+        yield first, second
+
+
+@pytest.fixture
+def small_pair(postgres: Postgres, tmp_path: Path) -> Iterator[Pair]:
+    server = SmallPostgres(postgres.reaper)
+    try:
+        with run_pair(tmp_path, server.give_to_ordinary_user(server.fresh_database())) as gateways:
+            yield gateways
+    finally:
+        server.stop()
+
+
+def get_readiness(cluster: LocalCluster) -> int | None:
+    with suppress(requests.ConnectionError):
+        return requests.get(f"http://{HOST}:{cluster.settings['http_port']}/readyz", timeout=CALL_S).status_code
+    return None
+
+
+@pytest.mark.parametrize("protocol", ["http", "grpc"])
+def test_stopping_gateway_fails_readiness_and_finishes_upload(pair: Pair, protocol: str) -> None:
+    first, second = pair
+    user, data = new_user(first), os.urandom(1 << 20)
+    dav = DavClient(user)
+    port = dav.port if protocol == "http" else first.port
+    with ThreadPoolExecutor() as threads, ExitStack() as cleanup, TcpProxy(port) as connection:
+        connection.up.hold_after(len(data) // 2)
+        if protocol == "http":
+            dav.address = f"http://{connection.address}/dav"
+            upload = threads.submit(dav, "PUT", "/film", 201, data)
+        else:
+            files = cleanup.enter_context(Gateway(connection.address)).files
+            upload = threads.submit(files.UploadFile, upload_messages(user.token, "film", data), timeout=CALL_S)
+        connection.up.wait_held()
+        os.kill(first.gateway.pid, signal.SIGTERM)
+        first.wait(lambda: get_readiness(first) == 503)
+        assert not wait([upload], STALL_S).done, upload.exception()
+        assert get_readiness(first) == 503
+        connection.up.release()
+        upload.result()
+    assert first.gateway.wait() == 0
+    assert DavClient(replace(user, cluster=second)).read("/film") == data
+
+
+def test_last_gateway_stops_without_waiting_for_upload(pair: Pair) -> None:
+    first, second = pair
+    dav = DavClient(new_user(first))
+    with ThreadPoolExecutor() as threads, TcpProxy(dav.port) as connection:
+        dav.address = f"http://{connection.address}/dav"
+        connection.up.hold_after(1000)
+        threads.submit(dav, "PUT", "/film", 201, bytes(10_000))
+        connection.up.wait_held()
+        assert second.stop_gateway() == 0
+        assert first.gateway.stop(DRAIN_TIMEOUT_S / 4) == 0
+
+
+def test_rolling_restart_on_22_connections_fails_no_transfer(small_pair: Pair) -> None:
+    users = [new_user(small_pair[0]) for _ in range(4)]
+    clients = [[DavClient(replace(user, cluster=cluster)) for cluster in small_pair] for user in users]
+    in_service = [0, 1]
+    finished = threading.Event()
+    counts = [0] * CLIENTS
+
+    def transfer(number: int) -> None:
+        def pick_gateway() -> DavClient:
+            return clients[number % len(users)][in_service[number * 2 // CLIENTS]]
+
+        while not finished.is_set():
+            path, data = f"/{number}-{counts[number]}", os.urandom(50_000)
+            pick_gateway()("PUT", path, 201, data)
+            assert pick_gateway().read(path) == data
+            counts[number] += 1
+
+    def wait_for_every_client() -> None:
+        before = counts.copy()
+        wait_until(lambda: all(map(operator.gt, counts, before)) or any(job.done() for job in jobs), "transfers", 60)
+
+    with ThreadPoolExecutor(CLIENTS) as threads:
+        jobs = [threads.submit(transfer, number) for number in range(CLIENTS)]
+        try:
+            for index, cluster in enumerate(small_pair):
+                wait_for_every_client()
+                os.kill(cluster.gateway.pid, signal.SIGTERM)
+                # Act as a load balancer that follows /readyz and never retries a request.
+                cluster.wait(lambda cluster=cluster: get_readiness(cluster) != 200)
+                in_service[index] = 1 - index
+                assert cluster.gateway.wait() == 0
+                wait_for_every_client()
+                cluster.start_gateway()
+                cluster.wait(lambda cluster=cluster: get_readiness(cluster) == 200)
+                in_service[index] = index
+            wait_for_every_client()
+        finally:
+            finished.set()
+        for job in jobs:
+            job.result()
+
+
+def test_running_gateway_exits_when_schema_becomes_newer(pair: Pair) -> None:
+    first, _ = pair
+    first.change("UPDATE schema_step SET name = '9999_future' WHERE name = (SELECT max(name) FROM schema_step)")
+    for cluster in pair:
+        assert cluster.gateway.wait() == SchemaNewer.exit_code
+        assert "9999_future" in cluster.gateway.tail()
