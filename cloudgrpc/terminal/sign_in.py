@@ -8,7 +8,6 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Protocol
 
 from cloudgrpc.client.session import MAIL_TIMEOUT_S, SignIn
-from cloudgrpc.core.accounts.sign_in_links import extract_code
 from cloudgrpc.errors import (
     AccountUnknown,
     AlreadyEnrolled,
@@ -242,6 +241,9 @@ class SignInFlow:
                 raise SignInLeft
             if answer in NEW_CODE_WORDS:
                 return NEW_CODE
+            # This loads OpenSSL, which would add 5% to the start-up time of every command.
+            from cloudgrpc.core.accounts.sign_in_links import extract_code
+
             if extract_code(answer):
                 return answer
             # Check the format here, because the gateway only allows a few attempts and a typo would waste one.
