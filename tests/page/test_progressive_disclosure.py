@@ -56,7 +56,7 @@ def test_album_is_shown_as_gallery_and_menus_start_with_common_actions(visit, us
     tab.press("More options", "menuitem")
     expect(items).to_have_text(
         [
-            *("Copy public link", "Add to album", "Show in folder", "RenameF2", "Move", "Copy"),
+            *("Copy public link", "Add to album", "Upload new version", "Show in folder", "RenameF2", "Move", "Copy"),
             *("Change date", "Hide from Photos", "Details and versions", "Select all"),
         ]
     )
@@ -73,6 +73,7 @@ def test_album_is_shown_as_gallery_and_menus_start_with_common_actions(visit, us
             "Copy public link",
             "Add to album",
             "Remove from album",
+            "Upload new version",
             "RenameF2",
             "Move",
             "Copy",

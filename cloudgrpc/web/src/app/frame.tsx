@@ -2,7 +2,7 @@
 import type { ComponentChildren, JSX, TargetedKeyboardEvent } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { isOnline, isReadOnly } from "../lib/api.ts";
-import { size, time } from "../lib/format.ts";
+import { shortDateTime, size, time } from "../lib/format.ts";
 import { t, translate } from "../lib/language.ts";
 import { address, navigate, pathTo } from "../lib/router.ts";
 import { account, isSelling, storage } from "../lib/session.ts";
@@ -16,7 +16,15 @@ import { lazyView } from "../ui/lazy.tsx";
 import { Link } from "../ui/link.tsx";
 import { Icon } from "../ui/parts.tsx";
 import { StorageBanner } from "../features/accounts/index.ts";
-import { confirmedAt, hasRefreshFailed, isFolderList, refresh, searchUrl } from "../features/files/index.ts";
+import {
+  confirmedAt,
+  hasRefreshFailed,
+  isFolderList,
+  listing,
+  offlineCopies,
+  refresh,
+  searchUrl,
+} from "../features/files/index.ts";
 import { PasskeyOffer } from "../features/passkeys/index.ts";
 import { BackupReminder } from "../features/backup/index.ts";
 import { announcement, NotificationsButton } from "../features/notifications/index.ts";
@@ -140,7 +148,7 @@ function Navigation(): JSX.Element {
           <AddButton />
         </li>
         {Object.entries(ROUTES).map(([place, { title, icon, isRailOnly }]) =>
-          icon && (
+          icon && (place !== "offline" || offlineCopies.value.isUsed) && (
             <li key={place} class={isRailOnly ? "rail-only" : ""}>
               <Link href={pathTo([], `/${place}`)} aria-current={place === address.value.place ? "page" : undefined}>
                 <Icon name={icon} />
@@ -201,13 +209,22 @@ function Used(): JSX.Element | null {
 
 function Banners(): JSX.Element {
   const at = ["files", "shared"].includes(address.value.place) && confirmedAt();
+  const { offlineAt } = listing.value;
   return (
     <div role="status">
       {!isOnline.value && (
         <Note icon="offline">
-          {at
+          {offlineAt
+            ? t("Offline copy · {when}", { when: shortDateTime(new Date(offlineAt)) })
+            : at
             ? t("Can't reach the server. Showing this folder as it was at {time}.", { time: time(at) })
             : t("Can't reach the server. What you see may be out of date.")}
+          {offlineCopies.value.isUsed && !offlineAt && address.value.place !== "offline" && (
+            <>
+              {" "}
+              <Link href="/offline">{t("View offline files")}</Link>
+            </>
+          )}
         </Note>
       )}
       {isOnline.value && hasRefreshFailed.value && <RefreshError retry={refresh} />}

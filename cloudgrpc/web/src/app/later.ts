@@ -8,6 +8,8 @@ export * from "../features/files/later.ts";
 export * from "../features/help/later.ts";
 export * from "../features/links/later.ts";
 export * from "../features/notifications/later.ts";
+export * from "../features/offline/later.ts";
 export * from "../features/on_this_day/later.ts";
 export * from "../features/payments/later.ts";
 export * from "../features/photos/later.ts";
+export * from "../features/transfers/later.ts";

@@ -15,13 +15,15 @@ import { SignInPage, signInWithDialog } from "../features/accounts/index.ts";
 import { importOrUpload, resumeBackup } from "../features/backup/index.ts";
 import {
   refresh,
+  registerDeviceActions,
   registerSharingActions,
   stopIfSignedOut,
   watchListing,
   watchSharedUrls,
 } from "../features/files/index.ts";
 import { sharingActions } from "../features/links/index.ts";
-import { setUploadInterceptor } from "../features/transfers/index.ts";
+import { getOfflineAction, startOffline } from "../features/offline/index.ts";
+import { getNewVersionActions, setUploadInterceptor } from "../features/transfers/index.ts";
 import { Frame } from "./frame.tsx";
 import { currentRoute, ROUTES } from "./routes.tsx";
 
@@ -69,6 +71,7 @@ setSignInPrompt(() =>
   })
 );
 registerSharingActions(sharingActions);
+registerDeviceActions((entry) => [getOfflineAction(entry), ...entry.isFolder ? [] : getNewVersionActions(entry)]);
 setUploadInterceptor(importOrUpload);
 showLogoInTab();
 startRouter(Object.keys(ROUTES));
@@ -78,6 +81,7 @@ watchRefusals();
 watchListing();
 reloadIfOutdated();
 watchSharedUrls();
+startOffline();
 effect(() => {
   document.documentElement.lang = language.value;
 });

@@ -30,6 +30,7 @@ export const ROUTES: Record<string, Route> = {
   recent: { title: msg("Recent"), view: later("RecentPage"), icon: "clock", isRailOnly: true },
   favourites: { title: msg("Favourites"), view: later("FavouritesPage"), icon: "star", isRailOnly: true },
   shared: { title: msg("Shared"), view: Shared, icon: "people" },
+  offline: { title: msg("Offline"), view: later("OfflinePage"), icon: "on-device", isRailOnly: true },
   trash: { title: msg("Trash"), view: later("TrashPage"), icon: "trash", isRailOnly: true },
   storage: { title: msg("Storage"), view: Storage, icon: "storage" },
   account: { title: msg("Account"), view: later("AccountPage"), icon: "person" },

@@ -1,14 +1,15 @@
 /**
  * The service worker, which starts the web app without the network and receives files shared by other apps.
  *
- * It only handles the web app's own views and assets. API calls, downloads, public links, WebDAV and the admin console
- * bypass it.
+ * It only handles the web app's own views and assets, and offline copies. API calls, downloads, public links, WebDAV
+ * and the admin console bypass it.
  */
 import { CACHED_SUFFIX, DOWNLOAD_PATH, PAGE_CHECK_PATH } from "../lib/urls.ts";
 import { inKeptFiles, type KeptFile } from "../lib/database.ts";
 import { randomId } from "../lib/random.ts";
+import { isOfflineUrl, readOffline, readOfflineIndex, sliceResponse } from "../lib/offline_cache.ts";
 
-interface WorkerEvent extends Event {
+interface WorkerEvent extends MessageEvent {
   request: Request;
   waitUntil(work: Promise<unknown>): void;
   respondWith(answer: Promise<Response>): void;
@@ -17,6 +18,7 @@ interface WorkerEvent extends Event {
 const worker = globalThis as unknown as {
   addEventListener(kind: string, listener: (event: WorkerEvent) => void): void;
   skipWaiting(): Promise<void>;
+  clients: { claim(): Promise<void> };
 };
 
 const OPTIONS = new URLSearchParams(location.search);
@@ -40,19 +42,28 @@ const FILES = [
   "/static/wordmark.svg",
   ...MESSAGES.map((file) => `/static/${file}`),
 ];
+// These are large, so each is only cached if an offline copy needs it.
+const READERS = ["/static/markdown.js", "/static/word.js", "/static/sheets.js", "/static/slides.js"];
 const CACHE_PREFIX = "page ";
-const CACHE = CACHE_PREFIX + [...FILES, "/static/index.html"].map((address) => address.slice(-8)).join("");
+const CACHE = CACHE_PREFIX + [...FILES, ...READERS, "/static/index.html"].map((address) => address.slice(-8)).join("");
 const ROUTE_NAMES = ["", ...OPTIONS.get("places")?.split(",") ?? []];
 // The views that start from the cache. Others read a secret from their URL or contain a form, which a reload would lose.
-const INSTANT_ROUTES = ["", "files", "photos", "albums", "recent", "favourites", "shared", "search"];
+const INSTANT_ROUTES = ["", "files", "photos", "albums", "recent", "favourites", "shared", "search", "offline"];
 // Cache keys for the last signed-in page. The INSTANT_PAGE copy is deleted once it's known to be stale.
 const OFFLINE_PAGE = "/";
 const INSTANT_PAGE = "/instant";
 const SIGNED_IN = /isSignedIn&quot;: true/;
+const ASSET_TIMEOUT_MS = 2000;
 const NETWORK_TIMEOUT_MS = 6000; // for connections that are up but stalled, e.g. when prepaid data runs out
 
 worker.addEventListener("install", (event) => event.waitUntil(install()));
 worker.addEventListener("activate", (event) => event.waitUntil(deleteOldCaches()));
+// The web app sends the names of the readers that an offline copy needs, and waits to hear whether they're stored.
+worker.addEventListener("message", (event) => {
+  const reply = (isReady: boolean) => event.ports[0].postMessage(isReady);
+  const prepared = Promise.all([worker.clients.claim(), cacheReaders(event.data)]);
+  event.waitUntil(prepared.then(() => reply(true), () => reply(false)));
+});
 worker.addEventListener("fetch", (event) => {
   const answer = handleRequest(event.request);
   if (answer) event.respondWith(answer);
@@ -63,9 +74,19 @@ async function install(): Promise<void> {
   if (!(await page.clone().text()).includes(APP)) throw new Error("the page belongs to another release");
   const cache = await caches.open(CACHE);
   await cache.addAll(FILES);
+  // If this fails, the previous release stays installed, along with its readers.
+  const items = await readOfflineIndex<Partial<Record<"copy" | "pending", { readers: string[] }>>>();
+  await cacheReaders(items.flatMap(({ copy, pending }) => [...copy?.readers ?? [], ...pending?.readers ?? []]));
   await cache.put(OFFLINE_PAGE, page.clone());
   await updateCachedPage(page);
   await worker.skipWaiting();
+}
+
+async function cacheReaders(names: string[]): Promise<void> {
+  for (const file of READERS) {
+    const isNeeded = names.some((name) => file.includes(`/${name}.js`));
+    if (isNeeded && !await readCache(file)) await (await caches.open(CACHE)).add(file);
+  }
 }
 
 async function deleteOldCaches(): Promise<void> {
@@ -79,6 +100,7 @@ function handleRequest(request: Request): Promise<Response> | undefined {
   if (origin !== location.origin) return;
   if (request.method === "POST" && pathname === "/share") return receiveSharedFiles(request);
   if (request.method !== "GET") return;
+  if (isOfflineUrl(search)) return serveOfflineCopy(request, pathname + search);
   if (request.mode === "navigate") {
     return ROUTE_NAMES.includes(pathname.split("/")[1]) && !DOWNLOAD_PATH.test(pathname)
       ? servePage(request)
@@ -86,12 +108,29 @@ function handleRequest(request: Request): Promise<Response> | undefined {
   }
   if (pathname === PAGE_CHECK_PATH) return checkPage(search.slice(1));
   if (search.endsWith(CACHED_SUFFIX)) return fetchImage(pathname + search.slice(0, -CACHED_SUFFIX.length));
-  const file = FILES.find((address) => search ? address === pathname + search : address.startsWith(`${pathname}?`));
+  const digest = new URLSearchParams(search).get("v") ?? "";
+  const file = [...FILES, ...READERS].find((address) => address.startsWith(`${pathname}?v=${digest}`));
   if (!file) return;
   // A URL with a digest always has the same content. Without a digest, the content may have changed in a new release.
-  return search
-    ? readCache(file).then((kept) => kept ?? fetch(request))
-    : fetch(request).catch(async () => await readCache(file) ?? Response.error());
+  const isCacheFirst = digest || pathname.endsWith(".svg"); // an outdated logo does no harm
+  return isCacheFirst ? readCache(file).then((kept) => kept ?? fetch(request)) : fetchWithFallback(request, file);
+}
+
+async function fetchWithFallback(request: Request, file: string): Promise<Response> {
+  const fresh = fetch(request);
+  return await waitForGateway(fresh, ASSET_TIMEOUT_MS) ?? await readCache(file) ?? fresh;
+}
+
+/** Return the response, or undefined if the gateway is down or doesn't respond in time. */
+async function waitForGateway(fresh: Promise<Response>, timeoutMs: number): Promise<Response | undefined> {
+  const late = new Promise<undefined>((resolve) => setTimeout(resolve, timeoutMs));
+  const answer = await Promise.race([fresh, late]).catch(() => undefined);
+  return answer && answer.status < 500 ? answer : undefined;
+}
+
+async function serveOfflineCopy(request: Request, url: string): Promise<Response> {
+  const copy = await readOffline(url);
+  return copy ? sliceResponse(copy, request.headers.get("Range")) : fetch(request);
 }
 
 /**
@@ -104,9 +143,8 @@ async function servePage(request: Request): Promise<Response> {
   const cached = isInstant && await readCache(INSTANT_PAGE);
   if (cached) return cached;
   const fresh = fetch(request);
-  const late = new Promise<undefined>((resolve) => setTimeout(resolve, NETWORK_TIMEOUT_MS));
-  const answer = await Promise.race([fresh, late]).catch(() => undefined);
-  if (!answer || answer.status >= 500) return await readCache(OFFLINE_PAGE) ?? fresh;
+  const answer = await waitForGateway(fresh, NETWORK_TIMEOUT_MS);
+  if (!answer) return await readCache(OFFLINE_PAGE) ?? fresh;
   if (answer.ok) updateCachedPage(answer.clone()).catch(() => {});
   return answer;
 }

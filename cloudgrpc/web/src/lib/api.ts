@@ -12,6 +12,7 @@ import {
 import { loadMessages } from "./language.ts";
 import { type Method, READS, type Requests, type Responses } from "./rpc_types.ts";
 import { DownloadError } from "./bundles.ts";
+import { isOfflineUrl } from "./offline_cache.ts";
 
 export { isOnline };
 export type { Method, Requests, Responses };
@@ -170,6 +171,7 @@ const OVERLOAD_TRIES = 10;
 export async function fetchAndTrackOnline(url: string, options: RequestOptions): Promise<Response> {
   const { method = "GET", silenceMs = /GET|HEAD/.test(method) ? CONTENT_SILENCE_MS : 0 } = options;
   try {
+    if (isOfflineUrl(url)) return await fetchWithDeadline(url, options); // says nothing about the connection
     const request = fetchWithDeadline(url, { ...options, silenceMs }, recordProgress);
     const answer = await (silenceMs ? watchForSilence(request) : request);
     recordProgress();

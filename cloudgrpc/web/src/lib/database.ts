@@ -1,4 +1,5 @@
 /** The IndexedDB stores in this browser. Every record has a `key` field. */
+import { evictOfflineContent, isDeviceFull } from "./offline_cache.ts";
 
 /** Run `work` in one transaction. Returns undefined on failure, since private windows may have no storage at all. */
 export type InStore = <T>(
@@ -9,15 +10,15 @@ export type InStore = <T>(
 /** Uploads that can resume when the same files are added again. */
 export const inUploads = defineStore("cloudgrpc", "uploads");
 /** Files waiting to be backed up or uploaded, and the pages of an unfinished scan. */
-export const inKeptFiles = defineStore("cloudgrpc-backup", "files");
+export const inKeptFiles = defineStore("cloudgrpc-backup", "files", { isUnsavedWork: true });
 /** Backed-up folders, each with the files it contained at its last backup. */
 export const inBackupFolders = defineStore("cloudgrpc-backup-folder", "folder");
 /** Photos on this device that the user doesn't want, keyed by the photo's `mark`. */
 export const inUnwantedPhotos = defineStore("cloudgrpc-unwanted", "photos");
 /** Unsaved text edits. */
-export const inDrafts = defineStore("cloudgrpc-drafts", "drafts");
+export const inDrafts = defineStore("cloudgrpc-drafts", "drafts", { isUnsavedWork: true });
 /** The names and folders chosen for kept files that haven't been saved yet. */
-export const inDestinations = defineStore("cloudgrpc-destinations", "destinations");
+export const inDestinations = defineStore("cloudgrpc-destinations", "destinations", { isUnsavedWork: true });
 /** Thumbnail requests whose responses may be in the browser's HTTP cache. */
 export const inThumbnailBatches = defineStore("cloudgrpc-thumbnails", "batches");
 
@@ -36,20 +37,26 @@ export interface KeptFile {
   scan?: { position: number; width: number; height: number; turns: number };
 }
 
-function defineStore(database: string, name: string): InStore {
+/** On a full device, unsaved work takes the place of offline copies, which can be downloaded again. */
+function defineStore(database: string, name: string, { isUnsavedWork = false } = {}): InStore {
   let opened: Promise<IDBDatabase> | undefined;
-  return async <T>(mode: IDBTransactionMode, work: (store: IDBObjectStore) => IDBRequest<T> | void) => {
+  const inStore: InStore = async <T>(
+    mode: IDBTransactionMode,
+    work: (store: IDBObjectStore) => IDBRequest<T> | void,
+  ) => {
     try {
       const transaction = (await (opened ??= openDatabase(database, name))).transaction(name, mode);
       const request = work(transaction.objectStore(name));
       return await new Promise<T | undefined>((resolve, reject) => {
         transaction.oncomplete = () => resolve(request ? request.result : undefined);
-        transaction.onerror = transaction.onabort = () => reject(transaction.error);
+        transaction.onabort = () => reject(transaction.error);
       });
-    } catch {
-      return undefined;
+    } catch (error) {
+      const hasMadeRoom = isUnsavedWork && isDeviceFull(error) && await evictOfflineContent().catch(() => false);
+      return hasMadeRoom ? inStore(mode, work) : undefined;
     }
   };
+  return inStore;
 }
 
 function openDatabase(database: string, store: string): Promise<IDBDatabase> {

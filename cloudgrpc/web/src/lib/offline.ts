@@ -17,6 +17,7 @@ import { language, messageFiles } from "./language.ts";
 import { randomId } from "./random.ts";
 import { trustedWorkerUrl } from "./scripts.ts";
 import { CACHE_OWNER, deleteUnsavedWork, getCacheOwner, setAsideUnsavedWork } from "./unsaved_work.ts";
+import { deleteOfflineCopies, isOfflineUrl } from "./offline_cache.ts";
 
 /** localStorage key: "no" if the user chose not to stay signed in, for example on someone else's computer. */
 export const STAY_SIGNED_IN = "stay-signed-in";
@@ -33,6 +34,8 @@ export const LAST_BACKUP = "last-backup";
 export const CODE_STEP = "code-step";
 /** localStorage key: the folder that was open when the user chose "Scan". */
 export const SCAN_FOLDER = "scan-folder";
+/** localStorage key: the version of each file that was downloaded. */
+export const DOWNLOADED_VERSIONS = "downloaded-versions";
 const CACHE_COOKIE = "cloudgrpc-cache";
 const COOKIE_MAX_AGE_S = 400 * 86_400;
 const RESPONSE_CACHE = "answers";
@@ -91,7 +94,9 @@ async function cacheResponse(key: string, answer: unknown): Promise<void> {
 
 /** Return a URL that can show an image offline, if the browser still has it cached. */
 export function cachedUrlIfOffline(address: string): string {
-  return !isOnline.value && navigator.serviceWorker?.controller ? address + CACHED_SUFFIX : address;
+  return !isOnline.value && navigator.serviceWorker?.controller && !isOfflineUrl(address)
+    ? address + CACHED_SUFFIX
+    : address;
 }
 
 /**
@@ -162,7 +167,7 @@ export async function checkCachedShares(current: { fileId?: string }[]): Promise
 export async function clearSessionCaches(): Promise<void> {
   // A visitor who has never signed in here has nothing to clear, and would only download the web app again.
   if (getCacheOwner()) refusalCount.value = refusalCount.peek() + 1;
-  await clearCachedResponses();
+  await Promise.all([clearCachedResponses(), deleteOfflineCopies()]);
 }
 
 /** Clear cached names and listings, and the details of the account. */
@@ -214,11 +219,12 @@ export async function uninstallPage(): Promise<void> {
 }
 
 async function clearAccountData(): Promise<void> {
-  for (const key of [UNFINISHED_BACKUP, BACKUP_FOLDER, LAST_BACKUP, CODE_STEP, SCAN_FOLDER]) {
+  for (const key of [UNFINISHED_BACKUP, BACKUP_FOLDER, LAST_BACKUP, CODE_STEP, DOWNLOADED_VERSIONS, SCAN_FOLDER]) {
     localStorage.removeItem(key);
   }
   await Promise.all([
     clearCachedResponses(),
+    deleteOfflineCopies(),
     clearCachedContent({ delayMs: 0 }),
     ...[inUploads, inBackupFolders, inUnwantedPhotos].map((inStore) => inStore("readwrite", (store) => store.clear())),
   ]);

@@ -14,9 +14,9 @@ interface Labels {
 }
 
 // A phone can't lay out many more, and a crafted file can claim millions.
-const MAX_PAGES = 3000;
+export const MAX_PAGES = 3000;
 // The typical size of a rendered page of text: ten pages took 950 kB.
-const PAGE_BYTES = 95_000;
+export const PAGE_BYTES = 95_000;
 // The pages that a browser loads as soon as the reader opens. Opening the file can't save their data any more.
 const PRELOADED_PAGES = 3;
 

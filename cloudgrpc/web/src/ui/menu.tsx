@@ -11,6 +11,8 @@ export interface MenuItem {
   run: () => void;
   /** The keyboard shortcut, such as F2. */
   key?: string | undefined;
+  /** Only set for an item that is a switch. */
+  isChecked?: boolean;
 }
 /** A group of items. Groups are separated by dividers. */
 export type MenuGroup = MenuItem[];
@@ -86,13 +88,15 @@ function Menu({ place, name, groups, title, close }: Props): JSX.Element {
               <button
                 key={item.text}
                 type="button"
-                role="menuitem"
+                role={item.isChecked === undefined ? "menuitem" : "menuitemcheckbox"}
+                aria-checked={item.isChecked}
                 tabIndex={-1}
                 onClick={() => close(item.run)}
               >
                 <Icon name={item.icon} />
                 {item.text}
                 {item.key && <kbd aria-hidden="true">{item.key}</kbd>}
+                {item.isChecked !== undefined && <span class="switch" />}
               </button>
             ))}
           </Fragment>
@@ -103,7 +107,7 @@ function Menu({ place, name, groups, title, close }: Props): JSX.Element {
 }
 
 function getMenuItems(menu: HTMLElement): HTMLElement[] {
-  return [...menu.querySelectorAll<HTMLElement>("[role=menuitem]")];
+  return [...menu.querySelectorAll<HTMLElement>("[role^=menuitem]")];
 }
 
 function handleKeyDown(event: TargetedKeyboardEvent<HTMLElement>, close: () => void): void {

@@ -64,10 +64,14 @@ export interface Entry {
   media?: Media | undefined;
   /** A Live Photo's video, in lists that show the photo and video as one item. */
   motions?: Entry[] | undefined;
+  /** Only set for the copy on this device. A photo's or a PDF's copy may be just the pictures that show it. */
+  offline?: { checkedAt: number; hasOriginal: boolean } | undefined;
   /** The parent folder's ID, or "" for the top-level file or folder of a share. */
   parentId: string;
   parent: Parent;
 }
+
+type FileVersion = Pick<Entry, "id" | "version" | "offline"> & { size?: number };
 
 export const OWN_ROOT: Parent = { base: "/files", names: [], top: "", permission: "own" };
 
@@ -166,13 +170,23 @@ export function sharedItemUrl({ fileId, isFolder }: SharedFileEntry): string {
 }
 
 /** Return the URL of a file's content. */
-export function contentUrl({ id, name, version }: Entry): string {
-  return `/files/${id}/${encodeURIComponent(name)}?version=${version}`;
+export function contentUrl(entry: Entry): string {
+  return `/files/${entry.id}/${encodeURIComponent(entry.name)}?${getVersionQuery(entry)}`;
 }
 
 /** Return the URL of a file's small square thumbnail or full-screen preview. */
-export function pictureUrl({ id, version }: Pick<Entry, "id" | "version">, size: "thumbnail" | "preview"): string {
-  return cachedUrlIfOffline(`/${size}s/${id}?version=${version}`);
+export function pictureUrl(entry: FileVersion, size: "thumbnail" | "preview"): string {
+  return cachedUrlIfOffline(`/${size}s/${entry.id}?${getVersionQuery(entry)}`);
+}
+
+/** Return the URL of a PDF's layout. Adding a page number gives that page as an image. */
+export function pagesUrl(entry: Entry): string {
+  return `/pages/${entry.id}?${getVersionQuery(entry)}`;
+}
+
+function getVersionQuery({ version, offline, size }: FileVersion): string {
+  // The size tells copies apart when a server that was restored from a backup reuses a version number.
+  return `version=${version}${offline ? `&offline=${size}` : ""}`;
 }
 
 /** Return whether to offer rename, move and delete. The server makes the final decision. */

@@ -1,8 +1,9 @@
 /** The exports that the rest of the web app uses for folders, file actions, previews and the trash. */
 export { createFolder, reportTrashed } from "./actions/changes.ts";
 export { download, downloadUrl } from "./actions/download.ts";
+export { getDownloadedVersion, recordDownloads } from "./actions/downloaded_versions.ts";
 export { runForEach } from "./actions/bulk_operations.ts";
-export { type FileAction, registerSharingActions } from "./actions/file_actions.tsx";
+export { type FileAction, registerDeviceActions, registerSharingActions } from "./actions/file_actions.tsx";
 export { formatPerson, hasReaders, listReaders } from "./audience/readers.ts";
 export { FolderPage } from "./browse/folder.tsx";
 export { SelectionBar } from "./browse/list_header.tsx";
@@ -35,6 +36,20 @@ export { currentDestination } from "./destination.ts";
 export { askForName } from "./dialogs/name.tsx";
 export type { ConflictChoices } from "./dialogs/name_conflicts.tsx";
 export { type Drive, drive, type ExistingItem } from "./drive.ts";
-export { type Entry, entryUrl, fromFoundEntry, sharedItemUrl, splitPath, toEntry, withLiveVideos } from "./entries.ts";
+export {
+  contentUrl,
+  type Entry,
+  entryUrl,
+  fromFoundEntry,
+  OWN_ROOT,
+  pagesUrl,
+  pictureUrl,
+  sharedItemUrl,
+  splitPath,
+  toEntry,
+  withLiveVideos,
+  withoutClutter,
+} from "./entries.ts";
+export { offlineCopies, type OfflineList, OfflineMark } from "./offline_copies.tsx";
 export { useWasInView } from "./thumbnails/in_view.ts";
 export { useThumbnail } from "./thumbnails/thumbnail.ts";

@@ -14,5 +14,6 @@ export { showHistory } from "./history/history.tsx";
 export { MassChangePage } from "./trash/mass_change.tsx";
 export { showRewind } from "./trash/rewind.tsx";
 export { PreviewPage } from "./preview/preview.tsx";
+export { chooseView, isBrowserSupported, isSmall } from "./preview/views.ts";
 export { ContentNotes, isSearchPartial } from "./search/notes.tsx";
 export { TrashPage } from "./trash/trash.tsx";

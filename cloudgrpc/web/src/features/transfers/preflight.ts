@@ -10,7 +10,7 @@ import { dirname, reserveName } from "./names.ts";
 import { loadRecords, saveRecords, TAB_ID, type UploadRecord } from "./resuming/saved_uploads.ts";
 import { withRetries } from "./sending/retries.ts";
 import { toRecord } from "./sending/sending.ts";
-import { type Batch, isOwnDrive, type Upload } from "./upload.ts";
+import { type Batch, isOwnDrive, type Target, type Upload } from "./upload.ts";
 
 /**
  * Prepare a batch's uploads, and return the ones that shouldn't be sent.
@@ -22,6 +22,8 @@ import { type Batch, isOwnDrive, type Upload } from "./upload.ts";
 export async function prepareUploads(batch: Batch, uploads: Upload[], emptyFolders: string[] = []): Promise<Upload[]> {
   const known = await loadBatchRecords(batch);
   const fresh = uploads.filter((upload) => !restoreUnfinished(upload, known.get(upload.fingerprint)));
+  const { replaces } = batch.target;
+  if (replaces && fresh.length) return prepareNewVersion(fresh[0], replaces);
   const [taken, storedSizes] = await Promise.all([
     withRetries(() => batch.folders.survey(fresh.map(({ path }) => path), emptyFolders)),
     isOwnDrive(batch) && withRetries(() => findStoredSizes(uploads.filter(({ url }) => !url))),
@@ -49,6 +51,15 @@ export async function prepareUploads(batch: Batch, uploads: Upload[], emptyFolde
     await Promise.all(emptyFolders.map((path) => withRetries(() => batch.folders.idOf(path))));
   }
   return left;
+}
+
+async function prepareNewVersion(upload: Upload, replaces: NonNullable<Target["replaces"]>): Promise<Upload[]> {
+  const expectedVersion = await replaces.confirmVersion();
+  if (expectedVersion === undefined) return [upload];
+  Object.assign(upload, { name: replaces.name, expectedVersion, isAlone: true });
+  await saveRecords([toRecord(upload)]);
+  if (upload.state === "preparing") upload.state = "waiting";
+  return [];
 }
 
 /** Return this browser's saved uploads for the batch's folder, keyed by fingerprint. */

@@ -223,7 +223,7 @@ function showInList(uploads: Upload[]): void {
 let refreshTimer = 0;
 
 function refreshIfShown({ target }: Batch): void {
-  if (refreshTimer || listing.peek().id !== target.folderId) return;
+  if (refreshTimer || (listing.peek().id !== target.folderId && !target.replaces)) return;
   refreshTimer = self.setTimeout(async () => {
     await refresh();
     refreshTimer = 0;

@@ -18,6 +18,12 @@ export interface Target {
   folderId: string;
   /** The URL path of the folder's page. */
   path: string;
+  /** Only set for a new version, where `folderId` is the file's own ID. */
+  replaces?: {
+    name: string;
+    /** Return the version to replace, or undefined to cancel. This is asked again on every retry. */
+    confirmVersion: () => Promise<number | undefined>;
+  };
 }
 
 /** Files that were added together, for one target folder. */

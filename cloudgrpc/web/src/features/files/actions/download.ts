@@ -2,26 +2,34 @@
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { t } from "../../../lib/language.ts";
+import { readOffline } from "../../../lib/offline_cache.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { getFolderName, listing } from "../browse/listing.ts";
 import { contentUrl, type Entry, withLiveVideos } from "../entries.ts";
+import { offlineCopies } from "../offline_copies.tsx";
+import { recordDownloads } from "./downloaded_versions.ts";
 
+const SAVE_TIMEOUT_MS = 60_000;
 const MAX_IDS_IN_URL = 100; // Proxies reject URLs longer than a few kilobytes.
 
 /** Download a single file directly, or anything else as a zip file. */
 export async function download(chosen: Entry[]): Promise<void> {
   const entries = withLiveVideos(chosen);
   const [first] = entries;
+  if (entries.length === 1 && await downloadOfflineCopy(first)) return;
   try {
     // Check first, because the browser would report an expired session or a deleted file only as "Failed".
     await call("FileService/ResolvePath", { folderId: first.id });
   } catch (error) {
     return toast(errorText(error));
   }
+  recordDownloads(entries.filter(({ isFolder }) => !isFolder));
   if (!isSecureContext) {
     toast(t("Your browser may block the download because this site doesn't use HTTPS. If it does, choose “Keep”."));
   }
-  if (entries.length === 1 && !first.isFolder) return downloadUrl(`${contentUrl(first)}&download=1`);
+  if (entries.length === 1 && !first.isFolder) {
+    return downloadUrl(`${contentUrl({ ...first, offline: undefined })}&download=1`);
+  }
   const { id, entries: listed } = listing.value;
   const isWholeFolder = id !== undefined && entries.length > MAX_IDS_IN_URL && entries.length === listed.length;
   const fields = (isWholeFolder ? [{ id }] : entries).map(({ id }) => ["id", id]);
@@ -33,8 +41,20 @@ export async function download(chosen: Entry[]): Promise<void> {
   else downloadWithPost("/zip", fields);
 }
 
-export function downloadUrl(href: string): void {
-  Object.assign(document.createElement("a"), { href, download: "" }).click();
+/** Save a file from its copy on this device, and return whether there was one. */
+async function downloadOfflineCopy({ id, name, version }: Entry): Promise<boolean> {
+  const copy = offlineCopies.value.files.get(id);
+  const response = copy?.version === version && await readOffline(contentUrl(copy));
+  if (!response) return false;
+  const url = URL.createObjectURL(await response.blob());
+  recordDownloads([{ id, version }]);
+  downloadUrl(url, name);
+  setTimeout(() => URL.revokeObjectURL(url), SAVE_TIMEOUT_MS);
+  return true;
+}
+
+export function downloadUrl(href: string, name = ""): void {
+  Object.assign(document.createElement("a"), { href, download: name }).click();
 }
 
 /** Submit a form into a hidden frame, so that the response doesn't unload the app and interrupt its uploads. */

@@ -31,13 +31,27 @@ export interface FileAction extends MenuItem {
 }
 
 /** Menus with up to this many actions aren't split, because that would barely shorten them. */
-const MAX_UNSPLIT_ACTIONS = 7;
+const MAX_UNSPLIT_ACTIONS = 8;
 
 let sharingActions: (entries: Entry[]) => FileAction[] = () => [];
 
 /** Register the function that provides the sharing actions for files and folders. */
 export function registerSharingActions(actions: typeof sharingActions): void {
   sharingActions = actions;
+}
+
+/** What the actions that move content to or from this device need to know. An open folder has no `Entry`. */
+type DeviceTarget = Entry | { id: string; name: string; kind: "folder"; isFolder: true };
+
+let deviceActions: (target: DeviceTarget) => FileAction[] = () => [];
+
+/** Register the function that provides "Available offline" and "Upload new version". */
+export function registerDeviceActions(actions: typeof deviceActions): void {
+  deviceActions = actions;
+}
+
+export function getDeviceActions(target: DeviceTarget): FileAction[] {
+  return deviceActions(target);
 }
 
 /** Return the sharing actions for the entries, most common first. */
@@ -84,6 +98,7 @@ export function getActions(entries: Entry[]): FileAction[][] {
         run: () => downloadUrl(`/jpegs/${one.id}?version=${one.version}`),
       },
       ...getSharingActions(entries),
+      ...one ? getDeviceActions(one) : [],
       getFavouriteAction(entries),
       one && isInList && !isFolderList(listing.value.path) &&
       { icon: "folder", text: t("Show in folder"), run: () => navigate(pathTo(one.parent.names, one.parent.base)) },

@@ -14,6 +14,7 @@ import { Link } from "../../../ui/link.tsx";
 import { openMenu } from "../../../ui/menu.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
 import { createFolder } from "../actions/changes.ts";
+import { getDeviceActions } from "../actions/file_actions.tsx";
 import { SharedWith } from "../audience/shared_with.tsx";
 import { sharedItemUrl } from "../entries.ts";
 import { crumbDropHandlers } from "./dragging.ts";
@@ -22,6 +23,7 @@ import { HAS_MOUSE } from "./layout.ts";
 import { List } from "./list.tsx";
 import { foldersShowingClutter, getFolderName, hasRefreshFailed, listing, refresh } from "./listing.ts";
 import { foldersShowingSidecars } from "./queries.ts";
+import { offlineCopies } from "../offline_copies.tsx";
 
 type LazyExports = typeof import("../history/history.tsx") & typeof import("../trash/rewind.tsx");
 
@@ -53,7 +55,7 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
             <IconButton icon="folder-new" class="only-wide" name={t("New folder")} onClick={createFolder} />
           )}
           <LayoutButtons />
-          {permission === "own" && !error && (
+          {(permission === "own" || id) && !error && (
             <IconButton
               icon="more"
               name={t("Folder options")}
@@ -64,8 +66,14 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
         </div>
       </div>
       {!error && isOnline.value && !hasRefreshFailed.value && <SharedWith audience={audience} />}
-      {path === "/" && !isDriveUnused() && (
+      {path === "/" && (!isDriveUnused() || offlineCopies.value.isUsed) && (
         <div class="chips tab-only">
+          {offlineCopies.value.isUsed && (
+            <Link class="button" href="/offline">
+              <Icon name="on-device" class="s" />
+              {t("Offline")}
+            </Link>
+          )}
           {QUICK_LINKS.map(({ href, icon, name }) => (
             <Link key={href} class="button" href={href}>
               <Icon name={icon} class="s" />
@@ -95,13 +103,14 @@ function isDriveUnused(): boolean {
 
 /** Open the folder menu. Rewind is here, not on its own button, because an icon can't convey how much it changes. */
 function openFolderMenu(beside: Element): void {
-  const { id, names } = listing.value;
+  const { id, names, permission } = listing.value;
   const rewind = () => withLater<LazyExports>(({ showRewind }) => showRewind(id, names.at(-1)));
   // An unused drive doesn't show buttons for these pages above the welcome message, so link to them here.
   const places = isDriveUnused() ? QUICK_LINKS : [];
   openMenu(beside, t("Folder options"), [
     places.map(({ href, icon, name }) => ({ icon, text: translate(name), run: () => navigate(href) })),
-    [{ icon: "clock", text: t("Rewind…"), run: rewind }],
+    id ? getDeviceActions({ id, name: getFolderName(listing.value), kind: "folder", isFolder: true }) : [],
+    permission === "own" ? [{ icon: "clock", text: t("Rewind…"), run: rewind }] : [],
   ]);
 }
 

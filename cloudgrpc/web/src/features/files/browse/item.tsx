@@ -18,6 +18,7 @@ import { useThumbnail } from "../thumbnails/thumbnail.ts";
 import { HAS_MOUSE } from "./layout.ts";
 import { getFolderName, isFolderList, listing } from "./listing.ts";
 import { renamingId } from "./selection.ts";
+import { OfflineMark } from "../offline_copies.tsx";
 
 interface Props {
   entry: Entry;
@@ -69,7 +70,11 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
         <div role="gridcell">
           <Link {...link}>
             <FileThumbnail key={entry.version} entry={entry} />
-            <span class="label-row">{label}{entry.isShared && <SharedIcon />}</span>
+            <span class="label-row">
+              {label}
+              {entry.isShared && <SharedIcon />}
+              <OfflineMark id={id} />
+            </span>
           </Link>
           {isRenamed ? <NameInput entry={entry} /> : <Snippet entry={entry} />}
         </div>
@@ -91,6 +96,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
               {label}
               {entry.isFavourite && <Star />}
               {entry.isShared && <SharedIcon />}
+              <OfflineMark id={id} />
               {entry.isHidden && (
                 <>
                   <Icon name="hidden" class="s" />
@@ -100,7 +106,10 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
               {where && <bdi class="where">{withoutMarks(where)}</bdi>}
               {author && <bdi class="where by" title={entry.author?.email}>{author}</bdi>}
             </Link>
-            <span class="under">{[where, changed, author, bytes].filter(Boolean).join(" · ")}</span>
+            <span class="under">
+              <OfflineMark id={id} />
+              {[where, changed, author, bytes].filter(Boolean).join(" · ")}
+            </span>
             <Snippet entry={entry} />
           </>
         )}

@@ -4,6 +4,7 @@ import {
   call,
   isConnectionError,
   isError,
+  isGone,
   isOnline,
   refusalCount,
   setOrdinaryDeletionCheck,
@@ -22,6 +23,7 @@ import type { SearchStatus } from "./search_queries.ts";
 import { NO_SELECTION, pruneSelection, selection } from "./selection.ts";
 import { createComparator, sortEntries, sortIncrementally, sortSearchResults } from "./sorting.ts";
 import { applyCounts, countPhotos, mergePage, type Month, toListingFields, updateMonths } from "./timeline.ts";
+import { offlineCopies } from "../offline_copies.tsx";
 
 export interface Listing extends Parent {
   /** The list's URL, or "" when no list is shown. */
@@ -50,6 +52,8 @@ export interface Listing extends Parent {
   /** Whether the number of photos fetched differs from the earlier count. */
   isMiscounted?: boolean;
   search?: SearchStatus;
+  /** Only set while the list comes from an offline copy: when the server last confirmed that copy. */
+  offlineAt?: number | undefined;
   isComplete: boolean;
   error?: unknown;
 }
@@ -136,6 +140,7 @@ export function watchListing(): void {
     const path = requestedPath.value;
     untracked(() => openListing(path));
   });
+  effect(showOfflineList);
   refusalCount.subscribe(() => cachedLists.clear());
   setOrdinaryDeletionCheck(isOrdinaryDeletion);
   let touchedAt = performance.now();
@@ -188,7 +193,7 @@ export async function refresh(): Promise<void> {
       fresh.isMiscounted = countPhotos(months) !== count;
     }
     fresh.entries = withEntries(fresh.entries, addedEntries);
-    updateListing({ ...fresh, ...months && toListingFields(months), isComplete: true });
+    updateListing({ ...fresh, ...months && toListingFields(months), isComplete: true, offlineAt: undefined });
   } catch (error) {
     if (read === refreshCount.peek()) await handleLoadError(error);
   } finally {
@@ -240,6 +245,16 @@ export function updateEntries(change: (entries: Entry[]) => Entry[]): void {
   updateListing(months ? toListingFields(updateMonths(months, change)) : { entries: change(entries) });
 }
 
+/** Show a folder's or an album's offline copy until the server has sent the list. */
+function showOfflineList(): void {
+  const { path, isComplete, offlineAt, error } = listing.value;
+  const kept = offlineCopies.value.lists.get(path);
+  if (!kept || offlineAt || isGone(error) || isError(error, "session_ended")) return;
+  // A list that the server hasn't confirmed is a cached response, which may be older than the copy.
+  const isConfirmed = isComplete && confirmationTimes.has(path);
+  if (!isConfirmed) untracked(() => updateListing({ ...kept, error: undefined, isComplete: true }));
+}
+
 function createEmptyListing(path: string): Listing {
   return { ...folderFromUrl(parse(path)), path, id: path === "/" ? "" : undefined, entries: [], isComplete: false };
 }
@@ -272,10 +287,10 @@ export function updateListing(fresh: Partial<Listing> & Pick<Listing, "entries">
 
 async function handleLoadError(error: unknown): Promise<void> {
   const { id, path, isComplete, permission } = listing.value;
-  const isGone = isError(error, "not_found");
-  if (isComplete && !isGone && !isError(error, "session_ended")) return void (hasRefreshFailed.value = true);
+  const isMissing = isError(error, "not_found");
+  if (isComplete && !isMissing && !isError(error, "session_ended")) return void (hasRefreshFailed.value = true);
   // Another device may have renamed or moved the folder.
-  const moved = isGone && id && permission === "own" &&
+  const moved = isMissing && id && permission === "own" &&
     await call("FileService/ResolvePath", { folderId: id }).catch(() => undefined);
   if (listing.value.path !== path) return;
   listing.value = { ...createEmptyListing(path), error };

@@ -30,7 +30,7 @@ interface Props {
 }
 
 export function OfficePreview({ entry, reader }: Props): JSX.Element {
-  const [isWanted, setWanted] = useState(entry.size <= MAX_AUTO_PREVIEW_BYTES);
+  const [isWanted, setWanted] = useState(!!entry.offline || entry.size <= MAX_AUTO_PREVIEW_BYTES);
   if (!entry.size) return <NoPreview entry={entry} words={t("This file is empty.")} />;
   if (isLegacyOffice(entry)) return <NoPreview entry={entry} words={translate(NO_PREVIEW_MESSAGES.old)} />;
   if (entry.size > MAX_BYTES) return <NoPreview entry={entry} words={translate(NO_PREVIEW_MESSAGES.large)} />;

@@ -26,7 +26,9 @@ interface Props {
   changed: () => Promise<void>;
 }
 
-export function Details({ children, ...props }: Props & { children: ComponentChildren }): JSX.Element {
+export function Details(
+  { children, hasVersions, ...props }: Props & { hasVersions: boolean; children: ComponentChildren },
+): JSX.Element {
   const { size: bytes, modifiedAt, linkTarget, parent, media, kind } = props.entry;
   const aside = useRef<HTMLElement>(null);
   useEffect(() => void (address.value.query.has("details") && aside.current?.scrollIntoView()), []);
@@ -55,8 +57,12 @@ export function Details({ children, ...props }: Props & { children: ComponentChi
         </DetailRow>
       </dl>
       {children}
-      <h3>{t("Versions")}</h3>
-      <Versions {...props} />
+      {hasVersions && (
+        <>
+          <h3>{t("Versions")}</h3>
+          <Versions {...props} />
+        </>
+      )}
     </aside>
   );
 }

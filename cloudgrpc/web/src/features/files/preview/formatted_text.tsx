@@ -11,6 +11,7 @@ import { listing } from "../browse/listing.ts";
 import { contentUrl, entryUrl } from "../entries.ts";
 import { parseLink } from "./links.ts";
 import type { Tree } from "./tree.ts";
+import { offlineCopies } from "../offline_copies.tsx";
 
 /** Parse Markdown. The parser is loaded on first use, to keep it out of the initial page load. */
 export async function readMarkdown(text: string): Promise<Tree[]> {
@@ -40,7 +41,8 @@ function renderTree(tree: Tree): ComponentChild {
   }
   const entry = link && listing.value.entries.find(({ name }) => normalizeName(name) === normalizeName(link.sibling));
   if (!entry) return children;
+  const copy = offlineCopies.value.files.get(entry.id);
   return tag === "img"
-    ? <img src={contentUrl(entry)} alt={tree.children.join("")} loading="lazy" />
+    ? <img src={contentUrl(copy?.offline?.hasOriginal ? copy : entry)} alt={tree.children.join("")} loading="lazy" />
     : <Link href={entryUrl(entry, listing.value.path)}>{children}</Link>;
 }

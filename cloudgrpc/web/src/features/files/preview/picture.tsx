@@ -37,7 +37,7 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
   const hasThumbnail = !!media?.hasPreview && thumbnail !== "" && loaded.thumbnail !== false;
   const { width, height } = media?.width ? media : natural;
   const hasPreview = !!media?.hasPreview && loaded.preview !== false;
-  const isEnough = isSmall(entry) && (isBrowserSupported(entry) || !hasPreview);
+  const isEnough = entry.offline?.hasOriginal ?? (isSmall(entry) && (isBrowserSupported(entry) || !hasPreview));
   const wantsOriginal = (isAsked || isEnough) && loaded.original !== false;
   const sources = [
     hasThumbnail && !loaded.preview && !loaded.original && "thumbnail",
@@ -68,7 +68,7 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
     return { x: clientX - left - width / 2, y: clientY - top - height / 2 };
   };
   const enlarge = (factor: number, at: Point) => {
-    if (zoom.scale * factor > MAX_PREVIEW_SCALE && isBrowserSupported(entry)) setAsked(true);
+    if (zoom.scale * factor > MAX_PREVIEW_SCALE && !entry.offline && isBrowserSupported(entry)) setAsked(true);
     setZoom((last) => zoomBy(last, factor, at, sizes()));
   };
   const handlePointerDown = (event: PointerEvent) => {
@@ -127,16 +127,17 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
           ))}
         </div>
       </div>
-      {loaded.original === undefined && !isEnough && isBrowserSupported(entry) && (
-        <button
-          type="button"
-          class="button original"
-          aria-disabled={isAsked}
-          onClick={() => setAsked(true)}
-        >
-          {t(isAsked ? "Loading original ({size})…" : "View original ({size})", { size: size(entry.size) })}
-        </button>
-      )}
+      {loaded.original === undefined && !isEnough && (isOnline.value || !entry.offline) && isBrowserSupported(entry) &&
+        (
+          <button
+            type="button"
+            class="button original"
+            aria-disabled={isAsked}
+            onClick={() => setAsked(true)}
+          >
+            {t(isAsked ? "Loading original ({size})…" : "View original ({size})", { size: size(entry.size) })}
+          </button>
+        )}
     </>
   );
 }

@@ -1,11 +1,12 @@
 /** The file preview page, with navigation to the previous and next file. */
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { call, isError } from "../../../lib/api.ts";
+import { call, isError, isGone, isOnline } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { address, closeFile, navigate, parse, pathTo } from "../../../lib/router.ts";
+import { shortDateTime } from "../../../lib/format.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { siteName } from "../../../ui/brand.tsx";
 import { Link } from "../../../ui/link.tsx";
@@ -32,7 +33,8 @@ import { Details, formatTakenAt } from "./details.tsx";
 import { getPrintActions, handlePrintKey } from "./printing.tsx";
 import { useSwiping } from "./swiping.ts";
 import { MotionVideo } from "./video.tsx";
-import { isEditable, isSmall } from "./views.ts";
+import { chooseVersion, isEditable, isSmall } from "./views.ts";
+import { offlineCopies } from "../offline_copies.tsx";
 
 const NEARBY_PHOTO_COUNT = 20; // number of photos to list on each side of the current photo
 /** Icons of the actions that have their own button on this page and are therefore left out of its menu. */
@@ -44,12 +46,13 @@ export function PreviewPage(): JSX.Element {
   const files = shownEntries.value.filter(({ isFolder }) => !isFolder);
   const at = files.findIndex((file) => file.id === id);
   const loaded = useLoaded(() => at < 0 ? fetchEntry(id) : Promise.resolve(undefined), `${id} ${at < 0}`);
-  const entry = at < 0 ? loaded.data : files[at];
-  // Lists on the storage page don't use `listing`, so only the URL identifies them.
-  const storageList = query.get("in")?.startsWith("/storage/") && query.get("in");
-  const back = path || storageList || (entry ? pathTo(entry.parent.names, entry.parent.base) : "/");
-  const older = Number(query.get("version"));
-  const viewed = entry && (older && older !== entry.version ? { ...entry, version: older, motions: undefined } : entry);
+  const copy = isGone(loaded.error) ? undefined : offlineCopies.value.files.get(id);
+  const entry = at < 0 ? loaded.data ?? copy : files[at];
+  // Lists on the storage and offline pages don't use `listing`, so only the URL identifies them.
+  const otherList = /^\/(storage\/|offline$)/.test(query.get("in") ?? "") && query.get("in");
+  const back = path || otherList || (entry ? pathTo(entry.parent.names, entry.parent.base) : "/");
+  const viewed = entry && chooseVersion(entry, copy, Number(query.get("version")));
+  const isReadOnly = !!viewed?.offline && !isOnline.value;
   const getPosition = (index: number) => months ? getPhotoIndex(months, files[index]) : index;
   /** The photo timeline is only partly loaded, so the next entry in the list may not be the next photo. */
   const neighbour = (by: number) =>
@@ -112,7 +115,8 @@ export function PreviewPage(): JSX.Element {
     ArrowLeft: () => step(-1),
     ArrowRight: () => step(1),
     Escape: () => closeFile(back),
-    ...entry && isChangeable(entry) && { F2: () => startRenaming(entry), Delete: () => moveToTrash([entry]) },
+    ...entry && !isReadOnly && isChangeable(entry) &&
+      { F2: () => startRenaming(entry), Delete: () => moveToTrash([entry]) },
   });
 
   const close = (event: MouseEvent) => {
@@ -135,9 +139,21 @@ export function PreviewPage(): JSX.Element {
         <h1 title={entry?.name} aria-live="polite">
           {isOfPhotos && entry?.media && <span>{formatTakenAt(entry.media)}</span>}
           <FileName name={entry?.name ?? t("Details")} />
+          {viewed?.offline && (
+            <small class="quiet small">
+              {t("Offline copy · {when}", { when: shortDateTime(new Date(viewed.offline.checkedAt)) })}
+            </small>
+          )}
         </h1>
         {at >= 0 && <span class="quiet small only-big">{t("{n} of {all}", { n: getPosition(at) + 1, all })}</span>}
-        {viewed && (
+        {isReadOnly && viewed.offline?.hasOriginal && (
+          <IconButton
+            icon="download"
+            name={t("Download")}
+            onClick={() => download([viewed])}
+          />
+        )}
+        {viewed && !isReadOnly && (
           <>
             <Tools
               entry={viewed}
@@ -168,9 +184,18 @@ export function PreviewPage(): JSX.Element {
                 ? <Content key={motion.id} entry={motion} onPlayed={() => setLive(false)} />
                 : isLive && file
                 ? <MotionVideo entry={file} onPlayed={() => setLive(false)} />
-                : file && <Content key={file.version} entry={file} />}
+                : file && <Content key={`${file.version} ${!!file.offline}`} entry={file} />}
           </Shown>
         </div>
+        {entry && viewed?.offline && viewed.version !== entry.version && !isReadOnly && (
+          <button
+            type="button"
+            class="button original over"
+            onClick={() => navigate(`${entryUrl(entry, back)}&version=${entry.version}`, { replace: true })}
+          >
+            {t("View latest version")}
+          </button>
+        )}
         <Caption {...caption} />
         {neighbour(-1) && <IconButton icon="back" class="turn prev" name={t("Previous")} onClick={() => step(-1)} />}
         {neighbour(1) && <IconButton icon="next" class="turn after" name={t("Next")} onClick={() => step(1)} />}
@@ -181,6 +206,7 @@ export function PreviewPage(): JSX.Element {
           key={id}
           entry={entry}
           viewed={viewed.version}
+          hasVersions={!isReadOnly}
           back={back}
           changed={loaded.reload}
         >
@@ -243,7 +269,7 @@ function Tools({ entry, isNewest, toggleLive }: ToolsProps): JSX.Element {
 /** Prefetch the next picture's preview while the user steps through pictures, unless data saver is on. */
 function PrefetchPreview({ entry }: { entry: Entry | undefined }): JSX.Element | null {
   const savesData = (navigator as { connection?: { saveData: boolean } }).connection?.saveData;
-  if (savesData || !entry?.media?.hasPreview || isSmall(entry)) return null;
+  if (savesData || !entry?.media?.hasPreview || isSmall(entry) || offlineCopies.value.files.has(entry.id)) return null;
   return <img key={entry.id} hidden alt="" fetchPriority="low" src={pictureUrl(entry, "preview")} />;
 }
 

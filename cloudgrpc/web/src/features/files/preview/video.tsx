@@ -20,13 +20,17 @@ interface Props {
 
 export function Video({ entry, isReadable, onPlayed }: Props): JSX.Element | null {
   const [original, copy] = [contentUrl(entry), `/videos/${entry.id}?version=${entry.version}`];
-  const [state, setState] = useState<CopyState | undefined>(undefined);
+  const [state, setState] = useState<CopyState | undefined>(entry.offline && "none");
   const [isPlayed, setPlayed] = useState(false);
   const [wantsOriginal, setWantsOriginal] = useState(false);
   const [failed, setFailed] = useState<string[]>([]);
   const player = useRef<HTMLVideoElement>(null);
   const isWanted = isPlayed || failed.length > 0;
-  useEffect(() => state === "ready" ? undefined : watchCopy(`${copy}&play=${Number(isWanted)}`, setState), [isWanted]);
+  const playsOfflineCopy = !!entry.offline && !failed.length;
+  useEffect(
+    () => state === "ready" || playsOfflineCopy ? undefined : watchCopy(`${copy}&play=${Number(isWanted)}`, setState),
+    [isWanted, playsOfflineCopy],
+  );
   const sources = state !== "ready" ? [original] : wantsOriginal ? [original, copy] : [copy, original];
   const src = state && sources.find((one) => !failed.includes(one));
   useLayoutEffect(() => void (src && switchSource(player.current!, src)), [src]);

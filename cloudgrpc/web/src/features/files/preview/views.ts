@@ -27,6 +27,15 @@ export function chooseView({ name, mime, kind }: Pick<Entry, "name" | "mime" | "
   return reader ?? (kind === "archive" || BINARY_EXTENSIONS.test(name) ? "none" : "text");
 }
 
+/** Return what to show: the `requested` version if it isn't 0, otherwise the offline copy, otherwise the latest. */
+export function chooseVersion(entry: Entry, copy: Entry | undefined, requested: number): Entry {
+  const version = requested || (copy ?? entry).version;
+  if (version === copy?.version) {
+    return { ...entry, version, size: copy.size, media: copy.media, offline: copy.offline };
+  }
+  return version === entry.version ? entry : { ...entry, version, motions: undefined, offline: undefined };
+}
+
 export function isLegacyOffice({ name }: Pick<Entry, "name">): boolean {
   return /\.(doc|xls|ppt|pps)$/i.test(name);
 }

@@ -12,6 +12,7 @@ import { Link } from "../../../ui/link.tsx";
 import { openMenu } from "../../../ui/menu.tsx";
 import { Icon, IconButton } from "../../../ui/parts.tsx";
 import { askForName, download, List, listing, refresh, timelineUrl } from "../../files/index.ts";
+import { getOfflineAction } from "../../offline/index.ts";
 import { share } from "../views/dialog.tsx";
 import { AlbumCards, allAlbums, formatAlbumDates } from "./parts.tsx";
 
@@ -60,6 +61,7 @@ function Album({ albumId }: { albumId: string }): JSX.Element {
   const more = [[
     { icon: "plus", text: t("Add photos"), run: () => navigate(timelineUrl({}, albumId)) },
     ...isComplete && entries.length ? [{ icon: "download", text: t("Download"), run: () => download(entries) }] : [],
+    getOfflineAction({ id: albumId, name, kind: "album" }),
     { icon: "rename", text: t("Rename"), run: rename },
   ], [{ icon: "trash", text: t("Delete album"), run: remove }]];
   return (

@@ -9,7 +9,7 @@ import { withoutMarks } from "../../../lib/direction_marks.ts";
 import type { AlbumInfo } from "../../../lib/rpc_types.ts";
 import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
-import { useThumbnail, useWasInView } from "../../files/index.ts";
+import { OfflineMark, useThumbnail, useWasInView } from "../../files/index.ts";
 
 /** Return the albums sorted by name, optionally only those whose names contain `words`. */
 export async function allAlbums(words = ""): Promise<AlbumInfo[]> {
@@ -59,6 +59,7 @@ export function AlbumSummary({ album }: { album: AlbumInfo }): JSX.Element {
         </b>
         <small>{formatAlbumDates(album)}</small>
         <small>
+          <OfflineMark id={album.albumId ?? ""} />
           {t(plural("{n} item", "{n} items"), { n: fileCount + folderCount })}
           {hasLink && ` · ${t("shared by link")}`}
         </small>

@@ -14,7 +14,7 @@ import { Empty, Shown } from "../../../ui/loading_states.tsx";
 import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { FileName, Icon, KindIcon } from "../../../ui/parts.tsx";
-import { sharedItemUrl, splitPath } from "../../files/index.ts";
+import { OfflineMark, sharedItemUrl, splitPath } from "../../files/index.ts";
 import { copyLink, fetchLinks, isRequest, isWorking, type Shareable } from "../links.ts";
 import { IncomingOffers } from "../ownership/answering.tsx";
 import { PendingOffer, useOffers } from "../ownership/offering.tsx";
@@ -118,6 +118,7 @@ function IncomingShareRow({ share, reload }: { share: IncomingShare; reload: () 
           <FileName name={filename} isFolder={isFolder} />
         </b>
         <small>
+          <OfflineMark id={share.fileId ?? ""} />
           {joinDetails(
             sharedByEmail,
             formatPermission(share),

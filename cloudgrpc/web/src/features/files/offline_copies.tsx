@@ -1,0 +1,35 @@
+/** What lists and previews know about the copies on this device. features/offline checks and publishes them. */
+import { signal } from "@preact/signals";
+import type { JSX } from "preact";
+import { t } from "../../lib/language.ts";
+import type { AlbumInfo } from "../../lib/rpc_types.ts";
+import { Icon } from "../../ui/parts.tsx";
+import type { Entry, Parent } from "./entries.ts";
+
+/** The contents of a folder or an album. */
+export interface OfflineList extends Parent {
+  path: string;
+  id?: string;
+  album?: AlbumInfo;
+  entries: Entry[];
+}
+
+export const offlineCopies = signal({
+  /** Whether the user has chosen to keep anything, even if it isn't complete. */
+  isUsed: false,
+  /** The complete files, folders and albums. */
+  ids: new Set<string>(),
+  /** The complete files, by ID. */
+  files: new Map<string, Entry>(),
+  /** The lists, by URL. */
+  lists: new Map<string, OfflineList & { offlineAt: number }>(),
+});
+
+export function OfflineMark({ id }: { id: string }): JSX.Element | null {
+  if (!offlineCopies.value.ids.has(id)) return null;
+  return (
+    <span class="mark offline" role="img" aria-label={t("Available offline")} title={t("Available offline")}>
+      <Icon name="on-device" class="s" />
+    </span>
+  );
+}

@@ -1,0 +1,2 @@
+/** Lazy-loaded exports for uploads. */
+export { uploadNewVersion } from "./new_version/upload.ts";
