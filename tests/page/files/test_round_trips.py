@@ -31,6 +31,8 @@ class PausedNetwork:
     def __init__(self, tab):
         self.tab, self.paused = tab, []
         tab.context.route("**/*", lambda route: self.paused.append(route))  # noqa: PLW0108 - Playwright needs a function
+        # Answer the connection probe, or the web app would take the pause for a dead connection.
+        tab.context.route("**/mark.svg", lambda route: route.continue_())
 
     def find(self, name):
         return next((route for route in self.paused if name in urlsplit(route.request.url).path), None)

@@ -70,6 +70,7 @@ export const hasNoShop = computed(() => !!(offer.value ?? startupData.site)?.has
 /** Whether storage is currently on sale. */
 export const isSelling = computed(() => !!offer.value?.mode && !!offer.value.tiers);
 const clockLagMs = signal(0);
+const storageRequests = { sent: 0, shown: 0 };
 
 export async function refreshAccount(): Promise<void> {
   const answer = await callWithCache("AuthService/WhoAmI", {});
@@ -104,7 +105,10 @@ export function isNearlyFull(): boolean {
 
 /** Reload the storage usage. Call this after uploads, deletions and purchases. */
 export async function refreshStorage(): Promise<void> {
+  const number = ++storageRequests.sent;
   const info = await callWithCache("StorageService/GetStorageInfo", {});
+  if (number < storageRequests.shown) return;
+  storageRequests.shown = number;
   const before = storage.peek();
   // A changed quota may mean that a plan has expired.
   if (before && before.quotaBytes !== Number(info.allocatedBytes ?? 0)) refreshOffer().catch(() => {});

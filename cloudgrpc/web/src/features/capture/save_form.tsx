@@ -89,6 +89,8 @@ export function SaveForm({ name, destination, onChange, isDisabled = false, save
         <button type="submit" class="button main" aria-disabled={isDisabled || work.isBusy}>
           <span>{isUnavailable ? t("Choose a folder") : t("Save to “{folder}”", { folder: folder.name })}</span>
         </button>
+      </div>
+      <div>
         <button type="button" class="button" onClick={discard}>{t("Discard")}</button>
       </div>
     </form>
