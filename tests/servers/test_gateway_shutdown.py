@@ -139,19 +139,29 @@ def test_rolling_restart_on_22_connections_fails_no_transfer(small_pair: Pair) -
             assert pick_gateway().read(path) == data
             counts[number] += 1
 
+    def send_slowly(stopping: threading.Event) -> Iterator[bytes]:
+        yield b"before the signal"
+        stopping.wait(CALL_S)
+        finished.wait(STALL_S)
+        yield b"while draining"
+
     def wait_for_every_client() -> None:
         before = counts.copy()
         wait_until(lambda: all(map(operator.gt, counts, before)) or any(job.done() for job in jobs), "transfers", 60)
 
-    with ThreadPoolExecutor(CLIENTS) as threads:
+    with ThreadPoolExecutor(CLIENTS + 1) as threads:
         jobs = [threads.submit(transfer, number) for number in range(CLIENTS)]
         try:
             for index, cluster in enumerate(small_pair):
+                stopping = threading.Event()
+                slow_upload = threads.submit(clients[0][index], "PUT", f"/slow{index}", 201, send_slowly(stopping))
                 wait_for_every_client()
                 os.kill(cluster.gateway.pid, signal.SIGTERM)
+                stopping.set()
                 # Act as a load balancer that follows /readyz and never retries a request.
                 cluster.wait(lambda cluster=cluster: get_readiness(cluster) != 200)
                 in_service[index] = 1 - index
+                slow_upload.result()
                 assert cluster.gateway.wait() == 0
                 wait_for_every_client()
                 cluster.start_gateway()
