@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from contextlib import contextmanager
 from pathlib import Path
@@ -196,14 +197,14 @@ def test_offline_readers_survive_new_service_worker(visit, user, connection):
     expect(tab.page.locator(".office .formatted")).to_be_visible()
 
 
-def test_full_device_puts_waiting_files_before_offline_copies(visit, user, rng, tmp_path):
-    user.upload("a.bin", rng.randbytes(8 << 20))
+def test_full_device_puts_waiting_files_before_offline_copies(visit, user, tmp_path):
+    user.upload("a.bin", os.urandom(8 << 20))
     tab = visit(user)
     tab.menu("a.bin")
     keep(tab, "a.bin")
     tab.devtools.send("Storage.overrideQuotaForOrigin", {"origin": tab.address, "quotaSize": 11 << 20})
     scan = tmp_path / "scan.bin"
-    scan.write_bytes(rng.randbytes(6 << 20))
+    scan.write_bytes(os.urandom(6 << 20))
     tab.add_share_form()
     tab.share(scan)
     assert tab.page.url.endswith("/save")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+
 import pytest
 
 from support.clients.file_transfers import new_user
@@ -15,7 +17,7 @@ def upload_version(tab, name, content):
     chooser.value.set_files({"name": name, "mimeType": "", "buffer": content})
 
 
-def test_new_version_keeps_file_and_asks_about_type_and_unseen_changes(visit, user, rng):
+def test_new_version_keeps_file_and_asks_about_type_and_unseen_changes(visit, user):
     folder, member = user.mkdir("Office"), new_user(user.cluster)
     file_id = user.upload("Budget.xlsx", b"first", folder=folder).file_id
     user.share(folder, member.email, "write")
@@ -26,7 +28,7 @@ def test_new_version_keeps_file_and_asks_about_type_and_unseen_changes(visit, us
         user.cluster.wait(lambda: user.download(file_id) == content, what="the new version")
 
     # The member's own versions raise no question. The large one is sent in pieces.
-    for content in (b"mine", rng.randbytes(9 << 20)):
+    for content in (b"mine", os.urandom(9 << 20)):
         upload_version(tab, "Budget (1).xlsx", content)
         wait_for_content(content)
 

@@ -50,7 +50,7 @@ export async function downloadSnapshot(
 
 async function storePart(cache: Cache, { url }: FilePart, signal: AbortSignal): Promise<FilePart> {
   const key = getOfflineKey(url);
-  if (!await cache.match(key)) {
+  if (!(await cache.keys(key)).length) {
     while (getUploads().some(isActive)) await new Promise((resolve) => setTimeout(resolve, UPLOAD_POLL_MS));
     const response = await send(url.replace(/&offline=[^&]*/, ""), { signal, cache: "no-store" });
     // The other headers stay, because they stop an HTML or SVG file from running scripts.
@@ -58,6 +58,12 @@ async function storePart(cache: Cache, { url }: FilePart, signal: AbortSignal): 
     for (const name of ["Vary", "Content-Encoding", "Content-Length"]) headers.delete(name);
     await cache.put(key, new Response(response.body, { headers }));
   }
-  const body = await (await cache.match(key))!.blob();
-  return { url, bytes: body.size };
+  return { url, bytes: await countBytes((await cache.match(key))!) };
+}
+
+/** This avoids `blob()`, because Chrome doesn't free a deleted copy's space until its blobs are garbage collected. */
+async function countBytes({ body }: Response): Promise<number> {
+  let bytes = 0;
+  await body?.pipeTo(new WritableStream({ write: (piece) => void (bytes += piece.length) }));
+  return bytes;
 }
