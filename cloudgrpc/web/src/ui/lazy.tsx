@@ -51,6 +51,11 @@ export function lazyView<Module>(name: Extract<keyof Module, `${string}Page`>): 
   };
 }
 
+/** Load later.js, for a caller that reports failures itself. */
+export function loadLater<Module>(): Promise<Module> {
+  return load() as Promise<Module>;
+}
+
 /** Load later.js and pass it to `use`, or show a toast if loading fails. `Module` is the type of a `later.ts`. */
 export async function withLater<Module>(use: (loaded: Module) => unknown): Promise<void> {
   await load().then((loaded) => use(loaded as Module), (error) => toast(errorText(error)));

@@ -1,7 +1,5 @@
 /** The exports that the rest of the web app uses for folders, file actions, previews and the trash. */
 export { createFolder, reportTrashed } from "./actions/changes.ts";
-export { download, downloadUrl } from "./actions/download.ts";
-export { getDownloadedVersion, recordDownloads } from "./actions/downloaded_versions.ts";
 export { runForEach } from "./actions/bulk_operations.ts";
 export { type FileAction, registerDeviceActions, registerSharingActions } from "./actions/file_actions.tsx";
 export { formatPerson, hasReaders, listReaders } from "./audience/readers.ts";
@@ -28,7 +26,7 @@ export { watchSharedUrls } from "./browse/shared_folder_urls.ts";
 export { parsePhotoFilter, type PhotoFilter, timelineUrl } from "./browse/photo_filter.ts";
 export { pointerHandlers } from "./browse/pointer_events.ts";
 export { fetchPhotos } from "./browse/photo_queries.ts";
-export { searchUrl } from "./browse/search_queries.ts";
+export { searchUrl } from "./browse/search_urls.ts";
 export { selection } from "./browse/selection.ts";
 export { countPhotos, getDayKey, type Month } from "./browse/timeline.ts";
 export { loadVisibleRange, selectDays, selectMonth } from "./browse/timeline_queries.ts";

@@ -1,7 +1,10 @@
 /** Lazy-loaded exports for folders, file actions, previews and the trash. */
 export { copy, move } from "./actions/move_and_copy.ts";
+export { download, downloadUrl } from "./actions/download.ts";
+export { getDownloadedVersion, recordDownloads } from "./actions/downloaded_versions.ts";
 export { moveTo } from "./actions/file_placement.ts";
 export { FavouritesPage, RecentPage, SearchPage } from "./browse/search.tsx";
+export { readSearchResults } from "./browse/search_queries.ts";
 export { changeDate } from "./photo_dates/date.tsx";
 export { askForFolder, foldersIn } from "./dialogs/folders.tsx";
 export { selectStem } from "./dialogs/name.tsx";

@@ -21,7 +21,7 @@ import { LanguageSelect } from "../../../ui/language_switch.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { confirmAbandoningFolders, fetchShares } from "../../links/later.ts";
-import { downloadUrl } from "../../files/index.ts";
+import { downloadUrl } from "../../files/later.ts";
 import { OnThisDayChoices } from "../../on_this_day/later.ts";
 import { ReopenButton } from "../closed_account.tsx";
 import { CodePrompt } from "../code_form.tsx";

@@ -14,9 +14,9 @@ import { selectAll, selectDays } from "../browse/timeline_queries.ts";
 import { askForName } from "../dialogs/name.tsx";
 import { type Entry, entryUrl, isChangeable, withLiveVideos } from "../entries.ts";
 import { markFavourites, moveToTrash, rename } from "./changes.ts";
-import { download, downloadUrl } from "./download.ts";
 
 type LazyExports =
+  & typeof import("./download.ts")
   & typeof import("./move_and_copy.ts")
   & typeof import("../photo_dates/date.tsx")
   & typeof import("../hidden_photos/actions.ts");
@@ -86,16 +86,17 @@ export function getActions(entries: Entry[]): FileAction[][] {
   // Rename and Move are less prominent on the Photos and Albums pages, which on phones need the space for the album
   // button.
   const isInFolders = place !== "photos" && place !== "albums";
+  const download = () => withLater<LazyExports>((later) => later.download(entries));
   const move = () => withLater<LazyExports>((later) => later.move(withLiveVideos(entries)));
   const copy = () => withLater<LazyExports>((later) => later.copy(withLiveVideos(entries)));
   const groups: (FileAction | false)[][] = [
     [
-      { icon: "download", text: t("Download"), bar: "all", isCommon: true, run: () => download(entries) },
+      { icon: "download", text: t("Download"), bar: "all", isCommon: true, run: download },
       one && !!one.media?.hasPreview && /\.(hei[cf]|hif)$/i.test(one.name) &&
       {
         icon: "photos",
         text: t("Download as JPEG"),
-        run: () => downloadUrl(`/jpegs/${one.id}?version=${one.version}`),
+        run: () => withLater<LazyExports>((later) => later.downloadUrl(`/jpegs/${one.id}?version=${one.version}`)),
       },
       ...getSharingActions(entries),
       ...one ? getDeviceActions(one) : [],

@@ -3,6 +3,7 @@ import { call, paginate, type Responses } from "../../../lib/api.ts";
 import { callWithCache } from "../../../lib/offline.ts";
 import { type Address, pathTo } from "../../../lib/router.ts";
 import { type AlbumInfo, type Audience, CLUTTER, type SharedFileEntry } from "../../../lib/rpc_types.ts";
+import { loadLater } from "../../../ui/lazy.tsx";
 import {
   type Entry,
   folderFromUrl,
@@ -16,7 +17,7 @@ import {
 } from "../entries.ts";
 import { parsePhotoFilter, type PhotoFilter } from "./photo_filter.ts";
 import { fetchMonths, fetchPhotos } from "./photo_queries.ts";
-import { readSearchResults, type SearchStatus } from "./search_queries.ts";
+import type { SearchStatus } from "./search_queries.ts";
 import type { Month } from "./timeline.ts";
 
 /** The shared folder whose photos a timeline shows. See `toNestedEntry` for `top` and `depth`. */
@@ -62,10 +63,15 @@ export function readList(address: Address, isFirstLoad: boolean): AsyncGenerator
   const { place, query } = address;
   const today = query.get("today");
   if (place === "hidden") return readHidden();
-  if (place === "search") return readSearchResults(query);
+  if (place === "search") return readSearch(query);
   if (place === "albums") return readAlbum(address.parts[0]);
   if (place === "photos") return today ? readOnThisDay(today) : readMonths(parsePhotoFilter(address.path), isFirstLoad);
   return place === "recent" ? readRecent() : place === "favourites" ? readFavourites() : readFolder(address);
+}
+
+async function* readSearch(query: URLSearchParams): AsyncGenerator<Part> {
+  const { readSearchResults } = await loadLater<typeof import("./search_queries.ts")>();
+  yield* readSearchResults(query);
 }
 
 async function* readFolder(address: Address): AsyncGenerator<Part> {

@@ -10,7 +10,7 @@ import { LayoutButtons } from "./list_header.tsx";
 import { List } from "./list.tsx";
 import { listing, refresh } from "./listing.ts";
 import { SearchFilters } from "./search_filters.tsx";
-import { searchUrl } from "./search_queries.ts";
+import { searchUrl } from "./search_urls.ts";
 
 /** Show the search results. `children` contains any additional results. */
 export function SearchPage({ children }: { children?: ComponentChildren }): JSX.Element {

@@ -8,7 +8,7 @@ import { openMenu } from "../../../ui/menu.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 import { folderFromUrl } from "../entries.ts";
 import { isFolderList } from "./listing.ts";
-import { searchUrl } from "./search_queries.ts";
+import { searchUrl } from "./search_urls.ts";
 
 /** A filter's value in the URL, and its label. */
 type Option = [value: string, text: string];

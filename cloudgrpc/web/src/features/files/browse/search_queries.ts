@@ -5,6 +5,7 @@ import { parse } from "../../../lib/router.ts";
 import type { FoundEntry } from "../../../lib/rpc_types.ts";
 import { serverNow } from "../../../lib/session.ts";
 import { type Entry, folderFromUrl, fromFoundEntry, type Permission, splitPath, toNestedEntry } from "../entries.ts";
+import { FIELDS } from "./search_urls.ts";
 
 type Criteria = Requests["FileService/SearchFiles"];
 
@@ -30,8 +31,6 @@ interface SearchPart {
   about: { search: SearchStatus };
 }
 
-// `from` is the URL of the folder where the search began, or "/photos". `here` limits the search to that folder.
-const FIELDS = ["q", "type", "date", "from", "here"] as const;
 // A folder's name matches everything in it, so fetching all results could use megabytes of mobile data.
 const FIRST_RESULTS = 200;
 const PAGE = 1000;
@@ -43,12 +42,6 @@ const DAY_MS = 86_400_000;
 
 /** How many requests the user has let each search make, so that a refresh doesn't lose results. */
 const contentRequestCounts = new Map<string, number>();
-
-/** Return the URL of the search in `query` with some changes. "" removes a filter. */
-export function searchUrl(query: URLSearchParams, changes: { [name in typeof FIELDS[number]]?: string }): string {
-  const fields = FIELDS.map((name) => [name, changes[name] ?? query.get(name) ?? ""]);
-  return `/search?${new URLSearchParams(fields.filter(([, value]) => value))}`;
-}
 
 /** Search the user's drive and the items shared with them, or one folder. */
 export async function* readSearchResults(query: URLSearchParams): AsyncGenerator<SearchPart> {

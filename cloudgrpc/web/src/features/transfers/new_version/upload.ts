@@ -6,7 +6,8 @@ import { t } from "../../../lib/language.ts";
 import { pathTo } from "../../../lib/router.ts";
 import { account } from "../../../lib/session.ts";
 import { confirmAction } from "../../../ui/dialogs.tsx";
-import { type Entry, getDownloadedVersion, recordDownloads } from "../../files/index.ts";
+import type { Entry } from "../../files/index.ts";
+import { getDownloadedVersion, recordDownloads } from "../../files/later.ts";
 import { addFiles } from "../queue.ts";
 import { withRetries } from "../sending/retries.ts";
 
