@@ -40,7 +40,7 @@ def measure(disk: Path, options: argparse.Namespace) -> list[WebBenchResult]:
     figures = []
     for engine in options.parts:
         with ExitStack() as cleanup:
-            apps = {}
+            apps = dict[str, DavClient]()
             for name, checkout in checkouts.items():
                 database, proxy = _start_distant_postgres(cleanup) if engine == "postgres" else (None, None)
                 apps[name] = _start_cluster(cleanup, disk / f"{engine}-{len(apps)}", checkout, database)
