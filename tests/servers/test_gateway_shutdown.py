@@ -16,7 +16,7 @@ import pytest
 import requests
 
 from cloudgrpc.client.session import Gateway
-from cloudgrpc.errors import SchemaNewer
+from cloudgrpc.errors import DatabaseUnavailable, SchemaNewer
 from cloudgrpc.servers.gateway.proxy_readiness import DRAIN_TIMEOUT_S
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
@@ -120,6 +120,44 @@ def test_last_gateway_stops_without_waiting_for_upload(pair: Pair) -> None:
         connection.up.wait_held()
         assert second.stop_gateway() == 0
         assert first.gateway.stop(DRAIN_TIMEOUT_S / 4) == 0
+
+
+def test_gateway_stopped_during_database_restart_finishes_upload(postgres_database: Database, tmp_path: Path) -> None:
+    with (
+        TcpProxy(postgres_database.port) as database,
+        run_pair(tmp_path, replace(postgres_database, port=database.port)) as (first, _),
+    ):
+        leases = "SELECT until_at FROM lease WHERE name LIKE 'serving%'"
+        first.wait(lambda: len(first.rows(leases)) == 2)
+        before = set(first.rows(leases))
+        first.wait(lambda: before.isdisjoint(first.rows(leases)), what="each gateway seeing the other")
+        dav = DavClient(new_user(first))
+        with ThreadPoolExecutor() as threads, TcpProxy(dav.port) as connection:
+            dav.address = f"http://{connection.address}/dav"
+            connection.up.hold_after(1 << 19)
+            upload = threads.submit(dav, "PUT", "/film", 201, bytes(1 << 20))
+            connection.up.wait_held()
+            # Let the upload finish its first queries, so that it's only waiting for the client.
+            assert not wait([upload], STALL_S).done, upload.exception()
+            database.drop()
+            os.kill(first.gateway.pid, signal.SIGTERM)
+            assert not wait([upload], STALL_S).done, upload.exception()
+            database.is_down = False
+            connection.up.release()
+            upload.result()
+        assert first.gateway.wait() == 0
+
+
+def test_gateway_stops_while_database_hangs(postgres_database: Database, tmp_path: Path) -> None:
+    with (
+        TcpProxy(postgres_database.port) as database,
+        closing(LocalCluster(tmp_path, 0, database=replace(postgres_database, port=database.port))) as cluster,
+    ):
+        cluster.start()
+        database.up.hold_after(0)
+        database.up.wait_held()
+        assert cluster.gateway.stop(DRAIN_TIMEOUT_S) == DatabaseUnavailable.exit_code
+        assert "it isn't responding" in cluster.gateway.tail()
 
 
 def test_rolling_restart_on_22_connections_fails_no_transfer(small_pair: Pair) -> None:

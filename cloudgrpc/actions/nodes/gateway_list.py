@@ -6,6 +6,7 @@ import asyncio
 import math
 import secrets
 import socket
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError
@@ -24,6 +25,8 @@ class GatewayList:
 
     def __init__(self, database: Database, address: str) -> None:
         self.others: list[str] = []
+        # The hostnames of the other gateways that were serving when the database last responded.
+        self.serving_hosts: set[str] = set()
         self.hostname = socket.gethostname()
         self._db = database
         self._address = address
@@ -56,15 +59,13 @@ class GatewayList:
             self._older_until = 0.0
         async with self._lease_lock:
             if not self._has_withdrawn:
-                await self._db.run(live_gateways.renew, self._process_id, self.hostname, lease_us)
+                self.serving_hosts = await self._db.run(live_gateways.renew, self._process_id, self.hostname, lease_us)
 
-    async def withdraw(self) -> set[str]:
-        """Record that this gateway is stopping, and return the hostnames of those known to be serving."""
+    async def withdraw(self) -> None:
+        """Record that this gateway is stopping, and refresh `serving_hosts`, if the database is available."""
         if not self._address:
-            return set()
+            return
         self._has_withdrawn = True
-        try:
+        with suppress(CloudError):
             async with self._lease_lock:
-                return await self._db.run(live_gateways.withdraw, self._process_id)
-        except CloudError:
-            return set()
+                self.serving_hosts = await self._db.run(live_gateways.withdraw, self._process_id)

@@ -13,13 +13,19 @@ from cloudgrpc.meta.nodes import nodes
 LEASE_PREFIX = "serving as "
 
 
-def renew(process_id: str, hostname: str, lease_us: int) -> None:
+def renew(process_id: str, hostname: str, lease_us: int) -> set[str]:
+    """Renew this process's lease, and return the hostnames of the other gateways that are serving."""
     nodes.acquire_leases([LEASE_PREFIX + process_id], hostname, lease_us)
+    return _list_other_hosts(process_id)
 
 
 def withdraw(process_id: str) -> set[str]:
     """Delete this process's lease and any left by crashes. Return the hostnames of the gateways still serving."""
-    is_gateway = Lease.name.startswith(LEASE_PREFIX)
     is_own = Lease.name == LEASE_PREFIX + process_id
-    Lease.delete().where(is_gateway, is_own | (Lease.until_at < now())).execute()
-    return {lease.holder for lease in Lease.select().where(is_gateway)}
+    Lease.delete().where(Lease.name.startswith(LEASE_PREFIX), is_own | (Lease.until_at < now())).execute()
+    return _list_other_hosts(process_id)
+
+
+def _list_other_hosts(process_id: str) -> set[str]:
+    is_other = Lease.name.startswith(LEASE_PREFIX) & (Lease.name != LEASE_PREFIX + process_id)
+    return {lease.holder for lease in Lease.select().where(is_other, Lease.until_at >= now())}

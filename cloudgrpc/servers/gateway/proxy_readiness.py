@@ -9,11 +9,14 @@ from __future__ import annotations
 
 import asyncio
 import http.client
+import logging
+import os
+import threading
 import time
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from cloudgrpc.errors import CloudError
+from cloudgrpc.errors import CloudError, DatabaseUnavailable
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -22,6 +25,8 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.gateway_list import GatewayList
     from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Config
+
+log = logging.getLogger(__name__)
 
 IN_SERVICE_PATH = "/in-service"
 CHECK_TIMEOUT_S = 5.0
@@ -35,6 +40,9 @@ DRAIN_TIMEOUT_S = 60.0
 
 # How long a stopping gateway waits for the database to say whether other gateways are serving.
 WITHDRAW_TIMEOUT_S = 3.0
+
+# How much longer it waits for that response after draining, before exiting without it.
+HUNG_DATABASE_S = 15.0
 
 # How long the first gateway waits for the nodes before serving without them. It's enough for two probes.
 NODE_WAIT_S = 7.0
@@ -76,7 +84,15 @@ class ProxyReadiness:
         await self._stop.wait()
         deadline = time.monotonic() + DRAIN_TIMEOUT_S
         self._readiness.is_stopping = True
-        has_remote_gateway = await self._withdraw()
+        withdrawal = asyncio.create_task(self._gateways.withdraw())
+        # Unlike `asyncio.timeout`, this doesn't wait for a stuck transaction to be cancelled.
+        await asyncio.wait([withdrawal], timeout=WITHDRAW_TIMEOUT_S)
+        await self._drain(is_busy, deadline)
+        if not withdrawal.done():
+            _exit_if_stuck(withdrawal)
+
+    async def _drain(self, is_busy: Callable[[], bool], deadline: float) -> None:
+        has_remote_gateway = self._has_remote_gateway()
         may_have_load_balancer = has_remote_gateway and bool(self._config.http.port)
         if self._is_watched_by_proxy or may_have_load_balancer:
             await asyncio.sleep(PROXY_DETECTION_S)
@@ -86,16 +102,8 @@ class ProxyReadiness:
         while is_busy() and time.monotonic() < deadline:  # noqa: ASYNC110 - no event says that a port is idle
             await asyncio.sleep(0.1)
 
-    async def _withdraw(self) -> bool:
-        """Tell the other gateways that this one is stopping, and return whether one on another server is serving."""
-        withdrawal = asyncio.create_task(self._gateways.withdraw())
-        # Unlike `asyncio.timeout`, this doesn't wait for a stuck transaction to be cancelled.
-        await asyncio.wait([withdrawal], timeout=WITHDRAW_TIMEOUT_S)
-        if not withdrawal.done():
-            withdrawal.cancel()
-            # The database may only be busy, so rely on the last list that it gave us.
-            return bool(self._gateways.others)
-        hostnames = withdrawal.result()
+    def _has_remote_gateway(self) -> bool:
+        hostnames = self._gateways.serving_hosts.copy()
         if self._config.gateway.processes > 1:
             # This server's other gateways are asked directly, because one may be running without being in service.
             hostnames.discard(self._gateways.hostname)
@@ -107,6 +115,20 @@ class ProxyReadiness:
             return False
         idle = await asyncio.to_thread(idle_gateways, self._config)
         return len(idle) < gateway_count
+
+
+def _exit_if_stuck(database_call: asyncio.Task[None]) -> None:
+    """End the process unless this call finishes soon. A clean shutdown would wait forever for a hung database."""
+
+    def exit_now() -> None:
+        log.error("stopping without waiting for the database, because it isn't responding")
+        os._exit(DatabaseUnavailable.exit_code)
+
+    # Use a thread, because closing the database blocks the event loop.
+    timer = threading.Timer(HUNG_DATABASE_S, exit_now)
+    timer.daemon = True
+    timer.start()
+    database_call.add_done_callback(lambda _: timer.cancel())
 
 
 def idle_gateways(config: Config) -> list[int]:
