@@ -93,6 +93,7 @@ def test_savepoint_rollback_drops_only_its_own_deferred_writes(meta):
             add_note("inside")
             with suppress(peewee.IntegrityError), DATABASE.atomic():
                 add_note("before")
+            add_note("before")  # would fail if it were sent
             raise ZeroDivisionError
         add_note("later")
 

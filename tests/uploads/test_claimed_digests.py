@@ -8,11 +8,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
+import requests
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.app_client import SyncAppClient
 from support.clients.cookie_client import CookieClient
-from support.clients.dav_client import DavClient
+from support.clients.dav_client import RCLONE_PROPFIND, DavClient
 from support.clients.direct_client import DATA, upload_with_checksum
 from support.clients.file_transfers import digest, new_user
 from support.clients.grpc_user import CALL_S
@@ -157,6 +158,28 @@ def test_maintenance_verifies_shared_files_and_corrects_false_digest(
     assert cluster.rows("SELECT entry_id FROM version WHERE claimed_by <> ''") == [(private,)]
     alone.share(private, shared.guest.email)
     cluster.wait(lambda: shared.guest.metadata(private).checksum == digest(DATA), 60)
+
+
+def test_client_that_joins_background_read_gets_md5(make_cluster: Callable[..., LocalCluster]) -> None:
+    cluster = make_cluster(nodes=1, web_port=free_port(), **UNHURRIED)
+    dav, guest = DavClient(new_user(cluster)), new_user(cluster)
+    file_id = upload_with_checksum(dav.user, "film", DATA, digest(DATA))
+    cluster.pause("node1")
+    dav.user.share(file_id, guest.email)
+    cluster.wait(lambda: cluster.rows("SELECT 1 FROM job WHERE kind = 'digest' AND lease_id IS NOT NULL"), 60)
+    with requests.request(
+        "PROPFIND",
+        dav.address,
+        data=RCLONE_PROPFIND,
+        headers={"Depth": "1"},
+        auth=("", dav.key),
+        stream=True,
+        timeout=CALL_S,
+    ) as reply:
+        pieces = reply.iter_content(None)
+        assert b"\n" in pieces, "a keep-alive shows that the listing is waiting"
+        cluster.resume("node1")
+        assert hashlib.md5(DATA, usedforsecurity=False).hexdigest().encode() in b"".join(pieces)
 
 
 def test_migration_marks_digests_of_old_large_files_as_claimed(shared: SharedFileScenario) -> None:

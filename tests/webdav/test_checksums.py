@@ -49,6 +49,7 @@ def stored_checksums(dav: DavClient, name: str) -> str:
     return str(text)
 
 
+@pytest.mark.sample
 def test_checksums_are_reported_for_every_upload_method(dav: DavClient) -> None:
     user = dav.user
     user.upload("empty", b"")
@@ -73,6 +74,7 @@ def test_checksums_are_reported_for_every_upload_method(dav: DavClient) -> None:
     assert all(re.fullmatch(r"sealed:[\w+/=]+", stored_checksums(dav, name)) for name in expected)
 
 
+@pytest.mark.sample
 @pytest.mark.parametrize("is_chunked", [False, True])
 def test_md5_of_app_upload_is_deferred_until_rclone_asks(idle_cluster: LocalCluster, is_chunked: bool) -> None:
     app = SyncAppClient(new_user(idle_cluster))
