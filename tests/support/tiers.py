@@ -40,10 +40,13 @@ CRITICAL_PATHS = (
     "tests/api/test_session_cookie.py",
     "tests/nodes/test_joining.py",
     "tests/page/files/test_audience_scenario.py",
+    "tests/page/files/test_available_offline.py::test_offline_copy_stays_until_replaced_or_unshared",
+    "tests/page/files/test_scanning_and_share_sheet.py::test_scan_keeps_its_name_and_private_folder",
     "tests/sharing/test_grantees.py",
     # Shared and lost phones
     "tests/page/accounts/test_lost_phones.py",
     "tests/page/accounts/test_signing_in.py::test_sign_in_link_of_another_user",
+    "tests/page/files/test_available_offline.py::test_offline_copies_end_with_session",
     "tests/page/files/test_editing.py::test_draft_is_kept_for_its_author",
     "tests/page/files/test_round_trips.py::test_cached_page_does_not_hide_sign_out",
     "tests/page/files/test_scanning_and_share_sheet.py::test_file_shared_after_session_ended",

@@ -163,6 +163,41 @@ def test_offline_copy_stays_until_replaced_or_unshared(visit, user):
     user.cluster.wait(lambda: not has_copies(tab), what="the copy's removal")
 
 
+@pytest.mark.parametrize("failure", ["lost file", "lost connection"])
+def test_unfinished_folder_opens_files_that_arrived(visit, user, connection, failure):
+    folder = user.mkdir("Class")
+    for name in "abc":
+        user.upload(f"{name}.txt", f"lesson {name}".encode(), folder=folder)
+    tab = visit(user, "/files/Class", base_url=f"http://{connection.address}")
+    if failure == "lost file":
+        tab.context.route("**/a.txt?version=1", lambda route: route.fulfill(status=500, json={"error": "data_lost"}))
+    else:
+        tab.context.route("**/c.txt?version=1", lambda route: route.abort())
+    tab.press("Folder options")
+    tab.press("Available offline", "menuitemcheckbox")
+    tab.press("Download")
+    expect(tab.page.locator("[data-id]:has(.mark.offline)")).to_have_count(2)
+    connection.drop()
+    tab.page.goto("/offline")
+    tab.sees("Not fully downloaded")
+    open_kept(tab, "Class")
+    tab.link("b.txt").click()
+    tab.sees("lesson b")
+
+
+def test_large_original_waits_for_consent_if_preview_fails(visit, user):
+    user.upload("a.jpg", jpeg() + bytes(6 << 20))
+    tab = visit(user)
+    tab.context.route("**/previews/*", lambda route: route.fulfill(status=404, json={"error": "not_found"}))
+    tab.menu("a.jpg")
+    tab.press("Available offline", "menuitemcheckbox")
+    tab.press("Download")
+    tab.sees("Not fully downloaded")
+    tab.page.goto("/offline")
+    tab.page.get_by_role("button", name="Update (6").click()
+    expect(tab.page.locator(".mark.offline")).to_be_visible()
+
+
 @pytest.mark.parametrize("ending", ["revoked", "other account", "sign out"])
 def test_offline_copies_end_with_session(visit, user, ending):
     user.upload("a.txt", b"private")

@@ -71,7 +71,7 @@ export interface Entry {
   parent: Parent;
 }
 
-type FileVersion = Pick<Entry, "id" | "version" | "offline"> & { size?: number };
+type FileVersion = Pick<Entry, "id" | "version" | "offline"> & Partial<Pick<Entry, "size" | "modifiedAt">>;
 
 export const OWN_ROOT: Parent = { base: "/files", names: [], top: "", permission: "own" };
 
@@ -184,9 +184,9 @@ export function pagesUrl(entry: Entry): string {
   return `/pages/${entry.id}?${getVersionQuery(entry)}`;
 }
 
-function getVersionQuery({ version, offline, size }: FileVersion): string {
-  // The size tells copies apart when a server that was restored from a backup reuses a version number.
-  return `version=${version}${offline ? `&offline=${size}` : ""}`;
+function getVersionQuery({ version, offline, size, modifiedAt = new Date(0) }: FileVersion): string {
+  // The size and date tell copies apart when a server that was restored from a backup reuses a version number.
+  return `version=${version}${offline ? `&offline=${size}-${new Date(modifiedAt).getTime()}` : ""}`;
 }
 
 /** Return whether to offer rename, move and delete. The server makes the final decision. */

@@ -51,8 +51,9 @@ async function keep(target: OfflineTarget): Promise<void> {
   await changeItems((all) => [...all.filter(({ id }) => id !== target.id), item]);
   toast(t("Downloading “{name}”. Keep this page open.", { name: target.name }));
   await syncItem(target.id);
-  const error = statuses.value[target.id]?.error;
+  const { error, updateBytes } = statuses.value[target.id] ?? {};
   if (error) throw error;
+  if (updateBytes) toast(t("Not fully downloaded"));
 }
 
 function findSharedPath({ id }: OfflineTarget): string | undefined {

@@ -1,5 +1,5 @@
 /** Download the parts of a snapshot that aren't on this device yet. */
-import { connectionError, send } from "../../lib/api.ts";
+import { ApiError, connectionError, isError, send } from "../../lib/api.ts";
 import { getOfflineKey, OFFLINE_CACHE } from "../../lib/offline_cache.ts";
 import { getUploads, isActive } from "../transfers/index.ts";
 import { type FilePart, hasRoom, type OfflineFile, type Snapshot } from "./items.ts";
@@ -24,12 +24,17 @@ export function prepareWorker(readers: string[]): Promise<void> {
   });
 }
 
-/** Return the snapshot with its real sizes. `onPart` is called with each part that has been stored. */
+/**
+ * Return the snapshot with its real sizes, and the first error for a file that the server couldn't read.
+ *
+ * New fallback parts are added to the snapshot, but not downloaded. `onPart` is called after each part.
+ */
 export async function downloadSnapshot(
   snapshot: Snapshot,
   signal: AbortSignal,
   onPart: (part: FilePart) => void,
-): Promise<Snapshot> {
+): Promise<{ snapshot: Snapshot; failure: ApiError | undefined }> {
+  let failure: ApiError | undefined;
   const cache = await caches.open(OFFLINE_CACHE);
   const files: OfflineFile[] = [];
   for (const { entry, parts } of snapshot.files) {
@@ -38,14 +43,25 @@ export async function downloadSnapshot(
       try {
         stored.push(await storePart(cache, part, signal));
       } catch (error) {
-        if (!isUnrenderable(error)) throw error;
-        if (!part.url.startsWith("/thumbnails/")) stored.push(await storePart(cache, getOriginalPart(entry), signal));
+        if (!isFileError(error)) throw error;
+        if (!isUnrenderable(error) || part.url.startsWith("/files/")) {
+          failure ??= error;
+          stored.push(...parts.slice(parts.indexOf(part)));
+          break;
+        }
+        if (!part.url.startsWith("/thumbnails/")) stored.push({ ...getOriginalPart(entry), isFallback: true });
       }
       onPart(part);
     }
     files.push({ entry, parts: stored });
   }
-  return { ...snapshot, files };
+  return { snapshot: { ...snapshot, files }, failure };
+}
+
+/** Check whether the other files are still worth trying after this error. */
+function isFileError(error: unknown): error is ApiError {
+  return error instanceof ApiError && !error.isOffline && !isError(error, "session_ended") &&
+    !isError(error, "overloaded");
 }
 
 async function storePart(cache: Cache, { url }: FilePart, signal: AbortSignal): Promise<FilePart> {

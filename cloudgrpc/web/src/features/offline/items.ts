@@ -14,6 +14,8 @@ export interface OfflineTarget {
 export interface FilePart {
   url: string;
   bytes: number;
+  /** Set for an original that replaces a picture that couldn't be rendered. The user hasn't seen its size. */
+  isFallback?: boolean;
 }
 
 export interface OfflineFile {
@@ -69,7 +71,7 @@ export function sumBytes(parts: FilePart[]): number {
 
 /** Check whether to ask before a download. The user isn't asked again about the parts of an interrupted one. */
 export function needsConsent(missing: FilePart[], agreed: FilePart[]): boolean {
-  return sumBytes(findMissing(missing, toKeys(agreed))) > MAX_UNASKED_BYTES;
+  return sumBytes(findMissing(missing, toKeys(agreed.filter(({ isFallback }) => !isFallback)))) > MAX_UNASKED_BYTES;
 }
 
 export function hasRoom(bytes: number, { quota = Infinity, usage = 0 }: StorageEstimate): boolean {

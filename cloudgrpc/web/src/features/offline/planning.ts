@@ -117,7 +117,7 @@ async function planPages(entry: Entry): Promise<FilePart[]> {
     const pages = Array.from({ length }, (_, index) => ({ url: `${url}&page=${index + 1}`, bytes: PAGE_BYTES }));
     return [{ url, bytes: 0 }, ...pages];
   } catch (error) {
-    if (isUnrenderable(error)) return [getOriginalPart(entry)];
+    if (isUnrenderable(error) || isError(error, "data_lost")) return [getOriginalPart(entry)];
     throw error;
   }
 }

@@ -76,9 +76,10 @@ function publish(all: OfflineItem[], keys: Set<string>): void {
     files: new Map(),
     lists: new Map(),
   };
+  // An unfinished download's complete files are usable too.
+  const snapshots = all.flatMap((item) => [item.copy, item.pending].flatMap((copy) => copy ? { ...item, copy } : []));
   // Where items overlap, the newest copy wins.
-  for (const { id, copy, sharedPath } of [...all].sort((a, b) => (a.copy?.checkedAt ?? 0) - (b.copy?.checkedAt ?? 0))) {
-    if (!copy) continue;
+  for (const { id, copy, sharedPath } of snapshots.sort((a, b) => a.copy.checkedAt - b.copy.checkedAt)) {
     const complete = copy.files.filter(({ parts }) => !findMissing(parts, keys).length);
     for (const { entry, parts } of complete) {
       const hasOriginal = parts.some(({ url }) => url.startsWith("/files/"));

@@ -1,4 +1,4 @@
-/** Bring a kept item up to date. Its previous copy stays in use until the new one is complete. */
+/** Bring a kept item up to date. Each file's previous copy stays in use until the new one is complete. */
 import { signal } from "@preact/signals";
 import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
@@ -36,6 +36,7 @@ export async function syncItem(id: string, { isAgreed = false } = {}): Promise<v
     } catch (error) {
       setStatus(id, removed.signal.aborted ? {} : { error });
       if (error instanceof ItemGoneError) await removeItem(id);
+      else await loadItems(); // the files that did arrive can be opened
     } finally {
       unsubscribe();
     }
@@ -51,8 +52,12 @@ async function updateCopy(item: OfflineItem, isAgreed: boolean, signal: AbortSig
   const latest = await planItem(item, item.pending ?? item.copy);
   const { name } = latest;
   const missing = findMissing(listParts(latest), storedKeys.peek());
+  if (missing.length) {
+    // The download may never finish, so deleted files can't wait for it.
+    const [copy, pending] = [item.copy, item.pending].map((old) => old && withoutRemovedFiles(old, latest));
+    await updateItem(id, { name, copy, pending });
+  }
   if (!isAgreed && needsConsent(missing, listParts(item.pending))) {
-    if (item.copy) await updateItem(id, { name, copy: withoutRemovedFiles(item.copy, latest) });
     return { updateBytes: sumBytes(missing) };
   }
   await checkRoom(sumBytes(missing));
@@ -63,10 +68,16 @@ async function updateCopy(item: OfflineItem, isAgreed: boolean, signal: AbortSig
     await updateItem(id, { pending: latest });
     const totalBytes = sumBytes(latest.files.flatMap(({ parts }) => parts)) || 1;
     let doneBytes = 0;
-    copy = await downloadSnapshot(latest, signal, ({ bytes }) => {
+    const { snapshot, failure } = await downloadSnapshot(latest, signal, ({ bytes }) => {
       doneBytes += bytes;
       setStatus(id, { percent: Math.floor(100 * doneBytes / totalBytes) });
     });
+    if (failure || listParts(snapshot).some(({ isFallback }) => isFallback)) {
+      await updateItem(id, { pending: snapshot });
+      if (failure) throw failure;
+      return updateCopy({ ...item, pending: snapshot }, false, signal);
+    }
+    copy = snapshot;
   }
   await updateItem(id, { name, copy, pending: undefined });
   if (!item.copy && !signal.aborted && isComplete({ ...item, copy })) {

@@ -31,7 +31,14 @@ export function chooseView({ name, mime, kind }: Pick<Entry, "name" | "mime" | "
 export function chooseVersion(entry: Entry, copy: Entry | undefined, requested: number): Entry {
   const version = requested || (copy ?? entry).version;
   if (version === copy?.version) {
-    return { ...entry, version, size: copy.size, media: copy.media, offline: copy.offline };
+    return {
+      ...entry,
+      version,
+      size: copy.size,
+      modifiedAt: copy.modifiedAt,
+      media: copy.media,
+      offline: copy.offline,
+    };
   }
   return version === entry.version ? entry : { ...entry, version, motions: undefined, offline: undefined };
 }
