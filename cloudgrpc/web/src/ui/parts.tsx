@@ -8,11 +8,11 @@ import { withoutMarks } from "../lib/direction_marks.ts";
 
 let iconsUrl: string | undefined;
 
-/** An icon from icons.svg. Set `class` to "s" for a small icon, or to a colour such as "bad-ink". */
+/** An icon from icons.svg or later_icons.ts. Set `class` to "s" for a small icon, or to a colour such as "bad-ink". */
 export function Icon({ name, class: extra = "" }: { name: string; class?: string }): JSX.Element {
   return (
-    <svg class={`icon ${extra}`} aria-hidden="true">
-      {name && <use href={`${iconsUrl ??= getAssetUrl("icons")}#${name}`} />}
+    <svg class={`icon ${extra}`} viewBox="0 0 24 24" aria-hidden="true">
+      {name[0] === "M" ? <path d={name} /> : name && <use href={`${iconsUrl ??= getAssetUrl("icons")}#${name}`} />}
     </svg>
   );
 }
