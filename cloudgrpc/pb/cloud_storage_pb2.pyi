@@ -9413,6 +9413,7 @@ class StorageInfoResponse(_message.Message):
     AUTO_FREE_FIELD_NUMBER: _builtins.int
     FREEABLE_BYTES_FIELD_NUMBER: _builtins.int
     MASS_DELETIONS_FIELD_NUMBER: _builtins.int
+    HAS_SYNCED_COMPUTER_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     allocated_bytes: _builtins.int
     used_bytes: _builtins.int
@@ -9421,6 +9422,8 @@ class StorageInfoResponse(_message.Message):
     auto_free: _builtins.bool
     freeable_bytes: _builtins.int
     """the part of used_bytes that gives way to an upload: by auto_free, or others' unsent bytes"""
+    has_synced_computer: _builtins.bool
+    """whether the user syncs with the desktop app; not returned for access keys"""
     @_builtins.property
     def mass_deletions(self) -> _containers.RepeatedCompositeFieldContainer[Global___MassDeletion]:
         """not returned for access keys"""
@@ -9436,10 +9439,11 @@ class StorageInfoResponse(_message.Message):
         auto_free: _builtins.bool = ...,
         freeable_bytes: _builtins.int = ...,
         mass_deletions: _abc.Iterable[Global___MassDeletion] | None = ...,
+        has_synced_computer: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["allocated_bytes", b"allocated_bytes", "auto_free", b"auto_free", "available_bytes", b"available_bytes", "freeable_bytes", b"freeable_bytes", "mass_deletions", b"mass_deletions", "success", b"success", "usage_percentage", b"usage_percentage", "used_bytes", b"used_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["allocated_bytes", b"allocated_bytes", "auto_free", b"auto_free", "available_bytes", b"available_bytes", "freeable_bytes", b"freeable_bytes", "has_synced_computer", b"has_synced_computer", "mass_deletions", b"mass_deletions", "success", b"success", "usage_percentage", b"usage_percentage", "used_bytes", b"used_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

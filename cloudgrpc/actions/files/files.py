@@ -13,6 +13,7 @@ from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, ListTooLong, OtherDrive
+from cloudgrpc.meta.accounts import synced_computers
 from cloudgrpc.meta.files import (
     auto_free,
     brief_lists,
@@ -185,6 +186,9 @@ class Files:
 
     async def get_storage_usage(self, principal: Principal) -> StorageUsage:
         return await self._db.read(storage_use.get_summary, principal.account_id)
+
+    async def has_synced_computer(self, principal: Principal) -> bool:
+        return principal.key is None and await self._db.read(synced_computers.has_any, principal.email)
 
     async def list_mass_changes(self, principal: Principal) -> Sequence[MassChangeReport]:
         return await self._db.quick_read(mass_changes.list_open_reports, principal)

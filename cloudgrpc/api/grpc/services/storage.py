@@ -33,6 +33,7 @@ class StorageService(CleanupRpcs):
             usage_percentage=100 * storage.used_bytes / max(1, storage.allocated_bytes),
             auto_free=storage.auto_free,
             freeable_bytes=storage.freeable_bytes,
+            has_synced_computer=await self._files.has_synced_computer(caller),
             mass_deletions=[
                 pb.MassDeletion(
                     key_id=change.key_id,

@@ -1688,6 +1688,7 @@ export interface StorageInfoResponse {
   autoFree?: boolean;
   freeableBytes?: string;
   massDeletions?: MassDeletion[];
+  hasSyncedComputer?: boolean;
 }
 
 export interface MassDeletion {

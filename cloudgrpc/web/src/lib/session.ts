@@ -30,6 +30,7 @@ interface Storage {
   /** Used storage that can't be freed automatically to make room for uploads. */
   keptBytes: number;
   autoFree: boolean;
+  hasSyncedComputer: boolean;
   massDeletions: NonNullable<Responses["StorageService/GetStorageInfo"]["massDeletions"]>;
 }
 
@@ -117,6 +118,7 @@ export async function refreshStorage(): Promise<void> {
     quotaBytes: Number(info.allocatedBytes ?? 0),
     keptBytes: Number(info.usedBytes ?? 0) - Number(info.freeableBytes ?? 0),
     autoFree: !!info.autoFree,
+    hasSyncedComputer: !!info.hasSyncedComputer,
     massDeletions: info.massDeletions ?? [],
   };
 }
