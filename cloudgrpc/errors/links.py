@@ -40,6 +40,13 @@ class LinkEnded(Missing):
     customer_words = "This link no longer works. Ask the sender for a new one."
 
 
+class RemovedFromFolder(LinkEnded):
+    code = "removed_from_folder"
+    words = "You can't join this folder with this link."
+    hint = "Ask the folder's owner to invite you again."
+    customer_words = "You can't join this folder with this link. Ask its owner to invite you again."
+
+
 class LinkUsedUp(Missing):
     code = "link_used_up"
     words = "This link has reached its download limit of {most}."

@@ -36,9 +36,11 @@ Columns: TypeAlias = "dict[Field[Any], object]"
 # The number of rows per table that one step of a large operation changes.
 ROWS_PER_STEP = 1000
 
+ID_LENGTH = 32
+
 
 def new_id() -> str:
-    return secrets.token_hex(16)
+    return secrets.token_hex(ID_LENGTH // 2)
 
 
 class Table(Model):

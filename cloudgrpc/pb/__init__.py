@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 6f3ab7854c074ccd7d4c2deba7ef695e982447c55e446556c04eb8492bb40dd8
+# sha256 of the proto: b0a4e14e5e49e4c02bb1ac262d85ff97601e4e966efbad64be2a848e68ae4d3c

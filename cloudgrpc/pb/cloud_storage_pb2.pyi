@@ -6798,6 +6798,7 @@ class UnshareFileRequest(_message.Message):
     SHARED_WITH_EMAIL_FIELD_NUMBER: _builtins.int
     SCOPE_FIELD_NUMBER: _builtins.int
     PREVIEW_FIELD_NUMBER: _builtins.int
+    BAR_REJOINING_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     share_token: _builtins.str
     file_id: _builtins.str
@@ -6810,6 +6811,8 @@ class UnshareFileRequest(_message.Message):
     """
     preview: _builtins.bool
     """for the owner: return the response without removing anything"""
+    bar_rejoining: _builtins.bool
+    """For the owner: make the existing invitation links to the folder, and to the folders inside it, reject this person."""
     def __init__(
         self,
         *,
@@ -6819,10 +6822,11 @@ class UnshareFileRequest(_message.Message):
         shared_with_email: _builtins.str = ...,
         scope: _builtins.str = ...,
         preview: _builtins.bool = ...,
+        bar_rejoining: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "preview", b"preview", "scope", b"scope", "session_token", b"session_token", "share_token", b"share_token", "shared_with_email", b"shared_with_email"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["bar_rejoining", b"bar_rejoining", "file_id", b"file_id", "preview", b"preview", "scope", b"scope", "session_token", b"session_token", "share_token", b"share_token", "shared_with_email", b"shared_with_email"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -241,6 +241,39 @@ def test_log_works_on_0_5_0_nodes_and_downgrade_to_0_5_0_keeps_payments(make_clu
     assert not cluster.rows("SELECT 1 FROM link")
 
 
+def test_0_8_0_replays_removal_and_member_is_still_barred_after_next_upgrade(make_cluster, tmp_path):
+    released = check_out("e2d4a7d9", tmp_path / "released")
+    cluster = make_cluster(nodes=0, **SETTINGS)
+    cluster.checkout = released
+    lose_database(cluster)
+    cluster.start_node("node1", capacity_gb=500)
+    alice, bob = cluster.enroll("alice@example.org"), cluster.enroll("bob@example.org")
+    link = alice.link(alice.mkdir("Class"), access="join_write")
+    folder = bob.join(link.url)
+    way_back = cluster.logs / "before-upgrade" / "0027.backup"
+    way_back.parent.mkdir()
+    admin(cluster, "backup", way_back)
+
+    def upgrade():
+        cluster.stop_gateway()
+        cluster.checkout = ROOT
+        cluster.start_gateway()
+
+    upgrade()
+    admin(cluster, "backups", "--now")
+    alice.unshare(file_id=folder, email=bob.email, bar_rejoining=True)
+    cluster.stop_gateway()
+    cluster.checkout = released
+    lose_database(cluster)
+    admin(cluster, "restore", way_back, "--yes")
+    reopen(cluster)
+    assert not cluster.login(alice.email).shares()
+
+    upgrade()
+    with rejected("NOT_FOUND", "removed_from_folder"):
+        cluster.login(bob.email).join(link.url)
+
+
 def test_unconfirmed_upgrade_sends_no_changes_on_shutdown(make_cluster):
     cluster = make_cluster(nodes=1, production=True)
     admin(cluster, "backups", "--now")

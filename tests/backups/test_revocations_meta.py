@@ -16,6 +16,7 @@ from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.backups.revocations import RevocationKind, intersect_link_options
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.link_policy import LinkOptions, LinkPolicy
+from cloudgrpc.errors import RemovedFromFolder
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations, sessions
 from cloudgrpc.meta.accounts.models import Account, Session
@@ -23,7 +24,7 @@ from cloudgrpc.meta.backups import journal, money_replay, restored_access, resto
 from cloudgrpc.meta.backups.models import Revocation
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.links import albums, links, reports
+from cloudgrpc.meta.links import albums, invitation_links, links, reports
 from cloudgrpc.meta.links.models import Report, TakenDown
 from cloudgrpc.meta.nodes import certificates
 from cloudgrpc.meta.nodes.models import Certificate
@@ -130,6 +131,26 @@ def test_replay_reapplies_every_kind_of_revocation_in_any_file_order(database, r
         assert restored.read(revocation_replay.count_replayed, 0) == {**counts, "certificate": 1}
         assert journal_records(restored).rows[TakenDown], "a second loss of the server would undo the takedown"
         assert not find_faults(restored)
+
+
+@pytest.mark.lengthy
+def test_removed_member_stays_barred_after_restore_email_change_and_sweep(database, restored_from):
+    alice, bob = database.enroll(), database.enroll()
+    link_id = link_folder(database, alice, "Class", access="join_write")
+    folder_id = database.run(invitation_links.join, bob, "digest 0").folder_id
+    data = back_up(database)
+    asyncio.run(ShareManager(database.database).unshare(alice, "", folder_id, bob.email, bar_rejoining=True))
+    later = journal_records(database)
+    with restored_from(data) as restored:
+        restored.run(revocation_replay.replay, later)
+        restored.run(account_admin.rename, bob.email, "", "new@example.org", "boss", visitor())
+        restored.sql("UPDATE revocation SET recorded_at = 1")
+        restored.run(revocations.sweep)
+        with pytest.raises(RemovedFromFolder):
+            restored.run(invitation_links.join, replace(bob, email="new@example.org"), "digest 0")
+        restored.run(links.disable, alice, link_id)
+        restored.run(revocations.sweep)
+        assert restored.rows("SELECT subject FROM revocation") == [(link_id,)]
 
 
 @pytest.mark.lengthy

@@ -283,6 +283,45 @@ def test_invitation_link_creates_shares_that_remain_after_it_is_disabled(anna, f
     ben.upload("notes", b"1", folder=folder)
 
 
+def test_invitation_link_never_undoes_reduced_permission(anna, folder):
+    ben, link = new_user(anna.cluster), anna.link(folder, access="join_write")
+    ben.join(anna.link(folder, access="join_read").url)
+    ben.join(link.url)
+    assert [item.permission for item in anna.shares()] == ["write"]
+    token = anna.share(folder, ben.email, "read")
+    ben.join(link.url)
+    ben.join(anna.link(folder, access="join_write").url)
+    assert [item.permission for item in anna.shares()] == ["read"]
+    ben.unshare(token)
+    ben.join(link.url)
+    ben.join(link.url)
+    assert [item.permission for item in anna.shares()] == ["read"]
+
+
+def test_existing_invitation_links_reject_only_barred_member(anna, folder):
+    ben, newcomer = new_user(anna.cluster), f"new.{anna.email}"
+    folders = (folder, anna.mkdir("Inside", folder), anna.mkdir("Other"))
+    link, inside, other = (anna.link(each, access="join_write").url for each in folders)
+    ben.join(link)
+    anna.unshare(file_id=folder, email=ben.email, bar_rejoining=True, preview=True)
+    anna.unshare(file_id=folder, email=ben.email)
+    ben.join(link)
+    ben.unshare(anna.shares()[0].share_token, bar_rejoining=True)
+    ben.join(link)
+    anna.share(folder, newcomer)
+    for email in (ben.email, newcomer):
+        anna.unshare(file_id=folder, email=email, bar_rejoining=True)
+    for user, url in [(ben, link), (ben, inside), (anna.cluster.enroll(newcomer), link)]:
+        with rejected("NOT_FOUND", "removed_from_folder"):
+            user.join(url)
+    assert not anna.shares()
+    assert new_user(anna.cluster).join(link) == ben.join(anna.link(folder, access="join_read").url) == ben.join(link)
+    ben.join(other)
+    anna.unshare(email=ben.email, scope="everything", bar_rejoining=True)
+    with rejected("NOT_FOUND", "removed_from_folder"):
+        ben.join(other)
+
+
 @pytest.mark.parametrize("change", ["until_at = 1", "is_suspended = TRUE"])
 def test_expired_or_suspended_invitation_is_rejected(anna, folder, change):
     link = anna.link(folder, access="join_read")

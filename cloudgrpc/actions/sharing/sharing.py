@@ -19,6 +19,8 @@ from cloudgrpc.core.sharing.consent import ACCEPTED, WAITING
 from cloudgrpc.core.sharing.removal import RemovalScope
 from cloudgrpc.errors import InvalidField, ListTooLong, ShareUnknown
 from cloudgrpc.meta.accounts import users
+from cloudgrpc.meta.links import invitation_limits
+from cloudgrpc.meta.links.invitation_limits import InvitationLimit
 from cloudgrpc.meta.sharing import access_reports, contacts, members, share_names, share_tombstones, sharing
 from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import revoked_uploads
@@ -164,10 +166,12 @@ class ShareManager:
         scope: str = "",
         *,
         is_preview: bool = False,
+        bar_rejoining: bool = False,
     ) -> RemovalPlan | None:
         """Remove a share, identified either by its ID or by the shared entry and the recipient's address.
 
         `scope` is a `RemovalScope`. Return what was removed and what remains, or None if a recipient left the share.
+        With `bar_rejoining`, the existing invitation links of those folders reject the person from now on.
 
         Raises: InvalidField, Missing.
         """
@@ -183,8 +187,13 @@ class ShareManager:
             await self._db.run(revoked_uploads.clean_up, owner_id)
             return None
         plan = await self._db.read(members.plan_removal, principal, email, entry_id, removal_scope)
-        if not is_preview:
-            await self._remove(principal, plan, entry_id)
+        if is_preview:
+            return plan
+        if bar_rejoining:
+            # This comes first, because a request can only be repeated while there's a share left to remove.
+            folder_ids = {entry_id, *(share.entry_id for share in plan.removed)} if entry_id else None
+            await self._db.run(invitation_limits.add, principal.account_id, folder_ids, email, InvitationLimit.REMOVED)
+        await self._remove(principal, plan, entry_id)
         return plan
 
     async def _remove(self, principal: Principal, plan: RemovalPlan, entry_id: str) -> None:

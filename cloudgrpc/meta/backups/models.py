@@ -130,7 +130,7 @@ class Revocation(Table):
 
     # The subject's ID: the link ID for a takedown, the account ID for a block list, and the email address for an
     # invitation. For linked and shared files, see `links.withdrawals`. For a share that a folder transfer replaced, see
-    # `sharing.transferred_access.retire_shares`.
+    # `sharing.transferred_access.retire_shares`. For a removed member, see `links.invitation_limits`.
     subject = TextField()
     # One of `core.backups.revocations.RevocationKind`.
     kind = TextField()

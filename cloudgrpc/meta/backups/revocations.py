@@ -12,6 +12,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from peewee import fn
+
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.meta import prepared
@@ -19,6 +21,8 @@ from cloudgrpc.meta.accounts.models import Session
 from cloudgrpc.meta.backups.models import Revocation
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.links.models import Link
+from cloudgrpc.meta.models import ID_LENGTH
 
 # How long revocations are kept. Backups include them, so the newest backup can be used to correct a restore from a much
 # older one.
@@ -65,4 +69,7 @@ def _select_recorded_at(kind: str, subject: str) -> Any:
 
 @prepared.change
 def _sweep(before: int) -> Any:
-    return Revocation.delete().where(Revocation.recorded_at < before)
+    # An invitation limit lasts as long as its link. Its subject is the link's ID, followed by a space and more.
+    link = Link.select(Link.link_id).where(Link.link_id == fn.SUBSTR(Revocation.subject, 1, ID_LENGTH))
+    is_limit = (Revocation.kind == RevocationKind.LINK.value) & (fn.LENGTH(Revocation.subject) > ID_LENGTH)
+    return Revocation.delete().where(Revocation.recorded_at < before, ~(is_limit & fn.EXISTS(link)))

@@ -7,14 +7,15 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
 from cloudgrpc.core.sharing.consent import ACCEPTED
-from cloudgrpc.errors import LinkEnded, Missing
+from cloudgrpc.errors import LinkEnded, Missing, RemovedFromFolder
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.links import takedowns
+from cloudgrpc.meta.links import invitation_limits, takedowns
+from cloudgrpc.meta.links.invitation_limits import InvitationLimit
 from cloudgrpc.meta.links.links import get_state, select_with_owners
 from cloudgrpc.meta.links.models import Link
 from cloudgrpc.meta.sharing import contacts, sharing
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Principal
@@ -40,7 +41,7 @@ class _Owner:
 
 
 def find(principal: Principal, digest: str) -> FolderInvitation:
-    """Return the invitation for a link token's digest. Raises: LinkEnded, ContentTakenDown."""
+    """Return the invitation for a link token's digest. Raises: LinkEnded, ContentTakenDown, RemovedFromFolder."""
     invitation = _build_invitation(principal, _get_active_link(digest))
     is_new = (
         invitation.owner_email != principal.email
@@ -65,9 +66,7 @@ def join(principal: Principal, digest: str) -> FolderInvitation:
     if invitation.owner_email != principal.email:
         contacts.set_consent(principal.email, invitation.owner_email, ACCEPTED)
     if not invitation.is_member:
-        existing_share = Share.get_or_none(
-            Share.entry == link.entry_id, Share.email == principal.email, Share.until_at > now()
-        )
+        existing_share = _find_share(principal, link)
         owner = _Owner(link.account_id, link.account.email, link.account.root_id)
         terms = sharing.Terms(invitation.permission, existing_share.until_at if existing_share else None)
         sharing.create_or_update(
@@ -89,9 +88,26 @@ def _get_active_link(digest: str) -> Link:
 
 
 def _build_invitation(principal: Principal, link: Link) -> FolderInvitation:
-    offered = INVITATION_PERMISSIONS[link.access]
+    """Decide what a link offers this person, without undoing a choice of the owner's. Raises: RemovedFromFolder."""
     try:
-        is_member = tree.resolve_entry(principal, link.entry_id).permission in {"own", "write", offered}
+        current = tree.resolve_entry(principal, link.entry_id).permission
     except Missing:
-        is_member = False
+        current = ""
+    is_removed = invitation_limits.applies(principal, link.link_id, InvitationLimit.REMOVED)
+    if is_removed and not current:
+        raise RemovedFromFolder
+    share = _find_share(principal, link)
+    # A share has no link ID once the owner has set its permission.
+    is_viewer_by_choice = share is not None and share.permission == "read" and not share.link_id
+    is_limited = is_removed or invitation_limits.applies(principal, link.link_id, InvitationLimit.VIEW_ONLY)
+    is_view_only = current != "write" and (is_viewer_by_choice or is_limited)
+    offered = "read" if is_view_only else INVITATION_PERMISSIONS[link.access]
+    is_member = current in {"own", "write", offered}
     return FolderInvitation(link.entry_id, link.entry.name, link.account.email, offered, is_member)
+
+
+def _find_share(principal: Principal, link: Link) -> Share | None:
+    share: Share | None = Share.get_or_none(
+        Share.entry == link.entry_id, Share.email == principal.email, is_unexpired(Share.until_at, now())
+    )
+    return share

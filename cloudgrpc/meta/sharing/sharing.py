@@ -29,6 +29,8 @@ from cloudgrpc.meta.files import change_tokens, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.changes import lock_entry, record
 from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.links import invitation_limits
+from cloudgrpc.meta.links.invitation_limits import InvitationLimit
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import fetch_records
 from cloudgrpc.meta.sharing import contacts, folder_offers, share_names, share_tombstones
@@ -179,6 +181,9 @@ def create_or_update(
         change.where(Share.share_id == share_id).execute()
         # Record a revocation so that restoring a backup doesn't bring back the old terms.
         revocations.record(RevocationKind.SHARE, share_id)
+        if (existing.permission, terms.permission) == ("write", "read") and not link_id:
+            # Otherwise they could leave, and join again as an editor.
+            invitation_limits.add(entry.owner_id, {entry.entry_id}, email, InvitationLimit.VIEW_ONLY)
     # An accepted share reaches the recipient's sync apps, so it needs a tombstone when it ends.
     share_tombstones.watch((Share.share_id == share_id) & (Share.consent == ACCEPTED))
     # By sharing with someone directly, the owner also accepts that person's shares, unless the owner has blocked them.

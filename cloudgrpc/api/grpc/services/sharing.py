@@ -73,7 +73,13 @@ class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs, FolderTransferRpcs):
         needs_entry = not token and request.scope != RemovalScope.EVERYTHING
         entry_id = serializers.parse_file_id(request.file_id) if request.file_id or needs_entry else ""
         plan = await self._sharing.unshare(
-            caller, token, entry_id, request.shared_with_email, request.scope, is_preview=request.preview
+            caller,
+            token,
+            entry_id,
+            request.shared_with_email,
+            request.scope,
+            is_preview=request.preview,
+            bar_rejoining=request.bar_rejoining,
         )
         message = "Nothing was changed." if request.preview else "Sharing stopped."
         if plan is None:

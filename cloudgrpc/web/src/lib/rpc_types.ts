@@ -1319,6 +1319,7 @@ export interface UnshareFileRequest {
   sharedWithEmail?: string;
   scope?: string;
   preview?: boolean;
+  barRejoining?: boolean;
 }
 
 export interface UnshareFileResponse {
