@@ -2845,6 +2845,7 @@ class FileEntry(_message.Message):
     MEDIA_FIELD_NUMBER: _builtins.int
     MADE_BY_EMAIL_FIELD_NUMBER: _builtins.int
     MADE_BY_NAME_FIELD_NUMBER: _builtins.int
+    MARKS_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     filename: _builtins.str
     file_size: _builtins.int
@@ -2877,6 +2878,12 @@ class FileEntry(_message.Message):
     def media(self) -> Global___MediaInfo:
         """only set for photos, videos and PDFs"""
 
+    @_builtins.property
+    def marks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """In lists: "public" (it has its own public link, or is in an album that has one) and, only for the owner, "members"
+        and "file_request". For access through a parent folder, see ResolvePathResponse.audience.
+        """
+
     def __init__(
         self,
         *,
@@ -2897,10 +2904,11 @@ class FileEntry(_message.Message):
         media: Global___MediaInfo | None = ...,
         made_by_email: _builtins.str = ...,
         made_by_name: _builtins.str = ...,
+        marks: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "media", b"media"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "made_by_email", b"made_by_email", "made_by_name", b"made_by_name", "media", b"media", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "made_by_email", b"made_by_email", "made_by_name", b"made_by_name", "marks", b"marks", "media", b"media", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2969,6 +2977,7 @@ class FolderEntry(_message.Message):
     FOLDER_COUNT_FIELD_NUMBER: _builtins.int
     TOTAL_BYTES_FIELD_NUMBER: _builtins.int
     STAMP_FIELD_NUMBER: _builtins.int
+    MARKS_FIELD_NUMBER: _builtins.int
     folder_id: _builtins.str
     folder_name: _builtins.str
     created_at: _builtins.str
@@ -2992,6 +3001,10 @@ class FolderEntry(_message.Message):
     """change token covering the folder and its subfolders; only set by ResolvePath or with with_stamp"""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
+    @_builtins.property
+    def marks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """see FileEntry"""
+
     def __init__(
         self,
         *,
@@ -3009,10 +3022,11 @@ class FolderEntry(_message.Message):
         folder_count: _builtins.int = ...,
         total_bytes: _builtins.int | None = ...,
         stamp: _builtins.str = ...,
+        marks: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes", "attributes", b"attributes", "total_bytes", b"total_bytes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes", "attributes", b"attributes", "created_at", b"created_at", "file_count", b"file_count", "folder_count", b"folder_count", "folder_id", b"folder_id", "folder_name", b"folder_name", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "stamp", b"stamp", "total_bytes", b"total_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes", "attributes", b"attributes", "created_at", b"created_at", "file_count", b"file_count", "folder_count", b"folder_count", "folder_id", b"folder_id", "folder_name", b"folder_name", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "marks", b"marks", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "stamp", b"stamp", "total_bytes", b"total_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__total_bytes: _TypeAlias = _typing.Literal["total_bytes"]  # noqa: Y015
     _WhichOneofArgType__total_bytes: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes"]  # noqa: Y015
@@ -3443,6 +3457,8 @@ class SharedFileEntry(_message.Message):
     SHARE_NAME_FIELD_NUMBER: _builtins.int
     TOTAL_BYTES_FIELD_NUMBER: _builtins.int
     IS_WAITING_FIELD_NUMBER: _builtins.int
+    SHARED_BY_NAME_FIELD_NUMBER: _builtins.int
+    IS_PUBLIC_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     filename: _builtins.str
     shared_by_email: _builtins.str
@@ -3459,6 +3475,10 @@ class SharedFileEntry(_message.Message):
     """see FolderEntry; for a file, the file's size"""
     is_waiting: _builtins.bool
     """true if awaiting AnswerShares; can be opened, but doesn't appear in sync apps or on the home page"""
+    shared_by_name: _builtins.str
+    """in lists; "" until the share is accepted"""
+    is_public: _builtins.bool
+    """in lists, for editors: true if a public link shows it, even through a parent folder"""
     def __init__(
         self,
         *,
@@ -3474,10 +3494,12 @@ class SharedFileEntry(_message.Message):
         share_name: _builtins.str = ...,
         total_bytes: _builtins.int = ...,
         is_waiting: _builtins.bool = ...,
+        shared_by_name: _builtins.str = ...,
+        is_public: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_folder", b"is_folder", "is_waiting", b"is_waiting", "permission", b"permission", "share_name", b"share_name", "share_token", b"share_token", "shared_at", b"shared_at", "shared_by_email", b"shared_by_email", "total_bytes", b"total_bytes", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_folder", b"is_folder", "is_public", b"is_public", "is_waiting", b"is_waiting", "permission", b"permission", "share_name", b"share_name", "share_token", b"share_token", "shared_at", b"shared_at", "shared_by_email", b"shared_by_email", "shared_by_name", b"shared_by_name", "total_bytes", b"total_bytes", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5120,6 +5142,8 @@ class TrashEntry(_message.Message):
     FILE_SIZE_FIELD_NUMBER: _builtins.int
     OWNER_EMAIL_FIELD_NUMBER: _builtins.int
     CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
+    DELETED_BY_EMAIL_FIELD_NUMBER: _builtins.int
+    DELETED_BY_NAME_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     """a file or folder ID"""
     name: _builtins.str
@@ -5138,6 +5162,9 @@ class TrashEntry(_message.Message):
     """
     change_token: _builtins.str
     """for if_match in DeleteFile"""
+    deleted_by_email: _builtins.str
+    """the member who deleted it; "" if the caller did, or if that account is gone"""
+    deleted_by_name: _builtins.str
     def __init__(
         self,
         *,
@@ -5150,10 +5177,12 @@ class TrashEntry(_message.Message):
         file_size: _builtins.int = ...,
         owner_email: _builtins.str = ...,
         change_token: _builtins.str = ...,
+        deleted_by_email: _builtins.str = ...,
+        deleted_by_name: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "deleted_at", b"deleted_at", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_folder", b"is_folder", "name", b"name", "owner_email", b"owner_email", "path", b"path"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "deleted_at", b"deleted_at", "deleted_by_email", b"deleted_by_email", "deleted_by_name", b"deleted_by_name", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_folder", b"is_folder", "name", b"name", "owner_email", b"owner_email", "path", b"path"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -6244,6 +6273,7 @@ class NoticeEntry(_message.Message):
     LINE_FIELD_NUMBER: _builtins.int
     ADVICE_FIELD_NUMBER: _builtins.int
     PATH_FIELD_NUMBER: _builtins.int
+    FACTS_FIELD_NUMBER: _builtins.int
     number: _builtins.int
     kind: _builtins.str
     created_at: _builtins.str
@@ -6253,6 +6283,8 @@ class NoticeEntry(_message.Message):
     advice: _builtins.str
     path: _builtins.str
     """a path in the web app"""
+    facts: _builtins.str
+    """the values in `line`, as a JSON object whose keys depend on `kind`; may be "" """
     def __init__(
         self,
         *,
@@ -6264,10 +6296,11 @@ class NoticeEntry(_message.Message):
         line: _builtins.str = ...,
         advice: _builtins.str = ...,
         path: _builtins.str = ...,
+        facts: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["advice", b"advice", "created_at", b"created_at", "is_read", b"is_read", "kind", b"kind", "line", b"line", "number", b"number", "path", b"path", "subject", b"subject"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["advice", b"advice", "created_at", b"created_at", "facts", b"facts", "is_read", b"is_read", "kind", b"kind", "line", b"line", "number", b"number", "path", b"path", "subject", b"subject"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

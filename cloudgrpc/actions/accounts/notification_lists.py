@@ -50,6 +50,8 @@ class TranslatedNotification:
     line: str
     advice: str
     path: str
+    # The values in `line`, as JSON.
+    facts: str
 
 
 @dataclass(frozen=True)
@@ -169,4 +171,5 @@ def _localise(row: ListedNotice, locale: Locale, settings: SiteSettings) -> Tran
         line=notice.format_summary(locale),
         advice=notice.choose_closing(settings, locale),
         path=notice.page_for(settings),
+        facts=row.facts,
     )

@@ -16,7 +16,7 @@ from cloudgrpc.core.transfers import chunking
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import authors, change_tokens, digests, favourites
+from cloudgrpc.meta.files import authors, change_tokens, digests, favourites, marks
 from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
 from cloudgrpc.meta.links.models import Link
 from cloudgrpc.meta.photos import media
@@ -75,6 +75,8 @@ class File:
     # The author's name, unless the author is the caller. Only set in lists; see `add_author_names`.
     made_by_name: str = ""
     owner_id: str = ""
+    # Only set in lists; see `marks.find`.
+    marks: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -97,6 +99,7 @@ class Folder:
     size_bytes: int = 0
     # The change token, which changes whenever anything in the folder does, at any depth.
     stamp: str = ""
+    marks: tuple[str, ...] = ()
 
 
 class ListedEntryRow(media.MediaColumns):
@@ -135,6 +138,8 @@ class ListedEntryRow(media.MediaColumns):
     sort_key: NotRequired[str]
     # Added by `mark_favourites`.
     is_favourite: NotRequired[bool]
+    # Added by `convert_rows`.
+    marks: NotRequired[tuple[str, ...]]
 
 
 def entries_query(*, with_digests: bool = True) -> Any:
@@ -193,7 +198,8 @@ def convert_rows(
 ) -> tuple[list[Folder], list[File]]:
     """Convert rows of the `entries_query` query to folders and files.
 
-    `is_own` is True if the person owns them. Only the owner may see whether they are shared.
+    `is_own` is True if the person owns them. Only the owner may see whether they are shared, but members see
+    which are public.
     """
     folder_rows = [row for row in rows if row["kind"] == "folder"]
     file_rows = [row for row in rows if row["kind"] == "file"]
@@ -201,8 +207,12 @@ def convert_rows(
     # Look up these details for all rows together, to avoid one query per row.
     counts = count_children([row["entry_id"] for row in folder_rows])
     shared: set[str] = set()
-    if is_own:
-        shared = _find_shared_ids([row["entry_id"] for row in rows])
+    if is_own or (principal and principal.email):
+        found = marks.find([row["entry_id"] for row in rows], is_own=is_own)
+        shared = found.shared_ids
+        for row in rows:
+            if row["entry_id"] in found.by_id:
+                row["marks"] = tuple(sorted(found.by_id[row["entry_id"]]))
     mark_favourites(rows, principal)
 
     folders = [to_folder(row, counts, shared, principal) for row in folder_rows]
@@ -270,6 +280,7 @@ def to_file(
         modified_at=row["modified_at"],
         is_trashed=row["trashed_at"] is not None,
         is_shared=row["entry_id"] in shared,
+        marks=row.get("marks", ()),
         is_favourite=row.get("is_favourite", False),
         is_hidden=bool(row["is_hidden"]) and _is_owner(row, principal),
         version_id=row["version_id"],
@@ -312,6 +323,7 @@ def to_folder(
         folder_count=counts.get((row["entry_id"], "folder"), 0),
         is_trashed=row["trashed_at"] is not None,
         is_shared=row["entry_id"] in shared,
+        marks=row.get("marks", ()),
         is_favourite=row.get("is_favourite", False),
         is_hidden=bool(row["is_hidden"]) and _is_owner(row, principal),
     )
@@ -334,7 +346,7 @@ def count_children(folder_ids: Sequence[str]) -> dict[tuple[str, str], int]:
 
 
 def find_shared_ids_if_owner(entry: AccessibleEntry) -> set[str]:
-    """Return the equivalent of `_find_shared_ids` for one entry, or an empty set if the person doesn't own it."""
+    """Return the entry's ID if the person owns it and it has a share or link, or else an empty set."""
     return {entry.entry_id} if entry.is_own and _is_shared(entry.entry_id, now()) else set()
 
 
@@ -352,19 +364,9 @@ def _visible_parent_id(row: ListedEntryRow, *, is_top: bool) -> str:
     return "" if is_top else row["parent"] or ""
 
 
-def _find_shared_ids(entry_ids: Sequence[str]) -> set[str]:
-    """Return the IDs of the given entries that are currently shared, with someone or through a public link."""
-    return set(_select_shared(now(), entry_ids))
-
-
 @prepared.exists
 def _is_shared(entry_id: str, moment: int) -> Any:
     return _unexpired_query(Share, [entry_id], moment) + _unexpired_query(Link, [entry_id], moment)
-
-
-@prepared.rows(str)
-def _select_shared(moment: int, ids: Sequence[str]) -> Any:
-    return _unexpired_query(Share, ids, moment) + _unexpired_query(Link, ids, moment)
 
 
 def _unexpired_query(table: type[Share | Link], entry_ids: Sequence[str], moment: int) -> Any:

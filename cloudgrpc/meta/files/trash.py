@@ -27,6 +27,7 @@ from cloudgrpc.errors import (
     TooDeep,
 )
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
@@ -76,6 +77,9 @@ class TrashRecord:
     change_token: str
     # Set if the entry is in someone else's trash. In that case, `path` has the format of `AccessibleEntry.seen_path`.
     owner_email: str = ""
+    # Set if someone else deleted the entry.
+    deleted_by_email: str = ""
+    deleted_by_name: str = ""
 
 
 @dataclass(frozen=True)
@@ -92,6 +96,8 @@ class _TrashRow:
     account_id: str
     trashed_from_id: str | None
     stamp: int
+    email: str | None
+    full_name: str | None
 
 
 @dataclass(frozen=True)
@@ -147,6 +153,9 @@ def list_page(
     folder_path: Any = Entry.trashed_path
     deleted_at: Any = Entry.trashed_at
     is_own = Entry.account == principal.account_id
+    is_deleting_member = (
+        (Account.account_id == Entry.deleted_by) & (Account.root_id != "") & is_own & Entry.trashed_at.is_null(False)
+    )
     sources = [is_own & deleted_at.is_null(False), shared_trash.deleted_by(principal)]
     if folder_id:
         if (top_id := tree.find_trashed_root(principal, folder_id)) is None:
@@ -162,8 +171,9 @@ def list_page(
             Entry.entry_id, Entry.name, Entry.kind, folder_path.alias("folder_path"), deleted_at.alias("deleted_at")
         )
         .select_extend(Version.size_bytes, Version.mime_type, Entry.entry_number, Entry.total_bytes)
-        .select_extend(Entry.account, Entry.trashed_from_id, Entry.stamp)
+        .select_extend(Entry.account, Entry.trashed_from_id, Entry.stamp, Account.email, Account.full_name)
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
+        .join_from(Entry, Account, JOIN.LEFT_OUTER, on=is_deleting_member)
         .order_by(deleted_at.desc(), Entry.entry_id.desc())
         .limit(limit + 1)
     )
@@ -394,6 +404,8 @@ def _to_list_item(
         total_bytes=row.total_bytes,
         change_token=preconditions.make_entry_token(row.entry_id, row.stamp, row.deleted_at, fingerprint),
         owner_email=owner_email,
+        deleted_by_email=row.email or "",
+        deleted_by_name=row.full_name or "",
     )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, fn
@@ -25,7 +25,7 @@ from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import change_tokens, tree
+from cloudgrpc.meta.files import authors, change_tokens, marks, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.changes import lock_entry, record
 from cloudgrpc.meta.files.models import Entry, Version
@@ -74,6 +74,9 @@ class IncomingShare:
     # The name used in the recipient's paths. Unlike `name`, it's unique per owner and never changes.
     share_name: str
     is_waiting: bool = False
+    # These two are only set in lists, for accepted shares.
+    owner_name: str = ""
+    is_public: bool = False
 
 
 @dataclass(frozen=True)
@@ -303,7 +306,24 @@ def list_received(
         for row in share_rows[:limit]
         if ancestry.get_relative_names(row.entry_id, row.root_id) is not None
     ]
-    return live, _next_cursor(share_rows, limit, limit)
+    return _add_list_details(live, ancestry), _next_cursor(share_rows, limit, limit)
+
+
+def _add_list_details(shares: list[IncomingShare], ancestry: Ancestry) -> list[IncomingShare]:
+    """Give accepted shares their owner's name, and tell editors which of them are public."""
+    accepted = [share for share in shares if not share.is_waiting]
+    names = authors.get_names(share.owner_email for share in accepted)
+    editable_ids = [share.entry_id for share in accepted if share.terms.permission == "write"]
+    chains = {entry_id: ancestry.list_ids_to_root(entry_id) for entry_id in editable_ids}
+    public_ids = marks.filter_public(sorted({entry_id for chain in chains.values() for entry_id in chain}))
+    return [
+        replace(
+            share,
+            owner_name=names.get(share.owner_email, ""),
+            is_public=not public_ids.isdisjoint(chains.get(share.entry_id, ())),
+        )
+        for share in shares
+    ]
 
 
 def find_received(principal: Principal, share_id: str) -> IncomingShare:

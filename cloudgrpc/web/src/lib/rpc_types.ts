@@ -503,6 +503,7 @@ export interface FileEntry {
   media?: MediaInfo;
   madeByEmail?: string;
   madeByName?: string;
+  marks?: string[];
 }
 
 export interface MediaInfo {
@@ -529,6 +530,7 @@ export interface FolderEntry {
   folderCount?: number;
   totalBytes?: string;
   stamp?: string;
+  marks?: string[];
 }
 
 export interface SharedFileEntry {
@@ -544,6 +546,8 @@ export interface SharedFileEntry {
   shareName?: string;
   totalBytes?: string;
   isWaiting?: boolean;
+  sharedByName?: string;
+  isPublic?: boolean;
 }
 
 export interface FileMetadataRequest {
@@ -1009,6 +1013,7 @@ export interface NoticeEntry {
   line?: string;
   advice?: string;
   path?: string;
+  facts?: string;
 }
 
 export interface ReadNoticesRequest {
@@ -1059,6 +1064,8 @@ export interface TrashEntry {
   fileSize?: string;
   ownerEmail?: string;
   changeToken?: string;
+  deletedByEmail?: string;
+  deletedByName?: string;
 }
 
 export interface RestoreFileRequest {

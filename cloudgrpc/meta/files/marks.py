@@ -1,0 +1,54 @@
+"""Find the marks that show in a list how each entry is shared. They never say with whom, or by which link."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from peewee import SQL
+
+from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import audiences
+from cloudgrpc.meta.links.models import AlbumMember, Link
+from cloudgrpc.meta.sharing.models import Share, is_unexpired
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+_PUBLIC = "public"
+# Every other kind of access is a public link.
+_OWNER_ONLY_MARKS = {"drop": "file_request", "share": "members", **dict.fromkeys(INVITATION_PERMISSIONS, "members")}
+
+
+@dataclass(frozen=True)
+class SharingMarks:
+    by_id: dict[str, set[str]] = field(default_factory=dict)
+    # The entries that have a share or link of their own. Empty unless the owner is asking.
+    shared_ids: set[str] = field(default_factory=set)
+
+
+def find(entry_ids: Sequence[str], *, is_own: bool) -> SharingMarks:
+    """Return the entries' marks. A paused link counts, because it can be resumed."""
+    marks = SharingMarks()
+    for entry_id, access in _select_access(now(), entry_ids):
+        mark = _OWNER_ONLY_MARKS.get(access, _PUBLIC)
+        if is_own or mark == _PUBLIC:
+            marks.by_id.setdefault(entry_id, set()).add(mark)
+        if is_own and access != "album":
+            marks.shared_ids.add(entry_id)
+    return marks
+
+
+def filter_public(entry_ids: Sequence[str]) -> set[str]:
+    return set(find(entry_ids, is_own=False).by_id)
+
+
+@prepared.rows(tuple[str, str])
+def _select_access(moment: int, ids: Sequence[str]) -> Any:
+    is_direct = Link.entry.in_(ids) & Link.album.is_null()
+    links = Link.select(Link.entry, Link.access).where(is_direct, is_unexpired(Link.until_at, moment))
+    shares = Share.select(Share.entry, SQL("'share'")).where(Share.entry.in_(ids), audiences.share_has_audience(moment))
+    albums = AlbumMember.select(AlbumMember.entry, SQL("'album'")).join(Link, on=(Link.album == AlbumMember.album))
+    return links + shares + albums.where(AlbumMember.entry.in_(ids), audiences.link_has_audience(moment))
