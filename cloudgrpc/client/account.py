@@ -28,6 +28,12 @@ def export(session: Session) -> Iterator[bytes]:
     return (reply.data for reply in session.gateway.stream(session.gateway.auth.ExportAccount, request))
 
 
+def list_dependents(session: Session) -> pb.ListFolderOffersResponse:
+    """Return what other people would lose if the account were closed."""
+    request = pb.ListFolderOffersRequest(session_token=session.token, with_dependent_folders=True)
+    return session.call(session.gateway.sharing.ListFolderOffers, request)
+
+
 def close(session: Session, verification_token: str) -> str:
     """Close the account and return the time when its files will be deleted."""
     request = pb.CloseAccountRequest(session_token=session.token, verification_token=verification_token)

@@ -335,6 +335,10 @@ class FolderTransferred(FolderOfferEvent, SizeEvent):
 class FolderReceived(FolderOfferEvent, SizeEvent):
     code = "folder.transferred/received"
     words = "ownership of {path} was transferred from {email}"
+    # The folder in the former owner's drive. See `meta.sharing.past_transfers`.
+    original_id: str = ""
+    original_parent_id: str = ""
+    original_name: str = ""
 class LinkCreated(LinkEvent):
     code = "link.made"
     words = "{is_invitation:link} to {path} was created: {access:access}[ until {until:time}]"

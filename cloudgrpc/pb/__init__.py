@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: a6fa3b1fe44a576075b9719712e053806c5a509e51bb39287e20e3c619c64405
+# sha256 of the proto: 50136da08ceb758fba09ad4206da1d1f98ff310a78c088278f2d56224a1274d0

@@ -5468,6 +5468,7 @@ class PreviewRewindResponse(_message.Message):
     OPTIONS_FIELD_NUMBER: _builtins.int
     REWIND_ID_FIELD_NUMBER: _builtins.int
     CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
+    RECEIVED_PATHS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     folder_id: _builtins.str
     moment: _builtins.str
@@ -5495,6 +5496,12 @@ class PreviewRewindResponse(_message.Message):
     def options(self) -> Global___RewindOptions:
         """The options from the request. Pass the same options to Rewind to get the result shown in the preview."""
 
+    @_builtins.property
+    def received_paths(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """Up to 100 affected folders that were transferred to this drive after the restore point. They return to how they
+        arrived.
+        """
+
     def __init__(
         self,
         *,
@@ -5509,10 +5516,11 @@ class PreviewRewindResponse(_message.Message):
         options: Global___RewindOptions | None = ...,
         rewind_id: _builtins.int = ...,
         change_token: _builtins.str = ...,
+        received_paths: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["amounts", b"amounts", "change_token", b"change_token", "changes", b"changes", "counts", b"counts", "folder_id", b"folder_id", "last_rewound_at", b"last_rewound_at", "moment", b"moment", "options", b"options", "reaches_others", b"reaches_others", "rewind_id", b"rewind_id", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amounts", b"amounts", "change_token", b"change_token", "changes", b"changes", "counts", b"counts", "folder_id", b"folder_id", "last_rewound_at", b"last_rewound_at", "moment", b"moment", "options", b"options", "reaches_others", b"reaches_others", "received_paths", b"received_paths", "rewind_id", b"rewind_id", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -8041,13 +8049,20 @@ class ListFolderOffersResponse(_message.Message):
     OFFERS_FIELD_NUMBER: _builtins.int
     DEPENDENT_FOLDERS_FIELD_NUMBER: _builtins.int
     DEPENDENT_FOLDER_COUNT_FIELD_NUMBER: _builtins.int
+    DEPENDENT_ITEMS_FIELD_NUMBER: _builtins.int
+    DEPENDENT_ITEM_COUNT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     dependent_folder_count: _builtins.int
+    dependent_item_count: _builtins.int
     @_builtins.property
     def offers(self) -> _containers.RepeatedCompositeFieldContainer[Global___FolderOffer]: ...
     @_builtins.property
     def dependent_folders(self) -> _containers.RepeatedCompositeFieldContainer[Global___DependentFolder]:
         """up to 200, starting with those that have the most members"""
+
+    @_builtins.property
+    def dependent_items(self) -> _containers.RepeatedCompositeFieldContainer[Global___DependentItem]:
+        """up to 200"""
 
     def __init__(
         self,
@@ -8056,14 +8071,96 @@ class ListFolderOffersResponse(_message.Message):
         offers: _abc.Iterable[Global___FolderOffer] | None = ...,
         dependent_folders: _abc.Iterable[Global___DependentFolder] | None = ...,
         dependent_folder_count: _builtins.int = ...,
+        dependent_items: _abc.Iterable[Global___DependentItem] | None = ...,
+        dependent_item_count: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dependent_folder_count", b"dependent_folder_count", "dependent_folders", b"dependent_folders", "offers", b"offers", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dependent_folder_count", b"dependent_folder_count", "dependent_folders", b"dependent_folders", "dependent_item_count", b"dependent_item_count", "dependent_items", b"dependent_items", "offers", b"offers", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ListFolderOffersResponse: _TypeAlias = ListFolderOffersResponse  # noqa: Y015
+
+@_typing.final
+class DependentItem(_message.Message):
+    """Something that others lose with an account, and that transferring its dependent folders wouldn't save."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    KIND_FIELD_NUMBER: _builtins.int
+    PATH_FIELD_NUMBER: _builtins.int
+    kind: _builtins.str
+    """"file" (shared without its folder), "folder" (its shares are pending or suspended), "link", "file_request", "album"
+    (with a link) or "unsynced" (a folder created where a transferred one used to be).
+    """
+    path: _builtins.str
+    """in the owner's drive; for an album, its name, or "" for a selection of photos"""
+    def __init__(
+        self,
+        *,
+        kind: _builtins.str = ...,
+        path: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["kind", b"kind", "path", b"path"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DependentItem: _TypeAlias = DependentItem  # noqa: Y015
+
+@_typing.final
+class FindTransferredFolderRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    FOLDER_ID_FIELD_NUMBER: _builtins.int
+    PATH_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    folder_id: _builtins.str
+    """where the old path starts; "" for the caller's root folder"""
+    path: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        folder_id: _builtins.str = ...,
+        path: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "path", b"path", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___FindTransferredFolderRequest: _TypeAlias = FindTransferredFolderRequest  # noqa: Y015
+
+@_typing.final
+class FindTransferredFolderResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    FOLDER_ID_FIELD_NUMBER: _builtins.int
+    OWN_PATH_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    folder_id: _builtins.str
+    own_path: _builtins.str
+    """"" unless the folder is in the caller's drive"""
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        folder_id: _builtins.str = ...,
+        own_path: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "own_path", b"own_path", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___FindTransferredFolderResponse: _TypeAlias = FindTransferredFolderResponse  # noqa: Y015
 
 @_typing.final
 class AnswerFolderOfferRequest(_message.Message):
@@ -19194,11 +19291,14 @@ class UserDetailsResponse(_message.Message):
     FOLDER_COUNT_FIELD_NUMBER: _builtins.int
     DEPENDENT_FOLDERS_FIELD_NUMBER: _builtins.int
     DEPENDENT_FOLDER_COUNT_FIELD_NUMBER: _builtins.int
+    DEPENDENT_ITEMS_FIELD_NUMBER: _builtins.int
+    DEPENDENT_ITEM_COUNT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     trash_bytes: _builtins.int
     version_bytes: _builtins.int
     folder_count: _builtins.int
     dependent_folder_count: _builtins.int
+    dependent_item_count: _builtins.int
     @_builtins.property
     def user(self) -> Global___UserInfo: ...
     @_builtins.property
@@ -19219,6 +19319,8 @@ class UserDetailsResponse(_message.Message):
     def dependent_folders(self) -> _containers.RepeatedCompositeFieldContainer[Global___DependentFolder]:
         """as in ListFolderOffersResponse"""
 
+    @_builtins.property
+    def dependent_items(self) -> _containers.RepeatedCompositeFieldContainer[Global___DependentItem]: ...
     def __init__(
         self,
         *,
@@ -19233,10 +19335,12 @@ class UserDetailsResponse(_message.Message):
         folder_count: _builtins.int = ...,
         dependent_folders: _abc.Iterable[Global___DependentFolder] | None = ...,
         dependent_folder_count: _builtins.int = ...,
+        dependent_items: _abc.Iterable[Global___DependentItem] | None = ...,
+        dependent_item_count: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["user", b"user"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dependent_folder_count", b"dependent_folder_count", "dependent_folders", b"dependent_folders", "events", b"events", "files", b"files", "folder_count", b"folder_count", "payments", b"payments", "sessions", b"sessions", "success", b"success", "trash_bytes", b"trash_bytes", "user", b"user", "version_bytes", b"version_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dependent_folder_count", b"dependent_folder_count", "dependent_folders", b"dependent_folders", "dependent_item_count", b"dependent_item_count", "dependent_items", b"dependent_items", "events", b"events", "files", b"files", "folder_count", b"folder_count", "payments", b"payments", "sessions", b"sessions", "success", b"success", "trash_bytes", b"trash_bytes", "user", b"user", "version_bytes", b"version_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

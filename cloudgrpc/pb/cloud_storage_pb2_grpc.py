@@ -3817,6 +3817,11 @@ class SharingServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFolderOffersRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFolderOffersResponse.FromString,
                 _registered_method=True)
+        self.FindTransferredFolder = channel.unary_unary(
+                '/cloudstorage.SharingService/FindTransferredFolder',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FindTransferredFolderRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FindTransferredFolderResponse.FromString,
+                _registered_method=True)
         self.AnswerFolderOffer = channel.unary_unary(
                 '/cloudstorage.SharingService/AnswerFolderOffer',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AnswerFolderOfferRequest.SerializeToString,
@@ -3986,6 +3991,14 @@ class SharingServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def FindTransferredFolder(self, request, context):
+        """Added: find where a folder went when it, or a folder above it, was transferred. The web app uses this for
+        bookmarks. The response is empty unless the caller can open the new folder. Other RPCs never follow a transfer.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def AnswerFolderOffer(self, request, context):
         """Accept, decline or withdraw an offer. Accepting transfers the folder, which can take minutes if it's large.
         """
@@ -4148,6 +4161,11 @@ def add_SharingServiceServicer_to_server(servicer, server):
                     servicer.ListFolderOffers,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFolderOffersRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFolderOffersResponse.SerializeToString,
+            ),
+            'FindTransferredFolder': grpc.unary_unary_rpc_method_handler(
+                    servicer.FindTransferredFolder,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FindTransferredFolderRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FindTransferredFolderResponse.SerializeToString,
             ),
             'AnswerFolderOffer': grpc.unary_unary_rpc_method_handler(
                     servicer.AnswerFolderOffer,
@@ -4568,6 +4586,33 @@ class SharingService:
             '/cloudstorage.SharingService/ListFolderOffers',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFolderOffersRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFolderOffersResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def FindTransferredFolder(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/FindTransferredFolder',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.FindTransferredFolderRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.FindTransferredFolderResponse.FromString,
             options,
             channel_credentials,
             insecure,

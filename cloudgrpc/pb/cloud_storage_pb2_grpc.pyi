@@ -1361,6 +1361,10 @@ class SharingServiceStub:
     """Offer one of the caller's folders to one of its editors. This replaces any earlier offer of that folder."""
     ListFolderOffers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFolderOffersRequest, _cloud_storage_pb2.ListFolderOffersResponse]
     """List the pending offers that the caller has made or received, newest first."""
+    FindTransferredFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.FindTransferredFolderRequest, _cloud_storage_pb2.FindTransferredFolderResponse]
+    """Added: find where a folder went when it, or a folder above it, was transferred. The web app uses this for
+    bookmarks. The response is empty unless the caller can open the new folder. Other RPCs never follow a transfer.
+    """
     AnswerFolderOffer: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnswerFolderOfferRequest, _cloud_storage_pb2.AnswerFolderOfferResponse]
     """Accept, decline or withdraw an offer. Accepting transfers the folder, which can take minutes if it's large."""
     CreateLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateLinkRequest, _cloud_storage_pb2.CreateLinkResponse]
@@ -1437,6 +1441,10 @@ class SharingServiceAsyncStub(SharingServiceStub):
     """Offer one of the caller's folders to one of its editors. This replaces any earlier offer of that folder."""
     ListFolderOffers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFolderOffersRequest, _cloud_storage_pb2.ListFolderOffersResponse]  # type: ignore[assignment]
     """List the pending offers that the caller has made or received, newest first."""
+    FindTransferredFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.FindTransferredFolderRequest, _cloud_storage_pb2.FindTransferredFolderResponse]  # type: ignore[assignment]
+    """Added: find where a folder went when it, or a folder above it, was transferred. The web app uses this for
+    bookmarks. The response is empty unless the caller can open the new folder. Other RPCs never follow a transfer.
+    """
     AnswerFolderOffer: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnswerFolderOfferRequest, _cloud_storage_pb2.AnswerFolderOfferResponse]  # type: ignore[assignment]
     """Accept, decline or withdraw an offer. Accepting transfers the folder, which can take minutes if it's large."""
     CreateLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateLinkRequest, _cloud_storage_pb2.CreateLinkResponse]  # type: ignore[assignment]
@@ -1588,6 +1596,16 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListFolderOffersResponse, _abc.Awaitable[_cloud_storage_pb2.ListFolderOffersResponse]]:
         """List the pending offers that the caller has made or received, newest first."""
+
+    @_abc_1.abstractmethod
+    def FindTransferredFolder(
+        self,
+        request: _cloud_storage_pb2.FindTransferredFolderRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.FindTransferredFolderResponse, _abc.Awaitable[_cloud_storage_pb2.FindTransferredFolderResponse]]:
+        """Added: find where a folder went when it, or a folder above it, was transferred. The web app uses this for
+        bookmarks. The response is empty unless the caller can open the new folder. Other RPCs never follow a transfer.
+        """
 
     @_abc_1.abstractmethod
     def AnswerFolderOffer(

@@ -320,7 +320,7 @@ def test_account_is_closed_with_code_and_can_be_reopened(person: ShellUser, alic
     terminal = person.terminal("account", "close")
     terminal.expect_exact(f"close the account for {alice.email}")
     terminal.expect_exact("account reopen")
-    terminal.expect_exact("1 person will immediately lose access")
+    terminal.expect_exact("Other people will immediately lose the items below")
     terminal.expect_exact(CODE_PROMPT)
     terminal.sendline(person.codes(alice.email)[-1])
     terminal.expect(r"Your account is closed. Your files will be deleted on (\d{4}-\d\d-\d\d)")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from typing import TYPE_CHECKING
 
 import pytest
@@ -89,9 +90,13 @@ def test_transfer_keeps_unsynced_work_at_old_share_path(user: GrpcUser, tmp_path
     for path in UNSYNCED:
         (computer.path / old_path / path).replace(computer.path / new_path / path)
     (computer.path / old_path / "fresh").rmdir()
-    person.remove_ended_share(user.email, "Clients")
+    if role == "member":
+        shutil.rmtree(computer.path / old_path)
+    else:
+        person.remove_ended_share(user.email, "Clients")
     computer.try_sync()
     computer.sync()
+    assert not read_local(computer, old_path)
     assert read_remote(office.recipient, "/Clients") == FILES | UNSYNCED
 
 
@@ -115,5 +120,6 @@ def test_transfer_keeps_unsynced_work_in_parent_folder(user: GrpcUser, tmp_path:
     assert read_local(computer, old_path) == UNSYNCED
     assert read_remote(user, "/Work/Clients") == UNSYNCED
     assert read_remote(office.recipient, "/Clients") == FILES
+    assert [(item.kind, item.path) for item in user.folder_offers().dependent_items] == [("unsynced", "/Work/Clients")]
     expected = FILES if role == "former_owner" else {}
     assert read_local(computer, f"shared/{office.recipient.email}/Clients") == expected

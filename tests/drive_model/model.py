@@ -198,6 +198,8 @@ class ModelTransfer:
     step_number: int
     original_id: str
     folder_id: str
+    # The parent ID, name and content that each entry in the new folder arrived with, by its ID.
+    arrived: dict[str, tuple[str, str, bytes]]
 
 
 @dataclass

@@ -121,7 +121,11 @@ def test_ended_share_stays_listed_for_apps_but_inaccessible_for_30_days(
     share_id = share(database, alice, folder, bob, expiring_terms(database))
     database.run(sharing.respond, bob, alice.email, "accept")
     laptop = {"key_id": "k", "digest": "d", "name": "laptop", "folder_id": "", "is_read_only": False, "created_at": 1}
-    database.run(partial(AccessKey.create, account=bob.account_id, is_by_operator=False, **laptop))
+    database.run(
+        partial(
+            AccessKey.create, account=bob.account_id, is_by_operator=False, is_for_device=True, last_used_at=1, **laptop
+        )
+    )
     run_maintenance(database)
     {
         "unshared": partial(database.run, sharing.unshare, alice, share_id),

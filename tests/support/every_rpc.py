@@ -57,7 +57,7 @@ _RULES = {
         ListOnThisDay GetOnThisDayChoices ListLargestFiles ListDuplicates ListHidden
         ListBlocked ListEndedShares OpenAlbum CheckPaymentStatus GetPaymentHistory PreviewVoucher ListPasskeys
         ListHousehold ReportTime PreviewSharing GetAudience PreviewAccessChange GetOidcLink
-        PreviewFolderTransfer ListFolderOffers""",
+        PreviewFolderTransfer ListFolderOffers FindTransferredFolder""",
     ("SESSION", "MANAGES"): "DismissMassChange EndAccessKey EndLink MakePairingCode RemovePasskey RemoveOidcLink",
     ("SESSION", "WRITES"): """ChangeEmail AddAccessKey AllowDevice SetAutoFree ShareFile UnshareFile ShareWithList
         AnswerShares RemoveEndedShare SetOnThisDayChoices TrashDuplicate
@@ -602,6 +602,9 @@ RPCS: dict[str, RpcCase] = {
     ),
     "SharingService/ListFolderOffers": _session(
         lambda p: pb.ListFolderOffersRequest(session_token=p.token, with_dependent_folders=True)
+    ),
+    "SharingService/FindTransferredFolder": _session(
+        lambda p: pb.FindTransferredFolderRequest(session_token=p.token, path="/Clients")
     ),
     "SharingService/AnswerFolderOffer": _owner_rpc(
         lambda p: pb.AnswerFolderOfferRequest(session_token=p.token, offer_id=p.offer_id, answer="withdraw")

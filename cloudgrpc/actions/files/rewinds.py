@@ -45,6 +45,7 @@ class RewindPreview:
     # Whether the rewind puts a file or folder back where others can reach it through a link or share.
     reaches_others: bool
     change_token: str
+    received_paths: list[str]
 
     @property
     def rewind_id(self) -> int:
@@ -95,7 +96,8 @@ class Rewinds:
             if counts[change.action] <= SHOWN_CHANGES_PER_ACTION:
                 shown.append(change)
         last_began_at = await self._db.read(rewinding.get_last_start_time, principal)
-        return RewindPreview(job, last_began_at, shown, counts, amounts, reaches_others, change_token)
+        received_paths = sorted({change.received_path for change in changes} - {""})[:SHOWN_CHANGES_PER_ACTION]
+        return RewindPreview(job, last_began_at, shown, counts, amounts, reaches_others, change_token, received_paths)
 
     async def rewind(
         self,

@@ -11,7 +11,13 @@ from cloudgrpc.core.files import paths
 from cloudgrpc.errors import CloudError, FolderOfferUnknown, InvalidField
 from cloudgrpc.meta.accounts import users
 from cloudgrpc.meta.files import actors, files
-from cloudgrpc.meta.sharing import dependent_folders, folder_offers, folder_transfer_previews, folder_transfers
+from cloudgrpc.meta.sharing import (
+    dependent_folders,
+    folder_offers,
+    folder_transfer_previews,
+    folder_transfers,
+    past_transfers,
+)
 from cloudgrpc.meta.sharing.folder_transfers import FolderTransferRun
 from cloudgrpc.meta.transfers import revoked_uploads
 from cloudgrpc.system.shielding import run_shielded
@@ -74,6 +80,9 @@ class FolderTransfers:
 
     async def list_dependent_folders(self, owner_id: str) -> DependentFolderList:
         return await self._db.read(dependent_folders.list_for, owner_id)
+
+    async def find_new_folder(self, principal: Principal, folder_id: str, path: str) -> AccessibleEntry | None:
+        return await self._db.read(past_transfers.find_new_folder, principal, folder_id, paths.split_path(path))
 
     async def answer(self, principal: Principal, offer_id: str, verb: str, if_match: str) -> AccessibleEntry | None:
         """Accept, decline or withdraw an offer. After accepting, return the new folder.

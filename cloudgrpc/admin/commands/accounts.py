@@ -215,7 +215,7 @@ def _disable(client: AdminClient, args: argparse.Namespace) -> None:
     if before.disabled_at and args.reason in {"", before.disabled_reason}:
         common.print_status(f"{_format_user(before)} was already disabled on {render.local_time(before.disabled_at)}.")
         return
-    for line in folder_offers.describe_dependent_folders(details):
+    for line in folder_offers.describe_dependents(details):
         print(line)
     if not common.confirm_unless_yes(args, disable_preview(before), "Disable this account?"):
         return
@@ -280,7 +280,7 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     details = client.user(args.who)
     user = details.user
     if not args.yes:
-        for line in folder_offers.describe_dependent_folders(details):
+        for line in folder_offers.describe_dependents(details):
             print(line)
         common.print_status(f"{_format_user(user)}: {_format_usage(user)}, {render.count(user.file_count, 'file')}")
         print(

@@ -8,7 +8,7 @@ from cloudgrpc.admin.commands import common
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal import dependents, render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
 
@@ -25,7 +25,7 @@ def build_parser(_subcommand: str) -> CommandParser:
     parser = CommandParser(
         PROG,
         "Offer a disabled account's shared folder to one of its editors, who becomes its owner if they accept. "
-        "Requires the gateway's own admin key. Without FOLDER, list the account's folders that other people use.",
+        "Requires the gateway's own admin key. Without FOLDER, list what others would lose with the account.",
         f"""
         {PROG} alice@example.org
         {PROG} alice@example.org /Clients bob@example.org
@@ -41,35 +41,30 @@ def build_parser(_subcommand: str) -> CommandParser:
     return parser
 
 
-def describe_dependent_folders(details: pb.UserDetailsResponse) -> list[str]:
-    """Return the lines that list an account's folders that other people use, or nothing if there are none."""
-    if not details.dependent_folders:
+def describe_dependents(details: pb.UserDetailsResponse) -> list[str]:
+    """Return the lines that list what others would lose with an account and how to save it, if there is anything."""
+    listed = dependents.format_lines(details)
+    if not listed:
         return []
     email = details.user.email
-    lines = [f"Other people use {render.count(details.dependent_folder_count, 'folder')} that {email} owns:"]
-    lines += [f"  {_describe_folder(folder)}" for folder in details.dependent_folders]
-    if unlisted := details.dependent_folder_count - len(details.dependent_folders):
-        lines.append(f"  and {unlisted} more")
-    command = format_command("admin offer-folder", email, "FOLDER", "EDITOR")
-    lines.append("They lose access while the account is disabled, and the folders are deleted if it's removed.")
-    lines.append(f"Once it's disabled, you can offer each folder to one of its editors: {command}")
+    lines = [f"Other people use these items that {email} owns:", *listed]
+    lines.append("They lose access while the account is disabled, and the items are deleted if it's removed.")
+    can_offer = [bool(folder.editor_emails) for folder in details.dependent_folders]
+    if any(can_offer):
+        command = format_command("admin offer-folder", email, "FOLDER", "EDITOR")
+        lines.append(f"Once it's disabled, you can offer each folder to one of its editors: {command}")
+    if details.dependent_items or not all(can_offer):
+        command = format_command("export", "FOLDER", "--user", email)
+        lines.append(
+            f"Only folders with editors can be offered. To save other files, run this on the server: {command}"
+        )
     return [render.printable(line) for line in lines]
-
-
-def _describe_folder(folder: pb.DependentFolder) -> str:
-    if folder.offered_to_email:
-        state = f"offered to {folder.offered_to_email}"
-    elif folder.editor_emails:
-        state = f"editors: {', '.join(folder.editor_emails)}"
-    else:
-        state = "no editors"
-    return f"{folder.path} ({format_size(folder.size_bytes)}, {render.count(folder.member_count, 'member')}; {state})"
 
 
 def _run(client: AdminClient, args: argparse.Namespace) -> None:
     if not args.folder and not args.withdraw:
         details = client.user(args.who)
-        print(*describe_dependent_folders(details) or ["No one else uses this account's folders."], sep="\n")
+        print(*describe_dependents(details) or ["No one else uses this account's files or links."], sep="\n")
         return
     if not args.folder or bool(args.editor) == args.withdraw:
         raise UsageWrong(reason="specify FOLDER, followed by either EDITOR or --withdraw")

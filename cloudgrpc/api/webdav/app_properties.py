@@ -74,6 +74,9 @@ def _get_permissions(resource: DavResource, dav: DavRequest) -> str:
         if is_own and key is not None and key.is_for_device:
             letters += "R"
         letters += "DNV"
+    elif resource.is_tombstone:
+        # Otherwise, when the user deletes their old copy, the app recreates the folder and tries to delete each file.
+        letters += "D"
 
     letters += "W" if isinstance(resource.entry, File) else "CK"
     return letters

@@ -160,22 +160,35 @@ class FolderTransferNotification(Notification):
 
 
 class OwnFolderTransferred(FolderTransferNotification):
+    """Sent after the transfer, and again with `unsynced_path` if a computer then uploads changes to the old location.
+
+    Both use one code, because 0.8.0 can't list a notification of an unknown kind after a rollback.
+    """
+
     code = "own_folder_transferred"
+    words = (
+        "{name} now belongs to {owner}"
+        "[, but unsynced changes were saved in your own folder {unsynced_path}, so move them across]"
+    )
     subject = "Your folder has a new owner"
     closing = (
-        "You can still edit it under Shared, and your computers will download it again from there. The original is in "
-        "your trash with its previous versions, and uses your storage until it's deleted."
+        "You can still edit it under Shared. The original is in your trash with its previous versions, and uses your "
+        "storage until it's deleted."
     )
+    unsynced_path: str = ""
 
 
 class SharedFolderTransferred(FolderTransferNotification):
     code = "shared_folder_transferred"
     topic = email_topics.SHARES
-    subject = "A shared item has a new owner"
-    closing = (
-        "You still have access. Your computers will download it again under the new owner's name. The old copy no "
-        "longer syncs and will be removed within 30 days, so copy any unsynced changes to the new one."
+    words = (
+        "{name} now belongs to {owner}"
+        "[, so move any unsynced changes out of the old copy on your computer by {until_at:day}]"
     )
+    subject = "A shared item has a new owner"
+    closing = "You still have access."
+    # When the old copy will be removed, or 0 if the member doesn't sync a computer.
+    until_at: int = 0
 
 
 class FolderLeftShare(FolderTransferNotification):

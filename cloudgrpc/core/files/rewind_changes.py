@@ -37,6 +37,8 @@ class RewindChange:
     amount: RewindAmount
     # The current path of an entry that will be moved.
     source: str = ""
+    # The folder that this change helps return to how it arrived, if it was received after the restore point.
+    received_path: str = ""
 
 
 def list_changes(simulation: RewindSimulation, unchanged: Mapping[str, RewindAmount]) -> list[RewindChange]:
@@ -122,4 +124,9 @@ def _build_change(simulation: RewindSimulation, action: Action, entry_id: str, a
     else:
         tree = simulation.after
     source = simulation.before.path(entry_id) if action == "moved" else ""
-    return RewindChange(action, entry_id, tree.path(entry_id), tree.states[entry_id].is_folder, amount, source)
+    path_ids = (*simulation.target.get_id_path(entry_id), *simulation.before.get_id_path(entry_id))
+    received_id = next((path_id for path_id in path_ids if path_id in simulation.received_ids), None)
+    received_path = simulation.after.path(received_id) if received_id and action in CHANGING_ACTIONS else ""
+    return RewindChange(
+        action, entry_id, tree.path(entry_id), tree.states[entry_id].is_folder, amount, source, received_path
+    )

@@ -12,7 +12,8 @@ Three invariants hold after every step, so they hold even if a rewind is interru
 
 The owner can override the first two with `RewindOptions`.
 
-A folder whose ownership has been transferred since the restore point is left alone, in both drives.
+A rewind never undoes a transfer of ownership. A folder received since the restore point returns to how it arrived, and
+the original of a folder given away since then is left alone.
 """
 
 from __future__ import annotations
@@ -96,6 +97,8 @@ class RewindSimulation:
     left_out: dict[str, Reason]
     # Whether a restored file or folder becomes visible to others through a link or share.
     reaches_others: bool
+    # The folders transferred to this drive since the restore point.
+    received_ids: Set[str]
 
 
 class _Stage(IntEnum):
@@ -115,7 +118,7 @@ class RewindPlanner:
 
         `_before` is the drive as it is now, `_target` is the drive at the restore point, and `_tree` is the copy that
         the steps modify. Spared entries are left alone, either because others have changed them since the rewind
-        started, because their steps have failed, or because they've changed owner.
+        started, because their steps have failed, or because they've been given away.
         """
         self._timeline = timeline
         self._request = request
@@ -126,10 +129,11 @@ class RewindPlanner:
         # The folder itself and its ancestors aren't renamed or moved.
         self._pinned_ids = set(self._before.get_id_path(request.folder_id))
         self._target = timeline.build_tree_at(request.target_at)
+        self._received_ids = self._add_received_to_target()
         for entry_id in self._pinned_ids:
             self._target.put(timeline.present[entry_id])
 
-        self._spared_ids = self._find_changed_by_others() | context.failed_ids | self._find_transferred()
+        self._spared_ids = self._find_changed_by_others() | context.failed_ids | self._find_given_away()
         self._rewound_ids = self._find_rewound() - self._spared_ids
 
         self._goals: dict[str, EntryState] = {}
@@ -160,7 +164,13 @@ class RewindPlanner:
 
         self._record_missed_goals()
         return RewindSimulation(
-            self._steps, self._before, self._tree, self._target, self._left_out, self._reaches_others
+            self._steps,
+            self._before,
+            self._tree,
+            self._target,
+            self._left_out,
+            self._reaches_others,
+            self._received_ids,
         )
 
     # Choosing the entries to rewind
@@ -173,15 +183,30 @@ class RewindPlanner:
                 changed_ids.add(entry_id)
         return changed_ids
 
-    def _find_transferred(self) -> set[str]:
-        """Return the folders that have changed owner since the restore point, with their contents then and now.
+    def _add_received_to_target(self) -> set[str]:
+        """Treat each folder received since the restore point as if it had been there already. Return their IDs."""
+        received_ids = set()
+        for folder_id, states in self._timeline.former.items():
+            for state in states:
+                if not state.is_arrival:
+                    continue
+                on_arrival = self._timeline.build_tree_at(state.ended_at + 1)
+                # A folder that was permanently deleted may have no later state.
+                if folder_id in on_arrival.states:
+                    received_ids.add(folder_id)
+                    for entry_id in (folder_id, *on_arrival.iter_descendants(folder_id)):
+                        self._target.put(on_arrival.states[entry_id])
+        return received_ids
+
+    def _find_given_away(self) -> set[str]:
+        """Return the folders given to a new owner since the restore point, with their contents then and now.
 
         This includes what has been deleted from them, which would otherwise be restored to another folder.
         """
         transferred_ids = set()
         for folder_id, states in self._timeline.former.items():
             for state in states:
-                if state.is_by_transfer:
+                if state.is_by_transfer and not state.is_arrival:
                     after_transfer = self._timeline.build_tree_at(state.ended_at + 1)
                     transferred_ids |= {folder_id, *after_transfer.iter_descendants(folder_id)}
                     transferred_ids.update(self._before.iter_descendants(folder_id))

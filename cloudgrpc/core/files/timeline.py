@@ -55,6 +55,11 @@ class PreviousEntryState(EntryState):
     # Whether the change transferred the folder's ownership, from or to this drive.
     is_by_transfer: bool = False
 
+    @property
+    def is_arrival(self) -> bool:
+        """Whether the change transferred the folder to this drive. Until then, it was a copy without a parent."""
+        return self.is_by_transfer and self.parent_id is None
+
 
 class DriveTree:
     """A drive and its trash at one point in time. Use `put` to modify it."""

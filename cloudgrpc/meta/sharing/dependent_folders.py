@@ -1,19 +1,40 @@
-"""List the shared folders that other people lose if an account is disabled, closed or removed."""
+"""List everything that other people lose if an account is disabled, closed or removed."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass
+from typing import Any, Literal, get_args
 
+from peewee import JOIN
+
+from cloudgrpc.core.sharing.consent import BLOCKED
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.sharing import folder_offers
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.links.models import Album, Link
+from cloudgrpc.meta.sharing import folder_offers, past_transfers
+from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 MAX_LISTED = 200
 MAX_EDITORS = 50
+
+# In the order they're listed, which puts other people's work first. See DependentItem in the proto.
+ItemKind = Literal["unsynced", "file", "folder", "file_request", "link", "album"]
+
+# By a link's access. Invitation links are left out, because the people who joined have shares.
+_LINK_KINDS: dict[str, ItemKind] = {"read": "link", "upload": "link", "drop": "file_request"}
+
+_IS_ACCOUNT_OPEN = Account.closes_at.is_null() & Account.disabled_at.is_null()
+
+
+@dataclass(frozen=True)
+class DependentItem:
+    """Something that can't be offered. Admins see this, so it must never include a link's address."""
+
+    kind: ItemKind
+    path: str
 
 
 @dataclass(frozen=True)
@@ -30,23 +51,24 @@ class DependentFolder:
 
 @dataclass(frozen=True)
 class DependentFolderList:
-    """The folders with the most members, and how many folders there are in all."""
+    """The folders with the most members, the first other items, and how many of each there are in all."""
 
     folders: list[DependentFolder]
     count: int
+    items: list[DependentItem]
+    item_count: int
 
 
 def list_for(owner_id: str) -> DependentFolderList:
-    """Return an account's folders that have members whose own accounts are open and enabled.
+    """Return an account's folders that have members whose own accounts are open and enabled, and its other items.
 
     A folder inside another is only listed if it has an editor that the folders above it don't. Otherwise, transferring
     the outer folder takes care of it.
     """
     root_id = Account.get_by_id(owner_id).root_id
-    is_open = Account.closes_at.is_null() & Account.disabled_at.is_null()
     query = Share.select(Share.entry, Entry.kind, Entry.total_bytes, Share.email, Share.permission).join(Entry)
     query = query.join_from(Share, Account, on=(Account.email == Share.email))
-    shares = rows(query.where(Share.account == owner_id, folder_offers.is_member_share(now()), is_open))
+    shares = rows(query.where(Share.account == owner_id, folder_offers.is_member_share(now()), _IS_ACCOUNT_OPEN))
     ancestry = Ancestry()
     ancestry.load(entry_id for entry_id, *_ in shares)
 
@@ -76,7 +98,45 @@ def list_for(owner_id: str) -> DependentFolderList:
         DependentFolder(folder_id, path, sizes[folder_id], len(members[folder_id]), emails, _find_recipient(folder_id))
         for folder_id, path, emails in candidates[:MAX_LISTED]
     ]
-    return DependentFolderList(folders, len(candidates))
+    offerable_ids = {folder_id for folder_id, _, emails in candidates if emails}
+    items = _list_items(owner_id, root_id, set(sizes), offerable_ids) + _list_albums(owner_id)
+    items.sort(key=lambda item: (get_args(ItemKind).index(item.kind), item.path))
+    return DependentFolderList(folders, len(candidates), items[:MAX_LISTED], len(items))
+
+
+def _list_items(owner_id: str, root_id: str, shared_ids: set[str], offerable_ids: set[str]) -> list[DependentItem]:
+    """Return what others use besides the folders in `shared_ids`, unless it would move with an offerable folder."""
+    # A pending share counts, because its recipient can open it as soon as they have an account.
+    shares = Share.select(Entry.kind, Share.entry).join(Entry)
+    shares = shares.join_from(Share, Account, JOIN.LEFT_OUTER, on=(Account.email == Share.email)).where(
+        _IS_ACCOUNT_OPEN
+    )
+    shares = shares.where(Share.account == owner_id, Share.consent != BLOCKED, is_unexpired(Share.until_at, now()))
+    links = _select_links(owner_id).select(Link.access, Link.entry).where(Link.album.is_null())
+
+    uses = {(kind, entry_id) for kind, entry_id in rows(shares) if entry_id not in shared_ids}
+    uses |= {(_LINK_KINDS[access], entry_id) for access, entry_id in rows(links)}
+    uses |= {("unsynced", folder_id) for folder_id in past_transfers.list_recreated_ids(owner_id)}
+    ancestry = Ancestry()
+    ancestry.load(entry_id for _, entry_id in uses)
+    items = []
+    for kind, entry_id in uses:
+        names = ancestry.get_relative_names(entry_id, root_id)
+        # Unsynced changes belong in the folder that has left, not in the one around them.
+        is_covered = kind != "unsynced" and not offerable_ids.isdisjoint(ancestry.list_ids_to_root(entry_id))
+        if names is not None and not is_covered:
+            items.append(DependentItem(kind, "/" + "/".join(names)))
+    return items
+
+
+def _list_albums(owner_id: str) -> list[DependentItem]:
+    albums = Album.select().where(Album.album_id.in_(_select_links(owner_id).select(Link.album)))
+    return [DependentItem("album", "" if album.is_selection else album.name) for album in albums]
+
+
+def _select_links(owner_id: str) -> Any:
+    is_usable = is_unexpired(Link.until_at, now()) & ~Link.is_taken_down
+    return Link.select().where(Link.account == owner_id, Link.access.in_(list(_LINK_KINDS)), is_usable)
 
 
 def _find_recipient(folder_id: str) -> str:

@@ -223,7 +223,13 @@ def _record(proposal: ProposedTransfer, folder: AccessibleEntry, draft: Draft) -
     left = FolderHistoryChange("moved_out", original.path_entries)
     events.record(transfer_event, account_id=original.owner_id, by=new_email, change=left)
     received = kinds.FolderReceived(
-        path=folder.owner_path, entry_id=folder.entry_id, email=former_email, bytes=draft.size_bytes
+        path=folder.owner_path,
+        entry_id=folder.entry_id,
+        email=former_email,
+        bytes=draft.size_bytes,
+        original_id=original.entry_id,
+        original_parent_id=original.parent_id or "",
+        original_name=original.name,
     )
     events.record(received, account_id=folder.owner_id, change=FolderHistoryChange("added", folder.path_entries))
     notifications.add(former_email, OwnFolderTransferred(name=original.name, owner=new_email))

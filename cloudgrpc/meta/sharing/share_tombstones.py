@@ -26,8 +26,8 @@ from cloudgrpc.core.accounts.notifications import SharingStoppedNotification
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.accounts.models import AccessKey, Account
+from cloudgrpc.meta.accounts import notifications, synced_computers
+from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import change_tokens, tree
@@ -155,14 +155,13 @@ def find_outdated(after: str, limit: int) -> tuple[list[str], str]:
 def update(email: str) -> None:
     """Record which of a recipient's shares have ended, have resumed or should no longer be listed.
 
-    Only recipients with an access key are notified that a share has ended, because without one no device has a copy to
-    lose.
+    Only recipients who sync a computer are notified that a share has ended, because no one else has a copy to lose.
     """
-    has_access_key = AccessKey.select().join(Account).where(Account.email == email).exists()
+    has_computer = synced_computers.has_any(email)
     for share, ended_at in list(_iter_pending_changes(email)):
         name_matches = _matches_owner(email, share.owner) & (ShareName.entry_id == share.entry_id)
         ShareName.update(ended_at=ended_at).where(name_matches).execute()
-        if ended_at is not None and ended_at != REMOVED and has_access_key:
+        if ended_at is not None and ended_at != REMOVED and has_computer:
             notifications.add(
                 email, SharingStoppedNotification(owner=share.owner, name=share.name, until_at=ended_at + RETENTION_US)
             )

@@ -15,7 +15,7 @@ from cloudgrpc.core.sharing.audience import GrantKind
 from cloudgrpc.core.sharing.consent import ACCEPTED, decide_consent_after_transfer
 from cloudgrpc.errors import CopyInterrupted
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import access_keys, notifications
+from cloudgrpc.meta.accounts import access_keys, notifications, synced_computers
 from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.backups.models import Revocation
 from cloudgrpc.meta.db import now, rows
@@ -114,8 +114,11 @@ def _move_share(share: Share, folder: AccessibleEntry, entry_id: str) -> None:
         Share.share_id, share.share_id, account=folder.owner_id, entry=entry_id, name=name, consent=consent
     )
     if consent == ACCEPTED and not share.is_suspended:
+        until_at = now() + share_tombstones.RETENTION_US if synced_computers.has_any(share.email) else 0
         # This names the member's own share, because they may not be allowed to see the folders above it.
-        notifications.add(share.email, SharedFolderTransferred(name=share.entry.name, owner=folder.owner_email))
+        notifications.add(
+            share.email, SharedFolderTransferred(name=share.entry.name, owner=folder.owner_email, until_at=until_at)
+        )
 
 
 def _add_former_owner(email: str, folder: AccessibleEntry) -> str:

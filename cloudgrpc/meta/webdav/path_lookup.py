@@ -236,6 +236,17 @@ def list_shares(caller: Caller, *, is_by_app: bool) -> VirtualFolderShares:
     return VirtualFolderShares(live, share_tombstones.list_for(caller, live) if is_by_app else [])
 
 
+def find_tombstones(caller: Caller, names: Names) -> list[ShareTombstone]:
+    """Return the ended share at a path, or the ended shares in a virtual folder that contains nothing else."""
+    if not names or not names[0].startswith(DEFAULT_FOLDER_NAME) or names[0] != get_shares_folder_name(caller):
+        return []
+    prefix = [name_key(name) for name in names[1:]]
+    shares = list_shares(caller, is_by_app=True)
+    if any([share.owner, share.share_name][: len(prefix)] == prefix for share in shares.live):
+        return []
+    return [share for share in shares.ended if [share.owner, share.name][: len(prefix)] == prefix]
+
+
 def _locate_shared_path(caller: Caller, names: Names, all_shares: VirtualFolderShares) -> ResolvedDavPath:
     """Resolve a path in the virtual shares folder: shared, shared/OWNER or shared/OWNER/NAME/...
 

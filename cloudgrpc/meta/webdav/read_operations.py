@@ -75,6 +75,7 @@ class DavResource:
     stamp: str = ""
     # Set only for the root folder. It changes every time a backup is restored.
     fingerprint: str = ""
+    is_tombstone: bool = False
 
 
 @dataclass(frozen=True)
@@ -320,7 +321,9 @@ def _make_ended_share(caller: Caller, names: Names, share: ShareTombstone) -> Da
     # Don't report the file as empty, or a sync app could empty its local copy without making a request.
     file = File("", "", share.name, 1, UNKNOWN_TYPE, "", 1, timestamp, timestamp, False, False, stamp)
     entry = None if share.is_folder else file
-    return DavResource((*names, share.name), entry, permission="write", number=share.entry_number, stamp=stamp)
+    return DavResource(
+        (*names, share.name), entry, permission="write", number=share.entry_number, stamp=stamp, is_tombstone=True
+    )
 
 
 def _list_virtual_folder(caller: Caller, names: Names, shares: VirtualFolderShares) -> list[DavResource]:

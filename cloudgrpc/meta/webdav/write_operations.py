@@ -19,7 +19,7 @@ from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.models import Version
 from cloudgrpc.meta.links import access_check
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import share_names
+from cloudgrpc.meta.sharing import past_transfers, share_names, share_tombstones
 from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
 from cloudgrpc.meta.webdav import locks, properties, shared_files
 from cloudgrpc.meta.webdav.app_queries import WrittenEntry, describe_written
@@ -30,7 +30,7 @@ from cloudgrpc.meta.webdav.checks import (
     filter_held_locks,
     get_etags,
 )
-from cloudgrpc.meta.webdav.path_lookup import list_shares, locate, locate_for_update
+from cloudgrpc.meta.webdav.path_lookup import find_tombstones, list_shares, locate, locate_for_update
 from cloudgrpc.meta.webdav.read_operations import check_upload_target, to_visible_lock
 
 if TYPE_CHECKING:
@@ -69,6 +69,8 @@ def make_folder(request: DavRequest, attributes: FileAttributes, limits: DriveLi
     check_conditions(request, resolved)
     check_unlocked(request, resolved)
     folder = changes.make_folder(request.caller, parent.entry_id, resolved.name, limits, attributes)
+    if request.is_by_app:
+        past_transfers.report_if_recreated(parent, resolved.name, folder.folder_id)
     return describe_written(request.caller, folder.folder_id)
 
 
@@ -100,6 +102,8 @@ def delete(request: DavRequest, limits: DriveLimits, *, is_retry: bool = False) 
     `is_retry` means that this access key's upload to the path has just failed. In that case, rclone deletes the file
     and uploads it again.
     """
+    if request.is_by_app and _delete_old_copy(request):
+        return
     (resolved,) = locate_for_update(request.caller, request.names, is_by_app=request.is_by_app)
     resolved.require_existing()
     check_conditions(request, resolved)
@@ -255,6 +259,22 @@ def unlock(request: DavRequest, token: str) -> None:
     if is_above_root or request.caller.account_id not in {target_lock.holder_id, resolved.drive_id}:
         raise PathLocked(path=resolved.path)
     locks.remove(token)
+
+
+def _delete_old_copy(request: DavRequest) -> bool:
+    """Accept the deletion of a computer's copy of an ended share. Return False if the request is for anything else.
+
+    An app retries a rejected DELETE on every sync.
+    """
+    share_path, inner_names = request.names[:3], request.names[3:]
+    tombstones = find_tombstones(request.caller, share_path)
+    if inner_names:
+        # An app that has cached the share's permissions deletes it file by file. The tombstone stays, because other
+        # files may have unsynced changes. If the share could resume, the app would never download the file again.
+        return any(past_transfers.is_gone_for_good(tombstone.entry_id) for tombstone in tombstones)
+    for tombstone in tombstones:
+        share_tombstones.remove(request.caller.email, tombstone.owner, tombstone.name)
+    return bool(tombstones)
 
 
 def _locate_to_create(request: DavRequest, limits: DriveLimits, *destination: Names) -> list[ResolvedDavPath]:

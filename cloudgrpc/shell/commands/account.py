@@ -9,11 +9,10 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import account
 from cloudgrpc.client.payments import is_without_purchases, tiers
-from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.errors import AccountClosed, InvalidField, LocalFile, NameTaken
 from cloudgrpc.system.files import write_private
-from cloudgrpc.terminal import render
+from cloudgrpc.terminal import dependents, render
 from cloudgrpc.terminal.parser import Command, CommandParser
 from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
@@ -32,9 +31,9 @@ CLOSE_WARNING = (
     "- Until then, you can reopen your account with: account reopen",
     "- Download your files first. To save your account data, run: account export FILE",
 )
-MEMBERS_WARNING = (
-    "- {people} will immediately lose access to what you've shared, including any files they added. To let them keep "
-    "a folder, first transfer it to one of its editors in the web app."
+DEPENDENTS_WARNING = (
+    "- Other people will immediately lose the items below, including any files they added. To let them keep an item, "
+    "first put it in a folder, and transfer that to one of its editors in the web app."
 )
 NO_REFUND_WARNING = "- Paid storage won't be refunded or paused."
 CODE_PROMPT = "We're sending you a code. Enter it to confirm, or press Ctrl-D to cancel."
@@ -149,10 +148,9 @@ class AccountCommands:
             raise AccountClosed(closes_at=render.local_time(me.closes_at))
         for line in CLOSE_WARNING:
             self._prompts.tell(line.format(email=me.email))
-        if members := {share.shared_with_email for share in shared_by_me(session) if share.path}:
-            self._prompts.tell(
-                MEMBERS_WARNING.format(people="1 person" if len(members) == 1 else f"{len(members)} people")
-            )
+        if lines := dependents.format_lines(account.list_dependents(session)):
+            for line in (DEPENDENTS_WARNING, *lines):
+                self._prompts.tell(line)
         if not is_without_purchases(tiers(session.gateway, session.token)):
             self._prompts.tell(NO_REFUND_WARNING)
         self._prompts.tell(CODE_PROMPT)

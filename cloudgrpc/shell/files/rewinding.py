@@ -45,6 +45,8 @@ def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_
     for action, heading in (CHANGE_HEADINGS | SKIPPED_HEADINGS).items():
         if preview.counts.get(action):
             _print_changes(preview, action, heading)
+    for path in preview.received_paths:
+        print(f"You received {render.printable(path)} after that time, so it will go back to how it arrived.")
     if preview.reaches_others:
         print("People who have access through a link or share will see some of these changes.")
 

@@ -299,7 +299,12 @@ def _record_transfer(history: ModelHistory, offer: ModelOffer, answer: Any) -> E
     folder = ownership.transfer(model, original, offer.recipient, answer.path.removeprefix("/"), new_ids)
     history.append_to_log(f", and gets {answer.path}")
     history.add_grant(GrantKind.SHARE, folder, offer.owner, may_write=True)
-    model.transfers.append(ModelTransfer(len(history.said), original.entry_id, folder.entry_id))
+    arrived = {
+        entry.entry_id: (entry.parent_id, entry.name, entry.content)
+        for entry in model.subtree(folder)
+        if entry is not folder
+    }
+    model.transfers.append(ModelTransfer(len(history.said), original.entry_id, folder.entry_id, arrived))
     offer.is_ended = offer.is_accepted = True
     history.check(is_full=True)
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from drive_model.history import ModelCheckpoint, ModelHistory
-    from drive_model.model import ClusterModel
+    from drive_model.model import ClusterModel, ModelTransfer
 
 RECENT_RESTORE_POINTS = 40
 
@@ -63,22 +63,43 @@ def rewind_to(history: ModelHistory, owner: str, folder_id: str, restore_point: 
     if options.reveal:
         history.append_to_log(", and chooses to reveal")
     request = {"folder_id": folder_id, "moment": timestamp(restore_point.at_s), "options": options}
-    transferred = _describe_transferred(model, owner, restore_point)
+    transfers = [transfer for transfer in model.transfers if transfer.step_number > restore_point.step_number]
+    owned_ids = {entry.entry_id for entry in model.owned_entries(owner)}
+    live_ids = trees.from_model(model, owner).keys()
+    received = [transfer for transfer in transfers if transfer.folder_id in owned_ids]
+    originals = _describe_originals(model, owner, transfers)
     announced = _rewind(history, owner, request)
-    if transferred:
-        changed = transferred - _describe_transferred(model, owner, restore_point)
-        require(not changed, 1, f"the rewind has changed a transferred folder: {sorted(changed)}")
+
+    changed = originals - _describe_originals(model, owner, transfers)
+    require(not changed, 1, f"the rewind has changed the original of a transferred folder: {sorted(changed)}")
+    trashed_ids = live_ids - trees.from_model(model, owner).keys()
+    require(all(transfer.folder_id not in trashed_ids for transfer in received), 1, "a received folder was trashed")
+
+    exceptions = {change.action for change in announced} - set(trees.ACTIONS)
+    if folder_id != TOP_FOLDER or exceptions - {"kept"}:
         return
+    for transfer in received:
+        # Part of the folder may have been passed on since then.
+        if not originals and transfer.arrived.keys() <= model.entries.keys():
+            _require_as_arrived(model, transfer, may_be_renamed=bool(exceptions))
     target = restore_point.trees[owner]
-    lists_no_exception = all(change.action in trees.ACTIONS for change in announced)
-    if folder_id == TOP_FOLDER and lists_no_exception and target.keys() <= model.entries.keys():
+    if not (exceptions or originals or received) and target.keys() <= model.entries.keys():
         _require_tree(history, owner, target, "although the preview named no exception")
 
 
-def _describe_transferred(model: ClusterModel, owner: str, since: ModelCheckpoint) -> set[tuple[str, str, int, bool]]:
-    """Describe the contents of the folders that have left or entered a drive since a checkpoint."""
-    later = [transfer for transfer in model.transfers if transfer.step_number > since.step_number]
-    folder_ids = {entry_id for transfer in later for entry_id in (transfer.original_id, transfer.folder_id)}
+def _require_as_arrived(model: ClusterModel, transfer: ModelTransfer, *, may_be_renamed: bool) -> None:
+    """Check a received folder's contents. An entry is only renamed if a new photo has kept its name."""
+    for entry_id, (parent_id, name, content) in transfer.arrived.items():
+        entry = model.entries[entry_id]
+        is_back = model.is_live(entry) and (entry.parent_id, entry.content) == (parent_id, content)
+        require(is_back and (may_be_renamed or entry.name == name), 4, f"{model.path(entry)} isn't as it arrived")
+
+
+def _describe_originals(
+    model: ClusterModel, owner: str, transfers: list[ModelTransfer]
+) -> set[tuple[str, str, int, bool]]:
+    """Describe the contents of the folders that these transfers have taken out of a drive."""
+    folder_ids = {transfer.original_id for transfer in transfers}
     folders = [entry for entry in model.owned_entries(owner) if entry.entry_id in folder_ids]
     return {
         (entry.name, entry.parent_id, len(entry.content), model.is_live(entry))

@@ -218,6 +218,31 @@ def test_closing_account_shows_dependent_folders_and_editor_without_space_declin
     assert list_offers(awa) == []
 
 
+def test_bookmarks_follow_transfer_and_single_file_is_still_listed(visit, console, production, review, how):
+    awa = new_person(production, "Awa Bello")
+    clients = awa.mkdir("Clients")
+    awa.upload("bail.txt", b"signed", folder=clients)
+    awa.upload("Budget.xlsx", b"60")
+    ben = add_member(awa, "Ben Etoa", clients)
+    awa.share(awa.resolve("/Budget.xlsx").file.file_id, ben.email, "write")
+    ben.answer_offer(awa.offer_folder(clients, ben.email).offer_id)
+
+    visit(ben, f"/shared/{clients}", *how).lists("bail.txt")
+    owner = visit(awa, "/files/Clients", *how)
+    owner.lists("bail.txt")
+    owner.page.goto("/account")
+    owner.expand("Export or close account")
+    owner.press("Close account")
+    expect(top_dialog(owner)).to_contain_text("Budget.xlsx")
+    review(owner, "close-account-file")
+
+    admin = console(production, f"/people/{awa.user_id}", *how)
+    admin.sees("Shared file")
+    admin.press("Delete")
+    expect(top_dialog(admin)).to_contain_text("Budget.xlsx")
+    review(admin, "admin-delete-file")
+
+
 def test_admin_sees_dependent_folders_and_offers_one_for_a_disabled_account(visit, console, production, review, how):
     awa = new_person(production, "Awa Bello")
     clients = awa.mkdir("Clients")

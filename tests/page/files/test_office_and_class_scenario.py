@@ -117,13 +117,7 @@ def test_colleagues_work_in_one_folder_and_send_client_a_copy(visit, idle_cluste
     expect(owner.page.locator(".folder-history .author").first).to_contain_text("Ben Etoa")
     owner.page.goto("/account")
     owner.page.get_by_role("button", name=owner.say("Close account"), include_hidden=True).dispatch_event("click")
-    owner.press("Continue anyway")
-    owner.sees(
-        "{n} person will immediately lose access to what you've shared, including any files they added: {items}. Ask "
-        "them to copy what they need first.",
-        n=1,
-        items="Team",
-    )
+    expect(owner.page.locator(".dependent-folders")).to_contain_text("Team")
     review(owner, "close")
 
 

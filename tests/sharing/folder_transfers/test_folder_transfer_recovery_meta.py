@@ -46,18 +46,46 @@ def test_rewind_does_not_bring_original_back_to_former_owner(office, database, i
         office.find(owner, "Office/Clients")
 
 
-def test_rewind_does_not_take_folder_from_new_owner(office, database):
+@pytest.mark.parametrize("is_whole_drive", [False, True])
+def test_rewind_returns_received_folder_to_how_it_arrived(office, database, is_whole_drive):
+    editor = office.editor
+    own = database.put(editor, "own.txt", 1)
+    before = database.run(now)
+    folder_id = office.transfer().entry_id
+    arrived = office.find(editor, "Clients/Mbarga/quote.txt")
+    database.put(editor, "quote.txt", 5, parent_id=arrived.parent_id)
+    database.run(changes.move, editor, arrived.entry_id, changes.MoveTarget(folder_id, "quote.locked"), LIMITS)
+    database.run(changes.move, editor, own, changes.MoveTarget(folder_id, "own.txt"), LIMITS)
+    database.put(office.owner, "ransom.txt", 1, parent_id=folder_id)
+
+    top_id = "" if is_whole_drive else folder_id
+    previewed, _, _ = database.read(rewinding.preview, database.read(rewinding.prepare_job, editor, top_id, before))
+    assert {change.received_path for change in previewed} == {"/Clients"}
+    assert set(rewind(database, editor, top_id, before)) == {
+        "/Clients/Mbarga/quote.txt",
+        "/Clients/ransom.txt",
+        "/own.txt",
+    }
+    assert office.find(office.viewer, "Mbarga/quote.txt", folder_id).version_id == arrived.version_id
+    assert office.find(editor, "own.txt")
+    rewind(database, editor, "", moment=None)
+    assert office.find(editor, "Clients/quote.locked")
+
+
+@pytest.mark.parametrize("fate", ["trashed", "purged", "passed on"])
+def test_rewind_brings_received_folder_back_only_from_trash(office, database, fate):
     editor = office.editor
     before = database.run(now)
-    folder = office.transfer()
-    after = database.run(now)
-    database.put(office.owner, "new.txt", 1, parent_id=folder.entry_id)
-    database.put(editor, "mistake.txt", 1)
-
-    assert rewind(database, editor, folder.entry_id, before) == []
-    assert rewind(database, editor, "", before) == ["/mistake.txt"]
-    assert office.find(office.viewer, "Mbarga/quote.txt", folder.entry_id)
-    assert rewind(database, editor, folder.entry_id, after) == ["/Clients/new.txt"]
+    folder_id = office.transfer().entry_id
+    database.put(editor, "quote.txt", 5, parent_id=office.find(editor, "Clients/Mbarga").entry_id)
+    if fate == "passed on":
+        offered = database.run(folder_transfers.offer, editor, folder_id, office.owner.email, "")
+        office.accept(offered.offer.offer_id, person=office.owner)
+    else:
+        database.run(changes.trash if fate == "trashed" else changes.purge, editor, folder_id)
+    assert rewind(database, editor, "", before) == (
+        ["/Clients", "/Clients/Mbarga/quote.txt"] if fate == "trashed" else []
+    )
 
 
 def test_rewind_waits_for_running_transfer(office, database):

@@ -118,6 +118,15 @@ def test_admin_sees_dependent_folders_and_offers_one_for_disabled_account(user):
     assert viewer.names(folder_id) == ["quote.txt"]
     assert "No one else" in admin(cluster, "offer-folder", user.email)
 
+    editor.upload("Budget.xlsx", CONTENT)
+    budget = editor.resolve("/Budget.xlsx").file.file_id
+    editor.share(budget, viewer.email, "write")
+    link = editor.link(budget)
+    output = admin(cluster, "offer-folder", editor.email)
+    assert "/Budget.xlsx (shared file)\n  /Budget.xlsx (public link)" in output
+    assert f"FOLDER --user {editor.email}" in output
+    assert link.url not in output
+
 
 @pytest.mark.slow
 def test_large_transfer_survives_killed_gateway_and_stays_within_row_limit(movable_cluster):

@@ -170,6 +170,7 @@ def test_next_holder_of_former_owners_address_gets_no_access_after_account_is_cl
 
 def test_old_path_is_kept_for_sync_apps_without_saying_that_access_ended(office, database):
     database.run(access_keys.create, office.viewer.email, AccessKeyOptions("laptop"), "digest", LIMITS)
+    database.sql("UPDATE access_key SET client = 'mirall/3.16', last_used_at = 1")
     folder = office.transfer()
     asyncio.run(office.actions._sharing.delete_expired())
     for member in (office.viewer, office.editor):

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.admin import admin_serializers as views
-from cloudgrpc.api.grpc.services.folder_transfers import serialize_dependent_folder, serialize_folder_offer
+from cloudgrpc.api.grpc.services.folder_transfers import add_dependents, serialize_folder_offer
 from cloudgrpc.core.units import format_rfc3339, format_size
 from cloudgrpc.errors import ListTooLong
 from cloudgrpc.network import rpc
@@ -38,9 +38,7 @@ class AdminUsers:
 
     async def GetUserDetails(self, request: pb.UserDetailsRequest, _admin: AdminIdentity) -> pb.UserDetailsResponse:
         reply = views.serialize_user_details(await self.user_admin.get_details(request.user_id))
-        dependent = await self.folder_transfers.list_dependent_folders(reply.user.user_id)
-        reply.dependent_folders.extend(map(serialize_dependent_folder, dependent.folders))
-        reply.dependent_folder_count = dependent.count
+        add_dependents(reply, await self.folder_transfers.list_dependent_folders(reply.user.user_id))
         return reply
 
     async def SetQuota(self, request: pb.SetQuotaRequest, admin: AdminIdentity) -> pb.SetQuotaResponse:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.sharing.folder_transfers import FolderTransfers
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.sharing.dependent_folders import DependentFolder
+    from cloudgrpc.meta.sharing.dependent_folders import DependentFolder, DependentFolderList
     from cloudgrpc.meta.sharing.folder_offers import ProposedTransfer
     from cloudgrpc.meta.sharing.folder_transfer_previews import PreviewedGrant
 
@@ -56,10 +56,18 @@ class FolderTransferRpcs:
         offers = [serialize_folder_offer(proposal, caller.account_id) for proposal in pending]
         reply = pb.ListFolderOffersResponse(success=True, offers=offers)
         if request.with_dependent_folders:
-            dependent = await self._folder_transfers.list_dependent_folders(caller.account_id)
-            reply.dependent_folders.extend(map(serialize_dependent_folder, dependent.folders))
-            reply.dependent_folder_count = dependent.count
+            add_dependents(reply, await self._folder_transfers.list_dependent_folders(caller.account_id))
         return reply
+
+    async def FindTransferredFolder(
+        self, request: pb.FindTransferredFolderRequest, caller: Caller
+    ) -> pb.FindTransferredFolderResponse:
+        folder_id = serializers.parse_folder_id(request.folder_id)
+        folder = await self._folder_transfers.find_new_folder(caller, folder_id, request.path)
+        if folder is None:
+            return pb.FindTransferredFolderResponse(success=True)
+        own_path = folder.path if folder.is_own else ""
+        return pb.FindTransferredFolderResponse(success=True, folder_id=folder.entry_id, own_path=own_path)
 
     async def AnswerFolderOffer(
         self, request: pb.AnswerFolderOfferRequest, caller: Caller
@@ -90,7 +98,14 @@ def serialize_folder_offer(proposal: ProposedTransfer, viewer_id: str = "") -> p
     return message
 
 
-def serialize_dependent_folder(folder: DependentFolder) -> pb.DependentFolder:
+def add_dependents(reply: pb.ListFolderOffersResponse | pb.UserDetailsResponse, listed: DependentFolderList) -> None:
+    reply.dependent_folders.extend(map(_serialize_dependent_folder, listed.folders))
+    reply.dependent_folder_count = listed.count
+    reply.dependent_items.extend(pb.DependentItem(kind=item.kind, path=item.path) for item in listed.items)
+    reply.dependent_item_count = listed.item_count
+
+
+def _serialize_dependent_folder(folder: DependentFolder) -> pb.DependentFolder:
     return pb.DependentFolder(
         folder_id=folder.folder_id,
         path=folder.path,

@@ -86,6 +86,7 @@ class HistoryService(NotificationRpcs):
             reaches_others=preview.reaches_others,
             options=request.options,
             rewind_id=preview.rewind_id,
+            received_paths=preview.received_paths,
             change_token=preview.change_token,
         )
 

@@ -1147,6 +1147,7 @@ export interface PreviewRewindResponse {
   options?: RewindOptions;
   rewindId?: string;
   changeToken?: string;
+  receivedPaths?: string[];
 }
 
 export interface RewindChange {
@@ -1464,6 +1465,8 @@ export interface ListFolderOffersResponse {
   offers?: FolderOffer[];
   dependentFolders?: DependentFolder[];
   dependentFolderCount?: number;
+  dependentItems?: DependentItem[];
+  dependentItemCount?: number;
 }
 
 export interface DependentFolder {
@@ -1473,6 +1476,22 @@ export interface DependentFolder {
   memberCount?: number;
   editorEmails?: string[];
   offeredToEmail?: string;
+}
+
+export interface DependentItem {
+  kind?: string;
+  path?: string;
+}
+
+export interface FindTransferredFolderRequest {
+  folderId?: string;
+  path?: string;
+}
+
+export interface FindTransferredFolderResponse {
+  success?: boolean;
+  folderId?: string;
+  ownPath?: string;
 }
 
 export interface AnswerFolderOfferRequest {
@@ -2399,6 +2418,8 @@ export interface UserDetailsResponse {
   folderCount?: number;
   dependentFolders?: DependentFolder[];
   dependentFolderCount?: number;
+  dependentItems?: DependentItem[];
+  dependentItemCount?: number;
 }
 
 export interface ListPaymentsRequest {
@@ -3674,6 +3695,7 @@ export interface Requests {
   "SharingService/PreviewFolderTransfer": PreviewFolderTransferRequest;
   "SharingService/OfferFolder": OfferFolderRequest;
   "SharingService/ListFolderOffers": ListFolderOffersRequest;
+  "SharingService/FindTransferredFolder": FindTransferredFolderRequest;
   "SharingService/AnswerFolderOffer": AnswerFolderOfferRequest;
   "SharingService/CreateLink": CreateLinkRequest;
   "SharingService/ListLinks": ListLinksRequest;
@@ -3805,6 +3827,7 @@ export interface Responses {
   "SharingService/PreviewFolderTransfer": PreviewFolderTransferResponse;
   "SharingService/OfferFolder": OfferFolderResponse;
   "SharingService/ListFolderOffers": ListFolderOffersResponse;
+  "SharingService/FindTransferredFolder": FindTransferredFolderResponse;
   "SharingService/AnswerFolderOffer": AnswerFolderOfferResponse;
   "SharingService/CreateLink": CreateLinkResponse;
   "SharingService/ListLinks": ListLinksResponse;
@@ -3971,6 +3994,7 @@ export const READS: Method[] = [
   "SharingService/OpenShare",
   "SharingService/PreviewFolderTransfer",
   "SharingService/ListFolderOffers",
+  "SharingService/FindTransferredFolder",
   "SharingService/ListLinks",
   "SharingService/PreviewSharing",
   "SharingService/GetAudience",
@@ -4407,7 +4431,15 @@ export interface Events {
   "folder.offer_ended/expired": { path: string; entry_id: string; email: string };
   "folder.offer_ended/lapsed": { path: string; entry_id: string; email: string };
   "folder.transferred": { path: string; entry_id: string; email: string; bytes: number };
-  "folder.transferred/received": { path: string; entry_id: string; email: string; bytes: number };
+  "folder.transferred/received": {
+    path: string;
+    entry_id: string;
+    email: string;
+    bytes: number;
+    original_id: string;
+    original_parent_id: string;
+    original_name: string;
+  };
   "link.made": {
     path: string;
     entry_id: string;
@@ -4860,7 +4892,15 @@ export interface AccountEvents {
   "folder.offer_ended/expired": { path: string; entry_id: string; email: string };
   "folder.offer_ended/lapsed": { path: string; entry_id: string; email: string };
   "folder.transferred": { path: string; entry_id: string; email: string; bytes: number };
-  "folder.transferred/received": { path: string; entry_id: string; email: string; bytes: number };
+  "folder.transferred/received": {
+    path: string;
+    entry_id: string;
+    email: string;
+    bytes: number;
+    original_id: string;
+    original_parent_id: string;
+    original_name: string;
+  };
   "link.made": {
     path: string;
     entry_id: string;

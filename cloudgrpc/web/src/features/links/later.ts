@@ -5,7 +5,6 @@ export { AlbumsPage } from "./albums/pages.tsx";
 export { AlbumCards, allAlbums } from "./albums/parts.tsx";
 export { changeMembers } from "./album_items.ts";
 export { confirmAbandoningFolders } from "./ownership/dependent_folders.tsx";
-export { fetchShares } from "./views/access.ts";
 export { share } from "./views/dialog.tsx";
 export { JoinPage } from "./views/join.tsx";
 export { sharePhotos } from "./views/photos.tsx";

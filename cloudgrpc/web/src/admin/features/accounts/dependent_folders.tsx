@@ -1,6 +1,6 @@
-/** The shared folders that others lose when an account is disabled or deleted, and offers to transfer them. */
+/** What others lose when an account is disabled or deleted, and offers to transfer its folders. */
 import type { JSX } from "preact";
-import { withoutMarks } from "../../../lib/direction_marks.ts";
+import { describeKind, formatPath } from "../../../lib/dependent_items.ts";
 import { formatList, size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
 import type { DependentFolder, UserDetailsResponse, UserInfo } from "../../../lib/rpc_types.ts";
@@ -10,63 +10,90 @@ import { formatCount } from "../../lib/texts.ts";
 import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
 import { Section, Table } from "../../ui/parts.tsx";
 
-export type Dependencies = Pick<UserDetailsResponse, "dependentFolders" | "dependentFolderCount">;
+export type Dependencies = Pick<
+  UserDetailsResponse,
+  "dependentFolders" | "dependentFolderCount" | "dependentItems" | "dependentItemCount"
+>;
 
 const MAX_NAMES = 5;
 
 /** The first thing that the admin sees before disabling or deleting an account. */
 export function DependencyWarning({ of, advice }: { of: Dependencies; advice: string }): JSX.Element | null {
-  const { dependentFolders = [], dependentFolderCount: n = 0 } = of;
+  const { dependentFolders = [], dependentItems = [] } = of;
+  const n = countAll(of);
   if (!n) return null;
-  const names = dependentFolders.slice(0, MAX_NAMES).map(formatPath);
-  const folders = n > names.length ? `${names.join(", ")}, …` : formatList(names);
+  const names = [...dependentFolders, ...dependentItems].slice(0, MAX_NAMES).map(formatPath);
+  const items = n > names.length ? `${names.join(", ")}, …` : formatList(names);
   return (
     <div class="note warn">
       <Icon name="warning" />
       <p>
         <b>
           {t(
-            plural("Other people depend on {n} folder: {folders}.", "Other people depend on {n} folders: {folders}."),
-            { n, folders },
+            plural("Other people depend on {n} item: {items}.", "Other people depend on {n} items: {items}."),
+            { n, items },
           )}
         </b>{" "}
-        {advice}
+        {dependentFolders.some((folder) => folder.editorEmails) && advice} {describeHowToSave(of)}
       </p>
     </div>
   );
 }
 
-export function DependentFolders({ user, of }: { user: UserInfo; of: Dependencies }): JSX.Element | null {
-  const { dependentFolders = [], dependentFolderCount = 0 } = of;
-  if (!dependentFolderCount) return null;
-  const unlisted = dependentFolderCount - dependentFolders.length;
-  return (
-    <Section isPart title={t("Folders that others depend on")}>
-      <p class="hint">
-        {t(
-          user.disabledAt
-            ? "Members can't open these folders while the account is disabled. With the gateway's own key, you can offer each one to one of its editors."
-            : "The owner can transfer these folders in the Share dialog. If they've left, disable the account, then offer the folders here.",
-        )}
-      </p>
-      <Table
-        rows={dependentFolders}
-        id="folderId"
-        columns={[
-          [t("Folder"), (folder) => <bdi>{formatPath(folder)}</bdi>],
-          [t("Size"), (folder) => size(folder.sizeBytes), "num"],
-          [t("Members"), (folder) => formatCount(folder.memberCount), "num titled"],
-          [t("Status"), describeOffer, "quiet full"],
-          ["", (folder) => user.disabledAt && <OfferButton user={user} folder={folder} />, "num"],
-        ]}
-      />
-      {unlisted > 0 && <p>{t(plural("{n} other folder", "{n} other folders"), { n: unlisted })}</p>}
-    </Section>
+function countAll({ dependentFolderCount = 0, dependentItemCount = 0 }: Dependencies): number {
+  return dependentFolderCount + dependentItemCount;
+}
+
+function describeHowToSave({ dependentFolders = [], dependentItems }: Dependencies): string {
+  if (!dependentItems && dependentFolders.every((folder) => folder.editorEmails)) return "";
+  return t(
+    "Only folders with editors can be offered. To save other files, export them on the server before you delete the account.",
   );
 }
 
-function formatPath({ path = "" }: DependentFolder): string {
-  return withoutMarks(path.slice(1));
+export function DependentFolders({ user, of }: { user: UserInfo; of: Dependencies }): JSX.Element | null {
+  const { dependentFolders = [], dependentItems = [] } = of;
+  if (!countAll(of)) return null;
+  const unlisted = countAll(of) - dependentFolders.length - dependentItems.length;
+  const howToSave = describeHowToSave(of);
+  return (
+    <Section isPart title={t("Items that others depend on")}>
+      {dependentFolders.length > 0 && (
+        <>
+          <p class="hint">
+            {t(
+              user.disabledAt
+                ? "Members can't open these folders while the account is disabled. With the gateway's own key, you can offer each one to one of its editors."
+                : "The owner can transfer these folders in the Share dialog. If they've left, disable the account, then offer the folders here.",
+            )}
+          </p>
+          <Table
+            rows={dependentFolders}
+            id="folderId"
+            columns={[
+              [t("Folder"), (folder) => <bdi>{formatPath(folder)}</bdi>],
+              [t("Size"), (folder) => size(folder.sizeBytes), "num"],
+              [t("Members"), (folder) => formatCount(folder.memberCount), "num titled"],
+              [t("Status"), describeOffer, "quiet full"],
+              ["", (folder) => user.disabledAt && <OfferButton user={user} folder={folder} />, "num"],
+            ]}
+          />
+        </>
+      )}
+      {dependentItems.length > 0 && (
+        <Table
+          rows={dependentItems.map((item, index) => ({ ...item, key: String(index) }))}
+          id="key"
+          columns={[
+            [t("Name"), (item) => <bdi>{formatPath(item)}</bdi>],
+            [t("Type"), describeKind, "quiet full"],
+          ]}
+        />
+      )}
+      {unlisted > 0 && <p>{t(plural("{n} other item", "{n} other items"), { n: unlisted })}</p>}
+      {howToSave && <p class="hint">{howToSave}</p>}
+    </Section>
+  );
 }
 
 function describeOffer({ offeredToEmail: who, editorEmails }: DependentFolder): string {

@@ -20,7 +20,7 @@ import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { LanguageSelect } from "../../../ui/language_switch.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
-import { confirmAbandoningFolders, fetchShares } from "../../links/later.ts";
+import { confirmAbandoningFolders } from "../../links/later.ts";
 import { downloadUrl } from "../../files/later.ts";
 import { OnThisDayChoices } from "../../on_this_day/later.ts";
 import { ReopenButton } from "../closed_account.tsx";
@@ -354,36 +354,6 @@ function Close(): JSX.Element {
   );
 }
 
-const MAX_SHARED_NAMES = 5;
-
-/** Warn that other people will lose the items that the user has shared with them. */
-function MembersWarning(): JSX.Element {
-  return (
-    <Shown of={useFresh(() => fetchShares(""))}>
-      {(all) => {
-        const shares = all.filter(({ path }) => path);
-        const n = new Set(shares.map(({ sharedWithEmail }) => sharedWithEmail)).size;
-        const names = [...new Set(shares.map(({ path = "" }) => withoutMarks(path.split("/").at(-1)!)))];
-        const items = names.slice(0, MAX_SHARED_NAMES).join(", ") + (names.length > MAX_SHARED_NAMES ? ", …" : "");
-        return n > 0 && (
-          <div class="note warn">
-            <Icon name="warning" />
-            <p>
-              {t(
-                plural(
-                  "{n} person will immediately lose access to what you've shared, including any files they added: {items}. Ask them to copy what they need first.",
-                  "{n} people will immediately lose access to what you've shared, including any files they added: {items}. Ask them to copy what they need first.",
-                ),
-                { n, items },
-              )}
-            </p>
-          </div>
-        );
-      }}
-    </Shown>
-  );
-}
-
 /** The dialog for closing the account. It requires a new code, so that an unlocked phone isn't enough. */
 function CloseAccountDialog({ close }: { close: () => void }): JSX.Element {
   const email = account.value?.email ?? "";
@@ -418,7 +388,6 @@ function CloseAccountDialog({ close }: { close: () => void }): JSX.Element {
             })}
           </p>
         )}
-        <MembersWarning />
         <p>{t("Download your files first. You can't download them while your account is closed.")}</p>
         <Downloads withFiles />
         <CodePrompt email={email} step={step} error={work.error} />

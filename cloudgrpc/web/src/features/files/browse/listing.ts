@@ -292,9 +292,21 @@ async function handleLoadError(error: unknown): Promise<void> {
   // Another device may have renamed or moved the folder.
   const moved = isMissing && id && permission === "own" &&
     await call("FileService/ResolvePath", { folderId: id }).catch(() => undefined);
+  const transferredUrl = isMissing && !moved && isFolderList(path) && await findTransferredUrl(path).catch(() => "");
   if (listing.value.path !== path) return;
   listing.value = { ...createEmptyListing(path), error };
+  if (transferredUrl && isFolderList(address.value.path)) navigate(transferredUrl, { replace: true });
   if (moved && address.value.place === "files") navigate(pathTo(splitPath(moved.path)), { replace: true });
+}
+
+/** Return a folder's URL under its new owner, if it was transferred and the user can open it there. */
+async function findTransferredUrl(oldUrl: string): Promise<string | undefined> {
+  const old = parse(oldUrl);
+  const { folderId, ownPath } = await call("SharingService/FindTransferredFolder", {
+    folderId: old.place === "shared" ? old.parts[0] : "",
+    path: `/${folderFromUrl(old).names.join("/")}`,
+  });
+  return ownPath ? pathTo(splitPath(ownPath)) : folderId && `/shared/${folderId}`;
 }
 
 async function poll(): Promise<void> {

@@ -107,6 +107,11 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
           </div>
         )}
         {MODIFYING_ACTIONS.map(list)}
+        {preview?.receivedPaths?.map((path) => (
+          <p class="hint" key={path}>
+            {t("You received “{name}” after that time, so it will go back to how it arrived.", { name: path.slice(1) })}
+          </p>
+        ))}
         {preview?.reachesOthers && (
           <p class="hint">{t("People who have access through a link or share will see some of these changes.")}</p>
         )}

@@ -1,7 +1,7 @@
-/** Before an account is closed, show the folders that other people depend on, and offer to transfer them. */
+/** Before an account is closed, show what other people depend on, and offer to transfer its folders. */
 import type { JSX } from "preact";
 import { call, type Responses } from "../../../lib/api.ts";
-import { withoutMarks } from "../../../lib/direction_marks.ts";
+import { describeKind, formatPath } from "../../../lib/dependent_items.ts";
 import { size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
@@ -19,23 +19,25 @@ function fetchDependencies(): Promise<Dependencies> {
 /** Return whether to go on closing the account: either no one depends on its folders, or the user agrees. */
 export async function confirmAbandoningFolders(): Promise<boolean> {
   const first = await fetchDependencies();
-  if (!first.dependentFolders) return true;
+  if (!first.dependentFolders && !first.dependentItems) return true;
   return !!await openDialog<boolean>((close) => <DependentFolders first={first} close={close} />);
 }
 
 function DependentFolders({ first, close }: { first: Dependencies; close: (isSure?: boolean) => void }): JSX.Element {
   const { data = first, reload } = useFresh(fetchDependencies);
-  const { dependentFolders = [], dependentFolderCount = 0, offers = [] } = data;
-  const unlisted = dependentFolderCount - dependentFolders.length;
+  const { dependentFolders = [], dependentFolderCount = 0, dependentItems = [], dependentItemCount = 0, offers = [] } =
+    data;
+  const count = dependentFolderCount + dependentItemCount;
+  const unlisted = count - dependentFolders.length - dependentItems.length;
   return (
     <>
       <header>
-        <h2>{t("Other people depend on your folders")}</h2>
+        <h2>{t("Other people depend on your files")}</h2>
       </header>
       <div class="body transfer" tabIndex={0}>
         <p>
           {t(
-            "If you close your account, they'll immediately lose these folders, including the files they added. Transfer each folder to one of its editors, and wait until they've accepted.",
+            "If you close your account, they'll immediately lose these items, including the files they added. Transfer each folder to one of its editors, and wait until they've accepted.",
           )}
         </p>
         <ul class="items dependent-folders">
@@ -44,7 +46,7 @@ function DependentFolders({ first, close }: { first: Dependencies; close: (isSur
               <KindIcon kind="folder" />
               <div>
                 <b>
-                  <bdi>{withoutMarks(path.slice(1))}</bdi>
+                  <bdi>{formatPath({ path })}</bdi>
                 </b>
                 <small>{joinDetails(size(sizeBytes), t(plural("with {n} person", "with {n} people"), { n }))}</small>
               </div>
@@ -63,13 +65,31 @@ function DependentFolders({ first, close }: { first: Dependencies; close: (isSur
                 : <p class="hint">{t("To transfer this folder, first let someone edit it.")}</p>}
             </li>
           ))}
+          {dependentItems.map((item, index) => (
+            <li key={index}>
+              <KindIcon kind={item.kind === "file" || item.kind === "link" ? "other" : "folder"} />
+              <div>
+                <b>
+                  <bdi>{formatPath(item)}</bdi>
+                </b>
+                <small>{describeKind(item)}</small>
+              </div>
+            </li>
+          ))}
         </ul>
-        {unlisted > 0 && <p>{t(plural("{n} other folder", "{n} other folders"), { n: unlisted })}</p>}
+        {dependentItemCount > 0 && (
+          <p class="hint">
+            {t(
+              "To save files and their links, move them into a folder that you'll transfer. Albums can't be transferred.",
+            )}
+          </p>
+        )}
+        {unlisted > 0 && <p>{t(plural("{n} other item", "{n} other items"), { n: unlisted })}</p>}
       </div>
       <footer>
         <button type="button" class="button" onClick={() => close()}>{t("Not now")}</button>
-        <button type="button" class={dependentFolderCount ? "button bad" : "button main"} onClick={() => close(true)}>
-          {t(dependentFolderCount ? "Continue anyway" : "Continue")}
+        <button type="button" class={count ? "button bad" : "button main"} onClick={() => close(true)}>
+          {t(count ? "Continue anyway" : "Continue")}
         </button>
       </footer>
     </>

@@ -1,0 +1,138 @@
+"""Connect a transferred folder's old location with its new one.
+
+The record of a transfer is the new owner's `FolderReceived` event, which outlives the original folder and its owner's
+account. It's only used to tell people where to look: no request is ever forwarded, and it grants no access.
+"""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.accounts.notifications import OwnFolderTransferred
+from cloudgrpc.core.event_kinds import FolderTransferred
+from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.errors import Missing
+from cloudgrpc.meta.accounts import notifications
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.events.models import Event
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.models import Entry
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+
+# The most transfers in a row that a bookmark is followed through.
+MAX_FOLLOWED = 10
+
+# The events in both drives have this kind.
+_IS_TRANSFER = Event.kind == FolderTransferred.code
+
+
+@dataclass(frozen=True)
+class PastTransfer:
+    original_id: str
+    original_parent_id: str
+    original_name: str
+    folder_id: str
+    # "" if that account has been erased.
+    new_owner_email: str
+
+
+def find_new_folder(principal: Principal, folder_id: str, names: Sequence[str]) -> AccessibleEntry | None:
+    """Return the folder that was at a path until it was transferred, but only if the person can open it."""
+    entry_id, missing_names = _walk(tree.replace_nul(folder_id) or principal.root_id, names)
+    for _ in range(MAX_FOLLOWED):
+        new_location = _follow(entry_id, missing_names)
+        if new_location is None:
+            break
+        entry_id, missing_names = _walk(*new_location)
+        if not missing_names:
+            try:
+                return tree.resolve_folder(principal, entry_id)
+            except Missing:
+                continue
+    return None
+
+
+def is_gone_for_good(entry_id: str) -> bool:
+    """Return whether an entry has been transferred or permanently deleted."""
+    return not tree.is_retained(entry_id) or _follow(entry_id, missing_names=()) is not None
+
+
+def report_if_recreated(parent: AccessibleEntry, name: str, folder_id: str) -> None:
+    """Tell a drive's owner if a sync app has just created a folder where a transferred one used to be.
+
+    An app does this to upload the changes that it hadn't synced before the transfer.
+    """
+    transfer = _find_by_place(parent.entry_id, name)
+    if transfer and transfer.new_owner_email:
+        path = tree.get_owner_path(folder_id)
+        notification = OwnFolderTransferred(name=name, owner=transfer.new_owner_email, unsynced_path=path)
+        notifications.add(parent.owner_email, notification)
+
+
+def list_recreated_ids(owner_id: str) -> set[str]:
+    """Return the non-empty folders in a drive that have taken the place of a transferred one."""
+    is_given_away = _IS_TRANSFER & (Event.code == FolderTransferred.code)
+    folder_ids = set()
+    for (details,) in rows(Event.select(Event.details).where(is_given_away, Event.account_id == owner_id)):
+        transfer = _find_by_original(json.loads(details).get("entry_id", ""))
+        if transfer is None:
+            continue
+        entry = tree.find_live_child(transfer.original_parent_id, transfer.original_name)
+        if entry is None or entry.entry_id == transfer.original_id:
+            continue
+        if Entry.select().where(Entry.parent == entry.entry_id).exists():
+            folder_ids.add(entry.entry_id)
+    return folder_ids
+
+
+def _walk(entry_id: str, names: Sequence[str]) -> tuple[str, Sequence[str]]:
+    """Follow a path as far as it exists, without checking access. Return the last entry and the remaining names."""
+    while names and (child := tree.find_live_child(entry_id, names[0])):
+        entry_id, names = child.entry_id, names[1:]
+    return entry_id, names
+
+
+def _follow(entry_id: str, missing_names: Sequence[str]) -> tuple[str, Sequence[str]] | None:
+    """Translate a path through one transfer: of its first missing folder, of the entry, or of a folder above it."""
+    if missing_names and (transfer := _find_by_place(entry_id, missing_names[0])):
+        return transfer.folder_id, missing_names[1:]
+    names = list(missing_names)
+    while (transfer := _find_by_original(entry_id)) is None:
+        entry = Entry.get_or_none(Entry.entry_id == entry_id)
+        if entry is None or entry.parent_id is None:
+            return None
+        names.insert(0, entry.name)
+        entry_id = entry.parent_id
+    return transfer.folder_id, names
+
+
+def _find_by_original(entry_id: str) -> PastTransfer | None:
+    return next(iter(_list_with_fact("original_id", entry_id)), None)
+
+
+def _find_by_place(parent_id: str, name: str) -> PastTransfer | None:
+    transfers = _list_with_fact("original_parent_id", parent_id)
+    return next((transfer for transfer in transfers if name_key(transfer.original_name) == name_key(name)), None)
+
+
+def _list_with_fact(fact: str, entry_id: str) -> list[PastTransfer]:
+    """Return the matching transfers, newest first. Transfers are rare, so the index of event kinds is enough."""
+    if not entry_id:
+        return []
+    owner_email = Account.select(Account.email).where(Account.account_id == Event.account_id)
+    query = Event.select(Event.event_id, Event.details, owner_email)
+    query = query.where(_IS_TRANSFER, Event.details.contains(entry_id))
+    transfers = []
+    for _, details, email in sorted(rows(query), reverse=True):
+        facts = json.loads(details)
+        if facts.get(fact) == entry_id:
+            original = facts["original_id"], facts["original_parent_id"], facts["original_name"]
+            transfers.append(PastTransfer(*original, folder_id=facts["entry_id"], new_owner_email=email or ""))
+    return transfers

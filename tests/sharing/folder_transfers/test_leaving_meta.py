@@ -1,0 +1,115 @@
+"""Test what others would lose with an account, and what a transfer leaves at the folder's old location."""
+
+from __future__ import annotations
+
+import pytest
+
+from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
+from cloudgrpc.core.accounts.notifications import from_stored
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES
+from cloudgrpc.errors import DavRefused, Missing, ShareEnded
+from cloudgrpc.meta.accounts import access_keys, notification_lists
+from cloudgrpc.meta.files import changes
+from cloudgrpc.meta.sharing import dependent_folders, folder_transfers, past_transfers, sharing
+from cloudgrpc.meta.webdav import write_operations
+from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from support.metadata.meta_database import LIMITS
+
+pytestmark = pytest.mark.quick
+
+
+def list_items(office):
+    return [
+        (item.kind, item.path) for item in office.db.read(dependent_folders.list_for, office.owner.account_id).items
+    ]
+
+
+def read_notifications(database, person):
+    listed = database.read(notification_lists.list_all, person.account_id)
+    return "\n".join(str(from_stored(row.kind, row.facts)) for row in listed)
+
+
+def test_dependent_items_are_what_no_transfer_would_save(office, database):
+    owner = office.owner
+    budget, deleted = (database.put(owner, name, 1) for name in ("Budget.xlsx", "deleted.txt"))
+    for file_id in (budget, deleted, office.quote):
+        office.share(file_id, office.editor, "write")
+        office.link(file_id)
+    database.run(changes.trash, owner, deleted)
+    office.link(database.mkdir(owner, "Homework"), access="drop")
+    office.link(database.mkdir(owner, "Unused"), access="join_read")
+    database.run(
+        sharing.share, owner, database.mkdir(owner, "New"), database.enroll().email, sharing.Terms("write", None)
+    )
+    shared = [("file", "/Budget.xlsx"), ("folder", "/New")]
+    assert list_items(office) == [*shared, ("file_request", "/Homework"), ("link", "/Budget.xlsx")]
+    database.sql("UPDATE link SET until_at = 1")
+    assert list_items(office) == shared
+
+
+def test_bookmark_leads_to_transferred_folder_only_for_those_who_can_open_it(office, database):
+    def find(person, folder_id, *names):
+        found = database.read(past_transfers.find_new_folder, person, folder_id, names)
+        return found and found.entry_id
+
+    inner, above = office.add_member(office.mbarga), office.add_member(office.parent)
+    clients = office.transfer().entry_id
+    mbarga = office.find(office.editor, "Clients/Mbarga").entry_id
+    assert find(office.editor, office.clients) == clients
+    assert find(office.owner, "", "Office", "Clients", "Mbarga") == find(inner, office.mbarga) == mbarga
+    assert find(inner, office.clients) is None
+    assert find(above, office.parent, "Clients") is None
+    assert find(office.viewer, office.clients, "Unknown") is None
+    with pytest.raises(Missing):
+        office.find(office.viewer, "Mbarga", office.clients)
+
+    database.run(changes.purge, office.owner, office.clients)
+    database.sweep()
+    offered = database.run(folder_transfers.offer, office.editor, clients, office.owner.email, "")
+    returned = office.accept(offered.offer.offer_id, person=office.owner)
+    assert find(office.viewer, office.clients) == returned.entry_id
+
+
+def test_deleting_old_copy_removes_only_that_users_tombstone(office, database):
+    def delete(person, *names):
+        database.run(write_operations.delete, DavRequest(person, ("shared", *names), is_by_app=True), LIMITS)
+
+    removed = database.enroll()
+    database.run(sharing.unshare, office.owner, office.share(office.clients, removed))
+    with pytest.raises(ShareEnded):
+        delete(removed, office.owner.email, "Clients", "Mbarga")
+
+    folder = office.transfer()
+    delete(office.viewer, office.owner.email, "Clients", "Mbarga")
+    assert database.read(sharing.list_ended, office.viewer), "other files may have unsynced changes"
+    with pytest.raises(DavRefused):
+        delete(office.viewer)
+    delete(office.viewer, office.owner.email, "Clients")
+    assert not database.read(sharing.list_ended, office.viewer)
+    assert database.read(sharing.list_ended, office.editor)
+    delete(office.editor, office.owner.email)
+    assert not database.read(sharing.list_ended, office.editor)
+    assert office.find(office.viewer, "Mbarga/quote.txt", folder.entry_id)
+
+
+def test_unsynced_changes_are_reported_to_former_owner_and_listed(office, database):
+    office.transfer()
+    for name in ("Other", "Clients"):
+        assert "unsynced" not in read_notifications(database, office.owner)
+        request = DavRequest(office.owner, ("Office", name), is_by_app=True)
+        database.run(write_operations.make_folder, request, NO_ATTRIBUTES, LIMITS)
+    assert "your own folder /Office/Clients" in read_notifications(database, office.owner)
+    edit = database.put(office.owner, "edit.txt", 1, parent_id=office.find(office.owner, "Office/Clients").entry_id)
+    assert list_items(office) == [("unsynced", "/Office/Clients")]
+    database.run(changes.trash, office.owner, edit)
+    assert list_items(office) == []
+
+
+def test_transfer_mentions_old_copy_only_to_members_who_sync_a_computer(office, database):
+    with_phone = office.add_member(office.clients)
+    for member, client in ((office.viewer, "mirall/3.16"), (with_phone, "Nextcloud-android/3.30")):
+        database.run(access_keys.create, member.email, AccessKeyOptions("app", is_for_device=True), client, LIMITS)
+    database.sql("UPDATE access_key SET client = digest, last_used_at = 1")
+    office.transfer()
+    assert "your computer" in read_notifications(database, office.viewer)
+    assert read_notifications(database, with_phone) == f"Clients now belongs to {office.editor.email}"
