@@ -45,6 +45,27 @@ def test_content_search_combines_path_and_contents_and_omits_name_matches(drive:
     assert drive.find(alice, "") == drive.find(alice, "-") == []
 
 
+def test_words_together_rank_first_and_paging_returns_each_file_once(drive: Documents, alice: Caller) -> None:
+    filler = "et ainsi de suite " * 20
+    drive.add("apart.pdf", f"{'Jean ' * 20}{filler}{'Mbarga ' * 20}")
+    drive.add("near.pdf", "Jean Jean Ndi écrit à Paul Mbarga Mbarga")
+    drive.add("together.pdf", f"{'Jean ' * 400}{filler}\f{filler}\fJean Mbarga")
+    hits = drive.search(alice, "jean mbarga").hits
+    assert [hit.entry.name for hit in hits] == ["together.pdf", "near.pdf", "apart.pdf"]
+    assert hits[0].content_match.page == 3
+    assert sorted(hit.path for hit in drive.search(alice, "jean mbarga", limit=2).hits) == sorted(
+        hit.path for hit in hits
+    )
+
+
+def test_name_search_finds_other_spellings(drive: Documents, alice: Caller) -> None:
+    names = {"cnps": "C.N.P.S.pdf", "ndiaye": "N’Diaye.pdf", "677003456": "677 00 34 56.pdf", "150000": "150 000.pdf"}
+    for name in names.values():
+        drive.add(name)
+    for query, name in names.items():
+        assert drive.find(alice, query, names=True) == [name]
+
+
 def test_name_search_finds_plurals_phrases_and_ignores_articles(drive: Documents, alice: Caller) -> None:
     for name in ("Facture 12.pdf", "Tax_return.pdf", "Return tax.pdf", "Baux Mbarga.pdf", "Bail Ndi.pdf"):
         drive.add(name)

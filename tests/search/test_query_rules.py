@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import permutations
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -99,6 +101,63 @@ def test_contents_do_not_match_other_parts_of_words(query: str, text: str) -> No
 def test_amount_is_found_without_its_thousands_separators(amount: str) -> None:
     assert show("1245000", f"Net : {amount} FCFA") == f"Net : [{' '.join(amount.split())}] FCFA"
     assert find("1245000", "1, 245 et 000") is None
+
+
+@pytest.mark.parametrize(
+    "spellings",
+    [
+        ("150 000", "150000", "150,000", "150.000", "150\u202f000", "150 000F", "150 000,00"),
+        ("12 500 000", "12500000", "12,500,000", "12.500.000"),
+        ("677123456", "677 12 34 56", "6 77 12 34 56", "677-12-34-56", "677 123 456", "+237677123456"),
+        ("699887766", "(+237) 699 88 77 66", "00237699887766", "237699887766", "+237 6 99 88 77 66"),
+        ("06 12 34 56 78", "0612345678", "+33 6 12 34 56 78", "06.12.34.56.78"),
+        ("0712 345 678", "+254712345678", "0712345678"),
+        ("1 250,50", "1,250.50", "1250.5", "1.250,5"),
+        ("15/03/2025", "2025-03-15", "15.3.25", "15 mars 2025", "March 15th, 2025", "03/15/2025"),
+        ("1er août 2025", "01/08/2025"),
+        ("FAC-00153", "FAC-153", "fac00153", "FAC_0153"),
+        ("N'Diaye", "ndiaye", "N’DIAYE"),
+        ("Eto'o", "etoo"),
+        ("C.N.P.S.", "cnps"),
+    ],
+    ids=lambda spellings: spellings[0],
+)
+def test_each_spelling_finds_the_others_in_names_and_contents(spellings: tuple[str, ...]) -> None:
+    for query, written in permutations(spellings, 2):
+        assert matches_name(query, f"Note {written}.pdf"), (query, written)
+        assert "[" in show(query, f"Note : {written} fin"), (query, written)
+
+
+@pytest.mark.parametrize(
+    ("query", "text", "is_found"),
+    [
+        ("153", "FAC-00153", True),
+        ("153", "FAC-20153", False),
+        ("485000", "12 485 000 970 000", True),
+        ("970 000", "12 485 000 970 000", True),
+        ("485000", "485 sacs à 12 000", False),
+        ("150 000", "150 sacs à 2 000", False),
+        ("150 000", "1500000 2150000", False),
+        ("15000000", "115000000", False),
+        ("2025 2026", "En 2026, comme en 2025", True),
+        ("2025 150 000", "150000 en 2025", True),
+        ("677123456", "677 12 56 34", False),
+        ("12,5", "125 et 12,55", False),
+        ("03/04/2025", "04/03/2025", False),
+        ("15/03/2025", "15/04/2025 03", False),
+        ("31/31/2025", "31/31/2025", True),
+        ("cnps", "c'est p. 3, n'est-ce s", False),
+    ],
+)
+def test_number_matches_only_the_same_number(query: str, text: str, is_found: bool) -> None:
+    assert (find(query, text) is not None) == is_found
+
+
+@pytest.mark.lengthy
+@given(st.from_regex(r"[+(]?[0-9]{1,4}([ ,./-][0-9]{1,4}){0,5}", fullmatch=True))
+def test_any_number_is_found_as_it_was_written(number: str) -> None:
+    assert matches_name(number, number)
+    assert find(number, f"ref {number} fin")
 
 
 def test_query_of_only_quotation_marks_does_not_match_everything() -> None:

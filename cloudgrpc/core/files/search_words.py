@@ -8,6 +8,7 @@ from typing import NamedTuple
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.files.paths import MAX_NAME_BYTES
 from cloudgrpc.core.search.query import Term, list_other_forms, parse_query
+from cloudgrpc.core.search.spellings import list_spellings
 from cloudgrpc.core.search.word_lists import WORD
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.text.collation import fold, split_key_parts
@@ -22,6 +23,8 @@ class _NameRule(NamedTuple):
     pattern: re.Pattern[str]
     # A matching name contains at least one spelling from each of these lists.
     spellings: list[list[str]]
+    # Or else its sort key has one of these lists of parts.
+    other_key_parts: list[list[str]]
 
 
 class SearchWords:
@@ -53,9 +56,9 @@ class SearchWords:
 
         The longest words come first, because they tend to be rarer.
         """
-        words = [spellings for bit, rule in self._rules if bit & wanted for spellings in rule.spellings]
-        words.sort(key=lambda spellings: min(map(len, spellings)), reverse=True)
-        return [[split_key_parts(spelling) for spelling in spellings] for spellings in words]
+        words = [(spellings, rule) for bit, rule in self._rules if bit & wanted for spellings in rule.spellings]
+        words.sort(key=lambda word: min(map(len, word[0])), reverse=True)
+        return [[*map(split_key_parts, spellings), *rule.other_key_parts] for spellings, rule in words]
 
 
 def _build_rule(term: Term) -> _NameRule:
@@ -65,7 +68,9 @@ def _build_rule(term: Term) -> _NameRule:
         forms = list_other_forms(word)
         patterns.append(f"(?:{'|'.join([re.escape(word), *map(_build_form_pattern, forms)])})")
         spellings.append(_drop_longer([word, *forms]))
-    return _NameRule(re.compile(r"[\W_]*".join(patterns)), spellings)
+    others = list_spellings(term.whole)
+    pattern = "|".join([r"[\W_]*".join(patterns), *(other.pattern for other in others)])
+    return _NameRule(re.compile(pattern), spellings, [other.key_parts for other in others])
 
 
 def _build_form_pattern(form: str) -> str:

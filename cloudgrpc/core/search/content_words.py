@@ -10,6 +10,7 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from cloudgrpc.core.search.query import list_other_forms
+from cloudgrpc.core.search.spellings import Spelling, list_spellings, may_be_separate_words
 from cloudgrpc.core.search.word_lists import (
     FREQUENCY_LINES,
     LETTER,
@@ -49,21 +50,26 @@ class ContentWords:
     def __init__(self, terms: Mapping[int, Term]) -> None:
         self.terms = terms
         self._words: dict[int, list[_Word]] = {}
+        self._spellings: dict[int, list[Spelling]] = {}
         # The patterns that find each term in text that `fold` has normalised.
         self.patterns: dict[int, re.Pattern[str]] = {}
-        # The terms with several words, which must be next to each other.
+        # The terms that may have several words, which must be next to each other.
         self.phrases = 0
         for bit, term in terms.items():
-            words = split_words(term.text)
+            # Each group of "150 000" needs the whole number, because "000" is in every invoice.
+            is_group = term.text != term.whole and not may_be_separate_words(term.whole)
+            words = split_words(term.whole if is_group else term.text)
             if not words:
                 continue
             # A single letter would be the start of a word in every document.
-            ends_openly = not term.is_quoted and term.text[-1].isalnum() and len(words[-1]) > 1
+            ends_openly = not (term.is_quoted or is_group) and term.text[-1].isalnum() and len(words[-1]) > 1
             parts = [(word, False) for word in words[:-1]] + [(words[-1], ends_openly)]
             self._words[bit] = [_build_word(word, is_prefix=is_prefix) for word, is_prefix in parts]
             patterns = [_build_pattern(word, is_prefix=is_prefix) for word, is_prefix in parts]
-            self.patterns[bit] = re.compile(r"[\W_]*".join(patterns))
-            if len(words) > 1:
+            as_typed = r"[\W_]*".join(patterns)
+            spellings = self._spellings[bit] = list_spellings(term.whole)
+            self.patterns[bit] = re.compile("|".join([as_typed, *(spelling.pattern for spelling in spellings)]))
+            if len(words) > 1 or spellings:
                 self.phrases |= bit
         self.all = sum(self._words)
 
@@ -78,9 +84,12 @@ class ContentWords:
             weight: float = FREQUENCY_LINES
             if bit & wanted:
                 for word in words:
-                    weight = min(weight, _weigh(word, word_list))
-                    if not weight:
-                        return 0
+                    weight = weight and min(weight, _weigh(word, word_list))
+                for spelling in self._spellings[bit]:
+                    if weight < 1 and spelling.may_be_in(word_list):
+                        weight = 1
+                if not weight:
+                    return 0
             total += weight
         return math.ceil(SCORE_SCALE * total / math.log(math.e + len(word_list) / _TYPICAL_LIST_BYTES))
 

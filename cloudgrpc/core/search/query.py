@@ -10,6 +10,7 @@ import re
 import unicodedata
 from dataclasses import dataclass
 
+from cloudgrpc.core.search.spellings import NUMBER
 from cloudgrpc.core.search.word_lists import WORD
 from cloudgrpc.text.collation import fold
 
@@ -37,17 +38,22 @@ class Term:
 
     text: str
     is_quoted: bool = False
+    # The typed word or number whose other `spellings` also match. Each group in "150 000" has the whole number here.
+    whole: str = ""
 
 
 def parse_query(text: str) -> list[Term]:
     """Return the distinct terms that a result must have. Articles are dropped, unless there's nothing else."""
     folded = fold(text)
+    numbers = {position: number[0] for number in NUMBER.finditer(folded) for position in range(*number.span())}
     terms = []
-    for phrase, word in _PHRASE_OR_WORD.findall(folded):
+    for match in _PHRASE_OR_WORD.finditer(folded):
+        phrase, word = (group.strip() for group in match.groups(""))
         if WORD.search(phrase):
-            terms.append(Term(phrase.strip(), is_quoted=True))
+            terms.append(Term(phrase, is_quoted=True, whole=phrase if NUMBER.fullmatch(phrase) else ""))
         else:
-            terms += [Term(_ELISION.sub("", part)) for part in _SEPARATED.findall(phrase or word)]
+            number = numbers.get(match.start())
+            terms += [Term(_ELISION.sub("", part), whole=number or part) for part in _SEPARATED.findall(phrase or word)]
     typed = unicodedata.normalize("NFC", text).split()
     articles = set(ARTICLES)
     if "thé" in map(str.lower, typed):

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-from bisect import bisect_left, bisect_right
+from bisect import bisect_right
 from dataclasses import dataclass
 from functools import lru_cache
-from itertools import islice
+from itertools import islice, pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
 from cloudgrpc.core.search.word_lists import PAGE_BREAK
@@ -21,7 +21,11 @@ SNIPPET_LETTERS = 160
 LEAD_LETTERS = 30
 ELLIPSIS = "…"
 # The number of occurrences of each term that are considered for the snippet.
-_MAX_OCCURRENCES = 30
+_MAX_OCCURRENCES = 300
+# Words are still together with " de la " between them.
+_MAX_GAP_LETTERS = 7
+# More than any word list scores, so that closeness comes first.
+_CLOSENESS_SCORE = 200_000
 
 _NON_ASCII = re.compile(r"[^\x00-\x7f]")
 _SPACES = re.compile(r"\s+")
@@ -40,6 +44,18 @@ class ContentMatch:
     score: int
     # Whether the snippet names the place where a photo was taken.
     is_place: bool = False
+
+
+class _Passage(NamedTuple):
+    """A place for the snippet. Better ones sort first."""
+
+    missing_count: int
+    widest_gap: int
+    start: int
+
+    @property
+    def is_together(self) -> bool:
+        return not self.missing_count and self.widest_gap <= _MAX_GAP_LETTERS
 
 
 class _FoldedText:
@@ -67,19 +83,25 @@ def find_match(stored: StoredText, words: ContentWords, wanted: int, score: int)
     """Return the snippet for a document whose word list has the `wanted` terms, or None if it lacks a phrase."""
     text = stored.text
     folded = _FoldedText(text)
-    occurrences = []
-    for bit, pattern in words.patterns.items():
-        if bit & wanted:
-            starts = [match.start() for match in islice(pattern.finditer(folded.text), _MAX_OCCURRENCES)]
-            if not starts and bit & words.phrases:
-                return None
-            occurrences += [(start, bit) for start in starts]
-    anchor = _choose_anchor(sorted(occurrences))
+    # The groups of one number share a pattern.
+    patterns = list(dict.fromkeys(words.patterns.values()))
+    limit = _MAX_OCCURRENCES if len(patterns) > 1 else 1
+    occurrences = {pattern: list(islice(pattern.finditer(folded.text), limit)) for pattern in patterns}
+    if any(bit & wanted & words.phrases and not occurrences[pattern] for bit, pattern in words.patterns.items()):
+        return None
+    found_lists = [occurrences[pattern] for bit, pattern in words.patterns.items() if bit & wanted]
+    rarest = min(filter(None, found_lists), key=len, default=[])
+    passage = _find_best_passage(rarest, patterns)
+    anchor = passage.start
+    if len(patterns) > 1:
+        # A word that's in the file's path counts as near the others.
+        is_near = passage.missing_count <= len({pattern for bit, pattern in words.patterns.items() if not bit & wanted})
+        score += _CLOSENESS_SCORE * (is_near + passage.is_together)
     # A match that begins in the snippet may end after it.
     nearby = max(0, anchor - LEAD_LETTERS), anchor + 3 * SNIPPET_LETTERS
     spans = sorted(
         (folded.to_original(match.start()), folded.to_original(match.end()))
-        for pattern in words.patterns.values()
+        for pattern in patterns
         for match in pattern.finditer(folded.text, *nearby)
     )
     position = folded.to_original(anchor)
@@ -87,15 +109,26 @@ def find_match(stored: StoredText, words: ContentWords, wanted: int, score: int)
     return ContentMatch(_cut_snippet(text, position, spans), page, score)
 
 
-def _choose_anchor(occurrences: list[tuple[int, int]]) -> int:
-    """Return the start of the earliest occurrence that has the most different terms soon after it."""
-    best_start, best_count = 0, 0
-    for index, (start, _) in enumerate(occurrences):
-        end = bisect_left(occurrences, (start + SNIPPET_LETTERS - LEAD_LETTERS, 0))
-        count = len({bit for _, bit in occurrences[index:end]})
-        if count > best_count:
-            best_start, best_count = start, count
-    return best_start
+def _find_best_passage(occurrences: list[re.Match[str]], patterns: list[re.Pattern[str]]) -> _Passage:
+    """Look around one term's occurrences for the place where the most terms are closest together."""
+    best = _Passage(len(patterns), 0, 0)
+    for occurrence in occurrences:
+        spans = sorted(filter(None, (_find_nearest(pattern, occurrence) for pattern in patterns)))
+        widest_gap = max((after[0] - before[1] for before, after in pairwise(spans)), default=0)
+        best = min(best, _Passage(len(patterns) - len(spans), widest_gap, spans[0][0]))
+        if best.is_together:
+            break
+    return best
+
+
+def _find_nearest(pattern: re.Pattern[str], occurrence: re.Match[str]) -> tuple[int, int] | None:
+    """Return the span of the match that's nearest to an occurrence, if both would fit in a snippet."""
+    if pattern == occurrence.re:
+        return occurrence.span()
+    start, end = occurrence.span()
+    reach = SNIPPET_LETTERS - LEAD_LETTERS
+    matches = pattern.finditer(occurrence.string, max(0, end - reach), start + reach)
+    return min((match.span() for match in matches), key=lambda span: max(span[0] - end, start - span[1]), default=None)
 
 
 def _cut_snippet(text: str, position: int, spans: list[tuple[int, int]]) -> list[SnippetPart]:

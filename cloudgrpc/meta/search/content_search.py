@@ -107,6 +107,8 @@ def search(
         checked_count = matches.index(confirmed[fitting_count][0])
     hits = search_scopes.load_hits(principal, paths[:fitting_count])
     hits = [replace(hit, content_match=content_match) for hit, (_, content_match) in zip(hits, confirmed, strict=False)]
+    # The texts show which files have the words together. The cursor keeps the word lists' order, so no file is skipped.
+    hits.sort(key=lambda hit: hit.content_match.score if hit.content_match else 0, reverse=True)
     hidden_count = sum(number < checked_count for number in hidden_numbers)
     page = SearchPage(hits, len(unread_ids), hidden_count, sweep.is_any_waiting(unread_ids))
     if checked_count < len(matches):
