@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 50136da08ceb758fba09ad4206da1d1f98ff310a78c088278f2d56224a1274d0
+# sha256 of the proto: a8acd7f2084f8e975ca9ea24f5988bf3ade037a96ff229bf9b3e2330f017b672

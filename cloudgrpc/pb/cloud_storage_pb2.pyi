@@ -6513,6 +6513,7 @@ class ShareWithListRequest(_message.Message):
     PERMISSION_FIELD_NUMBER: _builtins.int
     UNTIL_FIELD_NUMBER: _builtins.int
     NOTIFY_FIELD_NUMBER: _builtins.int
+    PREVIEW_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     addresses: _builtins.str
@@ -6523,6 +6524,8 @@ class ShareWithListRequest(_message.Message):
     """see ShareFileRequest for permission, until and notify"""
     until: _builtins.str
     notify: _builtins.bool
+    preview: _builtins.bool
+    """only parse the addresses, without sharing anything; file_id isn't needed"""
     def __init__(
         self,
         *,
@@ -6532,10 +6535,11 @@ class ShareWithListRequest(_message.Message):
         permission: _builtins.str = ...,
         until: _builtins.str = ...,
         notify: _builtins.bool = ...,
+        preview: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["addresses", b"addresses", "file_id", b"file_id", "notify", b"notify", "permission", b"permission", "session_token", b"session_token", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["addresses", b"addresses", "file_id", b"file_id", "notify", b"notify", "permission", b"permission", "preview", b"preview", "session_token", b"session_token", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7535,6 +7539,7 @@ class AccessGrant(_message.Message):
     ALBUM_NAME_FIELD_NUMBER: _builtins.int
     CAN_WRITE_FIELD_NUMBER: _builtins.int
     STATE_FIELD_NUMBER: _builtins.int
+    IS_FOLDER_FIELD_NUMBER: _builtins.int
     PATH_FIELD_NUMBER: _builtins.int
     UNTIL_FIELD_NUMBER: _builtins.int
     HAS_PASSWORD_FIELD_NUMBER: _builtins.int
@@ -7561,6 +7566,8 @@ class AccessGrant(_message.Message):
     """true if the reader can also edit or upload"""
     state: _builtins.str
     """"active", or the reason it's paused, as in LinkInfo; expired shares and links are omitted"""
+    is_folder: _builtins.bool
+    """true if file_id is a folder; not set in the preview of a folder transfer"""
     path: _builtins.str
     """The remaining fields are only set in the preview of a folder transfer.
     starts with the transferred folder's name, e.g. Clients/Mbarga; "" for access through a parent folder
@@ -7583,6 +7590,7 @@ class AccessGrant(_message.Message):
         album_name: _builtins.str = ...,
         can_write: _builtins.bool = ...,
         state: _builtins.str = ...,
+        is_folder: _builtins.bool = ...,
         path: _builtins.str = ...,
         until: _builtins.str = ...,
         has_password: _builtins.bool = ...,
@@ -7590,7 +7598,7 @@ class AccessGrant(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_name", b"album_name", "can_write", b"can_write", "email", b"email", "file_id", b"file_id", "filename", b"filename", "full_name", b"full_name", "has_password", b"has_password", "is_inherited", b"is_inherited", "kind", b"kind", "label", b"label", "link_id", b"link_id", "path", b"path", "state", b"state", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_name", b"album_name", "can_write", b"can_write", "email", b"email", "file_id", b"file_id", "filename", b"filename", "full_name", b"full_name", "has_password", b"has_password", "is_folder", b"is_folder", "is_inherited", b"is_inherited", "kind", b"kind", "label", b"label", "link_id", b"link_id", "path", b"path", "state", b"state", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

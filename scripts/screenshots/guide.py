@@ -55,7 +55,7 @@ def show_computer(tab: BrowserTab) -> None:
 def show_share(tab: BrowserTab) -> None:
     tab.page.goto("/")
     tab.menu("Documents", "Share")
-    tab.sees("Create link")
+    tab.sees("Public link")
 
 
 def show_payment(tab: BrowserTab) -> None:

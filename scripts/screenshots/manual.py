@@ -49,13 +49,12 @@ def set_up_phone(tab: BrowserTab, customer: GrpcUser) -> Views:
 def share_folders(tab: BrowserTab) -> Views:
     tab.page.goto("/")
     tab.menu("Family", "Share")
-    tab.page.get_by_text("Invite people", exact=True).click()
     tab.sees("bob@example.org")
     yield "invite-people", _find_dialog(tab)
     tab.page.goto("/")
     tab.menu("Wedding", "Share")
-    tab.press("Create link")
-    tab.sees("Anyone with the link can download")
+    tab.press("Create Public link")
+    tab.sees("No account needed")
     yield "public-link", _find_dialog(tab)
 
 

@@ -14,6 +14,7 @@ from support.clients.admin_cli import admin, admin_key
 from support.clients.android import AndroidAppModel, CameraFile
 from support.clients.browser_tab import CHROMIUM_PROGRAMS, launch_browser
 from support.clients.console_tab import ConsoleTab
+from support.clients.sharing_tab import panel_row
 from support.installed_programs import installed
 from support.media_files import jpeg
 from support.program import HOST, free_port
@@ -95,10 +96,11 @@ def test_child_signs_in_with_link_from_admin_console_and_backs_up_photo(make_clu
 
     # The web app explains the limitations of a home server.
     lea.menu(film.name, "Share")
-    expect(lea.page.get_by_role("dialog")).to_contain_text("même si vous les partagez par WhatsApp")
-    lea.press("Invite people", "tab")
-    lea.press("Share with {name}", name="Papa")
-    expect(lea.page.get_by_role("combobox", name="papa@no-mail.invalid")).to_have_value("read")
+    lea.sees("Links only work on this local network.")
+    lea.press("Add people")
+    lea.touch(lea.page.get_by_role("option", name="Papa"))
+    lea.press("Invite {n} person", n=1)
+    expect(panel_row(lea, "papa")).to_contain_text(lea.say("Can view"))
     lea.page.goto("/connect")
     lea.field("Platform").select_option("Android")
     expect(lea.page.get_by_role("main")).to_contain_text("photos prises hors de chez vous")

@@ -83,14 +83,20 @@ def test_album_is_shown_as_gallery_and_menus_start_with_common_actions(visit, us
     )
 
 
-def test_share_dialog_offers_link_first_but_always_shows_who_has_access(visit, user):
+def test_share_panel_has_few_controls_and_always_shows_who_has_access(visit, user):
     user.mkdir("Private")
     user.share(user.mkdir("Club"), "friend@example.org")
     tab = visit(user, "/", "phone")
     tab.menu("Private", "Share")
-    tab.sees("Create link")
+    tab.sees("Off · for people without an account")
     options = [name for name in list_controls(tab.page.get_by_role("dialog")) if name not in ("Close", "Other apps")]
-    assert options == ["Send a link", "Invite people", "Request files", "Send on WhatsApp", "Create link"]
+    assert [" ".join(name.split()) for name in options] == [
+        "Add people",
+        "Create Public link",
+        "Send public link on WhatsApp",
+        "Create Invitation link",
+        "Create File request",
+    ]
     tab.press("Close")
     tab.menu("Club", "Share")
     tab.sees("friend@example.org")

@@ -92,15 +92,20 @@ class ShareManager:
         self, principal: Principal, entry_id: str, text: str, permission: str, until: str, *, notify: bool
     ) -> BulkShareResult:
         """Share with every address in pasted text except the person's own. Raises: the same as `share`."""
-        parsed = await self._parse_recipients(text)
+        parsed = await self.parse_list(principal, text)
         terms = _parse_terms(permission, until)
+        unmailed = await self._db.run(sharing.share_with_all, principal, entry_id, parsed.emails, terms, notify=notify)
+        # If a share has become read-only, abort the recipient's open uploads and release their WebDAV locks.
+        await self._db.run(revoked_uploads.clean_up, principal.account_id)
+        return BulkShareResult(parsed.emails, parsed.unclear, unmailed)
+
+    async def parse_list(self, principal: Principal, text: str) -> email_lists.EmailList:
+        """Return the addresses in pasted text, except the person's own. Raises: InvalidField."""
+        parsed = await self._parse_recipients(text)
         emails = [email for email in parsed.emails if email != principal.email]
         if not emails and not parsed.unclear:
             raise InvalidField(field="addresses", reason=field_errors.OwnEmailAddress())
-        unmailed = await self._db.run(sharing.share_with_all, principal, entry_id, emails, terms, notify=notify)
-        # If a share has become read-only, abort the recipient's open uploads and release their WebDAV locks.
-        await self._db.run(revoked_uploads.clean_up, principal.account_id)
-        return BulkShareResult(emails, parsed.unclear, unmailed)
+        return email_lists.EmailList(emails, parsed.unclear)
 
     async def resolve_address(self, text: str, field: str) -> str:
         """Resolve an email address or an account's username to a normalised address. Raises: InvalidField."""

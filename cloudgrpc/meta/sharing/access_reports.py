@@ -38,6 +38,7 @@ class NamedGrant:
     entry_name: str
     # Only known once the person has accepted. Otherwise anyone could look up a name by inviting its address.
     full_name: str
+    is_folder: bool = False
 
 
 @dataclass(frozen=True)
@@ -224,13 +225,23 @@ def _describe(principal: Principal, grants: Iterable[Grant], limit: int = MAX_EX
     listed = sorted(visible, key=lambda grant: (list(GrantKind).index(grant.kind), grant.reader, grant.entry_id))[
         :limit
     ]
-    entry_names = dict(_list_entry_names(sorted({grant.entry_id for grant in listed})))
+    entries = _list_entry_names(sorted({grant.entry_id for grant in listed}))
+    entry_names = {entry_id: name for entry_id, name, _ in entries}
+    folder_ids = {entry_id for entry_id, _, kind in entries if kind == "folder"}
     full_names = authors.get_names(
         grant.reader for grant in listed if grant.kind in {GrantKind.OWNER, GrantKind.MEMBER}
     )
     return Audience(
         count_readers(others),
-        [NamedGrant(grant, entry_names.get(grant.entry_id, ""), full_names.get(grant.reader, "")) for grant in listed],
+        [
+            NamedGrant(
+                grant,
+                entry_names.get(grant.entry_id, ""),
+                full_names.get(grant.reader, ""),
+                is_folder=grant.entry_id in folder_ids,
+            )
+            for grant in listed
+        ],
     )
 
 
@@ -259,9 +270,9 @@ def _list_entry_parents(ids: Sequence[str]) -> Any:
     return Entry.select(Entry.entry_id, Entry.parent, Entry.kind).where(Entry.entry_id.in_(ids))
 
 
-@prepared.rows(tuple[str, str])
+@prepared.rows(tuple[str, str, str])
 def _list_entry_names(ids: Sequence[str]) -> Any:
-    return Entry.select(Entry.entry_id, Entry.name).where(Entry.entry_id.in_(ids))
+    return Entry.select(Entry.entry_id, Entry.name, Entry.kind).where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(str)

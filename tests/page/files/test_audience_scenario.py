@@ -10,7 +10,18 @@ import requests
 from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.sharing_tab import CAPTURE_WHATSAPP, new_person, sent_on_whatsapp
+from support.clients.sharing_tab import (
+    CAPTURE_WHATSAPP,
+    choose_for,
+    create_link,
+    enter_people,
+    link_url,
+    new_person,
+    open_row,
+    panel,
+    panel_row,
+    sent_on_whatsapp,
+)
 from support.media_files import jpeg
 
 SCREENS = [("phone", "fr"), ("desktop", "en")]
@@ -38,10 +49,6 @@ def add_members(owner, folder, *names, permission="write"):
     return members
 
 
-def access_row(tab, text):
-    return tab.page.locator(".access li").filter(has_text=text)
-
-
 def readers(tab, heading):
     return tab.page.get_by_role("region", name=tab.say(heading)).get_by_role("listitem")
 
@@ -57,15 +64,15 @@ def test_pupils_cannot_read_each_others_homework_unless_teacher_chooses_that(vis
     jean, awa = add_members(teacher, maths, "Jean Fotso", "Awa Bello", permission="read")
     tab = visit(teacher, "/", *how)
     tab.menu("Maths", "Share")
-    tab.press("Request files", "tab")
-    expect(tab.page.locator(".share .note.warn")).to_contain_text("Awa Bello")
+    create_link(tab, "File request")
+    tab.sees("Shared with {who}", who=tab.say("{n} other people", n=2))
     review(tab, "request-in-shared-folder")
-    tab.press("Use a new private folder")
+    tab.press("Create file request")
     private_name = tab.say("{folder} - received files", folder="Maths")
     expect(tab.page.get_by_role("dialog")).to_contain_text(private_name)
-    tab.sees("Only you")
+    tab.sees("Only you will see the files")
     review(tab, "private-request")
-    url = tab.field("File request").input_value()
+    url = link_url(tab)
     private = teacher.resolve(f"/{private_name}").folder.folder_id
 
     pupil = visit(jean, url, *how)
@@ -79,19 +86,20 @@ def test_pupils_cannot_read_each_others_homework_unless_teacher_chooses_that(vis
     classmate.sees("Shared with {who}", who=classmate.say("{n} other people", n=2))
 
     # In the reverse order, both kinds of invitation ask first.
-    tab.press("Invite people", "tab")
-    tab.press("Create invitation link")
-    tab.sees("Let others see the files you've received?")
-    tab.press("Cancel")
-    tab.field("Email addresses").fill(awa.email)
+    tab.press("Close")
+    tab.menu(private_name, "Share")
+    create_link(tab, "Invitation link")
+    tab.sees("Share these files?")
+    tab.press("Back")
+    enter_people(tab, awa.email)
     tab.press("Invite")
-    tab.sees("Let others see the files you've received?")
+    tab.sees("Share these files?")
     review(tab, "invite-to-request")
-    tab.press("Cancel")
+    tab.press("Back")
     assert (teacher.shares(private), [link.access for link in teacher.links()]) == ([], ["drop"])
-    tab.press("Invite")
+    tab.press("Invite {n} person", n=1)
     tab.press("Invite anyway")
-    expect(access_row(tab, "Awa Bello")).to_be_visible()
+    expect(panel_row(tab, "Awa Bello")).to_be_visible()
     pupil.page.goto(url)
     pupil.sees("This folder is shared, so other people can see the files you send.")
     expect(pupil.page.get_by_text(pupil.say(PROMISE))).to_have_count(0)
@@ -110,24 +118,23 @@ def test_reopening_link_asks_before_it_reveals_received_files(visit, idle_cluste
     idle_cluster.change(f"UPDATE link SET until_at = 1 WHERE link_id = '{link.link_id}'")
     tab = visit(teacher, "/", *how)
     tab.menu("Maths", "Share")
-    tab.press("Send a link", "tab")
-    tab.touch(tab.page.locator(".link summary"))
-    for answer, link_count in (("Cancel", 0), ("Change link anyway", 1)):
+    open_row(tab, "Public link")
+    for answer, link_count in (("Back", 0), ("Change link anyway", 1)):
         expect(tab.field("Expires")).to_have_value("date")
         tab.field("Expires").select_option("")
-        tab.sees("Let others see the files you've received?")
+        tab.sees("Share these files?")
         review(tab, "reopen-link")
         tab.press(answer)
-        expect(access_row(tab, tab.say("Anyone with the link can download"))).to_have_count(link_count)
+        expect(panel_row(tab, tab.say("Anyone with the link can download"))).to_have_count(link_count)
         assert teacher.audience(maths).audience.public_links == link_count
 
     album_id = teacher.album("Trip").album_id
     teacher.link_several(album_id=album_id, access="drop")
     tab.page.goto(f"/albums/{album_id}")
     tab.press("Share")
-    tab.touch(tab.page.locator(".link summary"))
+    open_row(tab, "Public link")
     tab.field("Visitors can").select_option("read")
-    tab.sees("Let others see the files you've received?")
+    tab.sees("Share these files?")
     tab.press("Cancel")
     expect(tab.field("Visitors can")).to_have_value("drop")
     assert teacher.audience(album_id=album_id).audience.public_links == 0
@@ -138,48 +145,46 @@ def test_who_has_access_names_people_and_folders_and_changes_can_be_undone(visit
     clients = anna.mkdir("Clients")
     bank = anna.mkdir("Bank", clients)
     anna.upload("Loan.txt", b"terms", folder=anna.mkdir("2027", bank))
-    (ben,) = add_members(anna, bank, "Ben Etoa", permission="read")
+    add_members(anna, bank, "Ben Etoa", permission="read")
     link = anna.link(bank)
     tab = visit(anna, "/", *how)
     tab.menu("Clients", "Share")
-    expect(access_row(tab, "Ben Etoa")).to_contain_text(tab.say("in “{name}”", name="Bank"))
-    expect(access_row(tab, tab.say("Anyone with the link can download"))).to_contain_text("Bank")
-    expect(access_row(tab, tab.say("Only you"))).to_have_count(0)
+    tab.sees("Shared items inside")
+    expect(panel(tab)).not_to_contain_text(tab.say("No one else has access"))
+    open_row(tab, "Shared items inside")
+    expect(panel_row(tab, "Bank")).to_contain_text(f"{tab.say('Public')}Ben Etoa")
     review(tab, "shared-inside")
 
     tab.page.goto("/files/Clients/Bank/2027")
     expect(tab.page.locator(".shared-with")).to_contain_text(tab.say("anyone with a public link"))
     review(tab, "visibly-shared")
     tab.menu("Loan.txt", "Share")
-    expect(access_row(tab, "Ben Etoa")).to_contain_text(tab.say("from “{name}”", name="Bank"))
+    expect(panel_row(tab, "Ben Etoa")).to_contain_text(tab.say("Members of “{name}”", name="Bank"))
     review(tab, "shared-above")
 
     idle_cluster.change(f"UPDATE link SET until_at = 1 WHERE link_id = '{link.link_id}'")
     tab.page.goto("/files/Clients")
     tab.menu("Bank", "Share")
-    tab.sees("This link doesn't work at the moment, so you can't send it.")
+    open_row(tab, "Public link")
+    tab.sees("This link doesn't work at the moment")
     expect(tab.page.get_by_role("button", name="WhatsApp")).to_have_count(0)
     review(tab, "expired")
 
-    tab.press("Invite people", "tab")
-    role = tab.page.locator(".access select")
-    role.focus()
-    tab.keys("ArrowDown", "ArrowDown")
-    expect(role).to_have_value("write")
-    review(tab, "unsaved-role")
-    expect(tab.page.get_by_role("button", name=f"{tab.say('Remove')}: {ben.email}")).to_have_count(0)
-    tab.touch(tab.page.locator(".access").get_by_role("button", name=tab.say("Cancel")))
-    expect(role).to_have_value("read")
+    tab.press("Back")
+    role = panel(tab).locator(".role-button")
+    role.press("Enter")
+    review(tab, "role-menu")
     tab.keys("ArrowDown")
     assert [share.permission for share in anna.shares(bank)] == ["read"]
-    tab.press("Save")
-    tab.sees("{who} can now edit.", who=f"Ben Etoa ({ben.email})")
-    tab.touch(tab.page.get_by_role("button", name=f"{tab.say('Remove')}: {ben.email}"))
-    expect(role).to_have_count(0)
+    tab.keys("Enter")
+    expect(role).to_have_text(tab.say("Can edit"))
+    choose_for(tab, "Ben Etoa", "Remove…")
+    tab.press("Remove")
+    tab.sees("Access removed")
     assert anna.shares(bank) == []
     review(tab, "removed")
     tab.press("Undo")
-    expect(role).to_have_value("write")
+    expect(role).to_have_text(tab.say("Can edit"))
 
 
 def test_copy_for_client_and_private_caption_stay_out_of_shared_folders(visit, idle_cluster, review, how):
@@ -196,8 +201,8 @@ def test_copy_for_client_and_private_caption_stay_out_of_shared_folders(visit, i
     private_name = f"{tab.say('Saved from others')} (2)"
     expect(tab.page.get_by_role("dialog")).to_contain_text(private_name)
     tab.press("Copy and share")
-    tab.sees("Only you")
-    tab.press("Send on WhatsApp")
+    tab.sees("No one else has access")
+    tab.press("Send public link on WhatsApp")
     assert requests.get(f"{sent_on_whatsapp(tab)}?download=1").content == b"signed"
     assert [ben.names(folder) for folder in family_folders] == [[], []]
     assert ben.resolve(f"/{private_name}/Contract.txt").HasField("file")

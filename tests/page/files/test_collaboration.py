@@ -8,6 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.file_transfers import new_user
+from support.clients.sharing_tab import create_link, enter_people, link_url, open_row, panel
 
 pytestmark = pytest.mark.slow
 
@@ -30,17 +31,23 @@ def test_class_is_invited_by_email_list_and_link_and_shares_folder(visit, user, 
 
     teacher = visit(user, "/files/School", *how)
     teacher.menu("Maths", "Share")
-    teacher.press("Invite people", "tab")
     others = [f'"Pupil, No. {n}" <pupil{n}.{user.user_id[:6]}@example.org>' for n in range(39)]
-    teacher.field("Email addresses").fill("\n".join([", ".join(others), f"Aïcha\t{pupil.email}", "carl@gmail"]))
+    enter_people(teacher, "\n".join([", ".join(others), f"Aïcha\t{pupil.email}", "carl@gmail"]))
     teacher.field("Access").select_option("write")
-    teacher.press("Invite")
-    teacher.sees("Shared with {n} people.", n=40)
-    teacher.sees("These entries weren't recognised, so they've been left for you to correct: {text}", text="carl@gmail")
-    expect(teacher.field("Email addresses")).to_have_value("carl@gmail")
+    teacher.sees("{n} address is incomplete. Select it to correct it.", n=1)
+    assert user.shares() == []
+    teacher.press("Invite {n} people", n=40)
+    expect(panel(teacher).locator(".recipient")).to_have_text(["carl@gmail"])
+    teacher.touch(panel(teacher).get_by_text("carl@gmail"))
+    expect(teacher.field("Names or email addresses")).to_have_value("carl@gmail")
+    teacher.press("Back")
+    open_row(teacher, "{n} people can edit", n=40)
+    teacher.field("Find a person").fill("pupil38.")
+    expect(panel(teacher).get_by_role("listitem")).to_have_count(1)
+    teacher.press("Back")
     assert len(idle_cluster.rows(f"SELECT email FROM notice WHERE line = '{user.email}'")) == 5  # the account is new
-    teacher.press("Create invitation link")
-    invitation = teacher.field("Invitation link").input_value()
+    create_link(teacher, "Invitation link")
+    invitation = link_url(teacher)
     teacher.assert_accessible()
 
     # The share appears without a reload on the student's page, which has been open all along.
@@ -65,10 +72,10 @@ def test_class_is_invited_by_email_list_and_link_and_shares_folder(visit, user, 
     newcomer.lists("Week 1")
     assert "#" not in newcomer.page.url
 
-    teacher.press("Disable link")
+    teacher.press("Disable link…")
     teacher.sees("Disable this link?")
     teacher.press("Disable link")
-    teacher.sees("Create invitation link")
+    teacher.sees("Off · for adding a whole group")
     visit(new_user(idle_cluster), invitation, *how).sees("This invitation is no longer valid")
 
     # The teacher sends the URL from the address bar. The student has their own folder called "School".

@@ -10,14 +10,14 @@ from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import large_folder
-from support.clients.sharing_tab import new_person
+from support.clients.sharing_tab import choose_for, new_person, panel_row
 
 SCREENS = [("phone", "fr"), ("desktop", "en")]
 OTHER_SCREENS = [pytest.param(how, marks=pytest.mark.soak) for how in (("phone", "en"), ("desktop", "fr"))]
 
 pytestmark = [pytest.mark.slow, pytest.mark.parametrize("how", [*SCREENS, *OTHER_SCREENS], ids="-".join)]
 
-COPIES = "Copies they've already made can't be taken back."
+COPIES = "They'll keep any copies already made."
 
 
 @pytest.fixture
@@ -65,14 +65,14 @@ def test_owner_removes_colleague_from_a_folder_and_then_from_everything(visit, p
 
     tab = visit(awa, "/", *how)
     tab.menu("Clients", "Share")
-    press_for(tab, "Remove", ben.email)
+    choose_for(tab, "Ben Etoa", "Remove…")
     expect(top_dialog(tab)).to_contain_text("Clients/Mbarga")
     tab.sees(COPIES)
     review(tab, "remove-from-folder")
-    top_dialog(tab).locator("[name=disable]").check()
+    tab.sees("Existing invitation links won't let this account back in.")
     confirm(tab, "Remove")
-    tab.sees("Create invitation link")
-    assert (shared_paths(awa, ben), awa.links()) == (["/Factures", "/Factures/2026", "/Projets"], [])
+    tab.sees("Access removed")
+    assert shared_paths(awa, ben) == ["/Factures", "/Factures/2026", "/Projets"]
 
     tab.page.goto("/shared?by=me")
     tab.press("By person", "link")
@@ -80,10 +80,10 @@ def test_owner_removes_colleague_from_a_folder_and_then_from_everything(visit, p
     expect(tab.page.get_by_text("Factures/2026")).to_be_visible()
     review(tab, "by-person")
     press_for(tab, "Stop sharing", "Factures/2026")
-    expect(top_dialog(tab).locator(".note")).to_contain_text("Factures")
+    expect(top_dialog(tab).locator(".effects")).to_contain_text("Factures")
     confirm(tab, "Cancel")
     press_for(tab, "Remove from everything", ben.email)
-    expect(top_dialog(tab).get_by_role("listitem")).to_have_text(["Factures", "Factures/2026", "Projets"])
+    expect(top_dialog(tab).locator(".entry b")).to_have_text(["Factures", "Factures/2026", "Projets"])
     review(tab, "remove-from-everything")
     confirm(tab, "Remove")
     expect(tab.page.get_by_role("button", name="Ben Etoa")).to_have_count(0)
@@ -121,7 +121,7 @@ def test_folder_history_shows_that_a_member_shared_a_copy(visit, production, rev
     tab.touch(tab.page.get_by_role("link", name="Clients"))
     tab.menu("bail.txt", "Share a copy")
     tab.press("Copy and share")
-    tab.sees("Who has access")
+    tab.sees("No one else has access")
     tab.press("Close")
     tab.press("History")
     expect(top_dialog(tab).get_by_role("listitem").first).to_contain_text(
@@ -158,15 +158,17 @@ def test_owner_offers_folder_and_editor_accepts_after_seeing_its_access(visit, p
 
     owner = visit(awa, "/shared?by=me", *how)
     press_for(owner, "Change", "Clients")
-    for recipient in (carl, ben):
-        owner.press("Transfer ownership")
-        owner.field("New owner").select_option(recipient.email)
+    for name in ("Carl Fouda", "Ben Etoa"):
+        choose_for(owner, name, "Make owner…")
+        owner.sees("{who} will become the owner", who=name)
+        owner.expand("Details")
         expect(effects(owner, "Access that will end")).to_contain_text("Chantier")
         review(owner, "offer")
         confirm(owner, "Send offer")
-        expect(top_dialog(owner).locator(".offer")).to_contain_text(recipient.email)
-        if recipient is carl:
-            confirm(owner, "Withdraw offer")
+        expect(panel_row(owner, name)).to_contain_text(owner.say("Offered ownership"))
+        if name == "Carl Fouda":
+            choose_for(owner, name, "Withdraw offer")
+            expect(panel_row(owner, name)).to_contain_text(carl.email)
     review(owner, "offer-pending")
     assert list_offers(carl) == []
     confirm(owner, "Close")
@@ -203,6 +205,7 @@ def test_closing_account_shows_dependent_folders_and_editor_without_space_declin
     owner.sees("To transfer this folder, first let someone edit it.")
     review(owner, "close-account")
     confirm(owner, "Transfer ownership")
+    owner.expand("Details")
     expect(effects(owner, "Access that will carry over")).to_be_visible()
     confirm(owner, "Send offer")
     owner.sees("Withdraw offer")

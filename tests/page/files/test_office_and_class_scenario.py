@@ -12,7 +12,16 @@ import pytest
 import requests
 from playwright.sync_api import expect
 
-from support.clients.sharing_tab import CAPTURE_WHATSAPP, new_person, sent_on_whatsapp
+from support.clients.sharing_tab import (
+    CAPTURE_WHATSAPP,
+    create_link,
+    enter_people,
+    link_url,
+    new_person,
+    panel,
+    panel_row,
+    sent_on_whatsapp,
+)
 from support.media_files import DOUALA, encode_image, jpeg, scene
 
 pytestmark = pytest.mark.slow
@@ -27,13 +36,9 @@ def review(tmp_path):
     def check(tab, name):
         tab.page.screenshot(path=tmp_path / f"{name}.png")
         tab.assert_accessible()
-        assert tab.page.locator("dialog").last.locator(".button.main").count() <= 1
+        assert tab.page.locator("dialog").last.locator(".button.main:visible").count() <= 1
 
     return check
-
-
-def expect_open_tab(tab, name):
-    expect(tab.page.get_by_role("tab", selected=True)).to_have_text(tab.say(name))
 
 
 def expect_author(tab, name, author):
@@ -50,14 +55,14 @@ def test_colleagues_work_in_one_folder_and_send_client_a_copy(visit, idle_cluste
 
     owner = visit(anna, "/files/Private plans", *how)
     owner.menu("Team", "Share")
-    owner.sees("Only you")
+    owner.sees("No one else has access")
     expect(owner.field("Hide photo locations")).to_have_count(0)
     review(owner, "share")
-    owner.press("Invite people", "tab")
-    owner.field("Email addresses").fill(ben.email)
+    enter_people(owner, ben.email)
     owner.field("Access").select_option("write")
     owner.press("Invite")
-    expect(owner.page.locator(".access")).to_contain_text(ben.email)
+    expect(panel_row(owner, ben.email)).to_contain_text(owner.say("Hasn't accepted yet"))
+    expect(panel(owner)).not_to_contain_text("Ben Etoa")
     review(owner, "people")
     ben.answer(anna.email)
 
@@ -102,7 +107,7 @@ def test_colleagues_work_in_one_folder_and_send_client_a_copy(visit, idle_cluste
     member.menu("Contract.txt", "Share a copy")
     review(member, "share-copy")
     member.press("Copy and share")
-    member.press("Send on WhatsApp")
+    member.press("Send public link on WhatsApp")
     url = sent_on_whatsapp(member)
     member.sees("Anyone with the link can download")
     review(member, "link")
@@ -129,8 +134,7 @@ def test_teacher_collects_homework_without_revealing_it_and_sends_scans(visit, i
     tab = visit(teacher, "/", *how, permissions=["clipboard-read", "clipboard-write"])
     tab.page.evaluate(CAPTURE_WHATSAPP)
     tab.menu("Homework", "Share")
-    tab.press("Request files", "tab")
-    tab.press("Create file request")
+    create_link(tab, "File request")
     tab.press("Send request on WhatsApp")
     url = sent_on_whatsapp(tab)
     tab.press("Close")
@@ -144,14 +148,14 @@ def test_teacher_collects_homework_without_revealing_it_and_sends_scans(visit, i
 
     # The next day, neither the dialog nor the menu creates a link to the homework without asking.
     tab.menu("Homework", "More options", "Copy public link")
-    expect_open_tab(tab, "Request files")
-    expect(tab.page.get_by_role("button", name="WhatsApp")).to_have_count(1)
+    tab.sees("Anyone with the link can upload")
+    expect(tab.page.get_by_role("button", name="WhatsApp")).to_have_count(0)
     review(tab, "request")
-    tab.press("Send a link", "tab")
-    tab.press("Send on WhatsApp")
-    tab.sees("Let others see the files you've received?")
+    create_link(tab)
+    tab.sees("Share these files?")
     review(tab, "confirm")
-    tab.press("Cancel")
+    tab.press("Send the file request instead")
+    assert link_url(tab) == url
     tab.press("Close")
     assert [link.access for link in teacher.links()] == ["drop"]
 
@@ -168,11 +172,11 @@ def test_teacher_collects_homework_without_revealing_it_and_sends_scans(visit, i
     teacher.upload("Field trip.tif", located, folder=scans)
     tab.page.goto("/")
     tab.menu("Scans", "Share")
-    withheld = tab.page.locator(".withheld b")
-    expect(withheld).to_have_text("Field trip.tif")
+    withheld = panel(tab).locator("details .hint")
+    expect(withheld).to_contain_text("Field trip.tif")
     review(tab, "withheld")
-    tab.press("Create link")
-    url = tab.field("Public link").input_value()
+    create_link(tab)
+    url = link_url(tab)
     assert requests.get(f"{url}/Exam.tif?download=1").content == scan
     assert requests.get(f"{url}/Field trip.tif?download=1").status_code == 403
     tab.field("Hide photo locations").uncheck()

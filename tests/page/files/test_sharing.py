@@ -6,14 +6,11 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.file_transfers import new_user
+from support.clients.sharing_tab import create_link, enter_people, link_url, open_row, panel_row
 
 pytestmark = pytest.mark.slow
 
 CLIPBOARD = ["clipboard-read", "clipboard-write"]
-
-
-def public_link_url(tab):
-    return tab.field("Public link").last.input_value()
 
 
 @pytest.mark.parametrize("how", [("desktop", "en"), pytest.param(("phone", "fr"), marks=pytest.mark.soak)])
@@ -26,8 +23,9 @@ def test_shares_reach_users_and_links_reach_visitors_until_disabled(visit, user,
     url = alice.page.evaluate("navigator.clipboard.readText()")
 
     alice.menu("lease.txt", "Share")
-    assert public_link_url(alice) == url
-    alice.expand("Options")
+    open_row(alice, "Public link")
+    assert link_url(alice) == url
+    alice.expand("More options")
     alice.field("Expires").select_option("date")
     alice.field("Date and time").fill("2099-01-17T18:30")
     alice.field("Download limit").fill("1")
@@ -35,6 +33,7 @@ def test_shares_reach_users_and_links_reach_visitors_until_disabled(visit, user,
     alice.page.keyboard.type("ndop")
     alice.assert_accessible()
     alice.keys("Escape")  # also saves the password
+    alice.press("Close")
     idle_cluster.wait(lambda: user.links()[0].has_password)
     assert user.links()[0].until.startswith("2099-01-17T17:30")
 
@@ -45,16 +44,15 @@ def test_shares_reach_users_and_links_reach_visitors_until_disabled(visit, user,
     assert (name, saved.read_bytes()) == ("lease.txt", b"signed")
 
     alice.menu("Bills", "Share")
-    alice.press("Request files", "tab")
-    alice.press("Create file request")
-    request_url = alice.field("File request").input_value()
-    alice.press("Invite people", "tab")
-    alice.field("Email addresses").fill(bob.email)
+    create_link(alice, "File request")
+    request_url = link_url(alice)
+    alice.press("Back")
+    enter_people(alice, bob.email)
     alice.field("Access").select_option("write")
     alice.field("Expires").first.select_option("date")
     alice.press("Invite")
     alice.press("Invite anyway")
-    expect(alice.page.locator(".people li")).to_contain_text(bob.email)
+    expect(panel_row(alice, bob.email)).to_be_visible()
     assert [(share.permission, bool(share.until)) for share in bob.shared_with_me()] == [("write", True)]
     assert idle_cluster.rows(f"SELECT line FROM notice WHERE email = '{bob.email}'") == [(user.email,)]
 
@@ -82,11 +80,11 @@ def test_shares_reach_users_and_links_reach_visitors_until_disabled(visit, user,
     alice.page.goto("/shared?by=me")
     alice.sees("limit reached")
     alice.page.get_by_role("button", name=f"{alice.say('Change')}: lease.txt").click()
-    alice.expand("Options")
-    alice.press("Disable link")
+    open_row(alice, "Public link")
+    alice.press("Disable link…")
     alice.sees("Disable this link?")
     alice.press("Disable link")
-    alice.sees("Create link")
+    alice.sees("Off · for people without an account")
     visitor.page.goto(url)
     visitor.sees("This link no longer works")
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import expect
 
+from support.clients.sharing_tab import panel
 from support.servers.tcp_proxy import TcpProxy
 
 pytestmark = pytest.mark.slow
@@ -47,14 +48,14 @@ def test_share_dialog_never_says_only_you_after_failed_refresh(visit, user, tmp_
     user.upload("marks.txt", b"marks")
     tab = visit(user, "/", "phone")
     tab.menu("marks.txt", "Share")
-    tab.sees("Only you")
+    tab.sees("No one else has access")
     tab.context.route("**/GetAudience", lambda route: route.fulfill(status=500), times=1)
     tab.page.get_by_role("dialog").locator(".button.main").first.tap()
     tab.sees("Couldn't refresh.")
-    expect(tab.page.get_by_text("Only you")).to_have_count(0)
+    expect(tab.page.get_by_text("No one else has access")).to_have_count(0)
     tab.page.screenshot(path=tmp_path / "failed.png")
     tab.press("Try again")
-    expect(tab.page.locator(".access")).to_contain_text("Anyone with the link can download")
+    expect(panel(tab)).to_contain_text("Anyone with the link can download")
 
 
 def test_unexpected_error_offers_reload(visit, user):

@@ -81,10 +81,10 @@ def test_histories_and_share_dialog_refresh_on_focus(visit, user, idle_cluster):
     link = user.link(folder_id)
     tab = visit(user, "/", "desktop", "en")
     tab.menu("Team", "Share")
-    tab.sees("Add another link")
+    tab.sees("Anyone with the link can download")
     user.end_link(link.link_id)
     tab.page.evaluate("dispatchEvent(new Event('focus'))")
-    tab.sees("Create link")
+    tab.sees("Off · for people without an account")
 
     tab.page.goto("/files/Team")
     tab.press("History")

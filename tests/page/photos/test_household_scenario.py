@@ -14,6 +14,7 @@ import pytest
 from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.sharing_tab import enter_people, panel_row
 from support.clients.simulated_phone import SimulatedPhone
 from support.media_files import jpeg
 
@@ -92,10 +93,9 @@ def share_and_view_photos(ben_tab, ada_tab):
         ben_tab.press("More options")
         ben_tab.press("Share my photos with…", "menuitem")
         ben_tab.sees("but can still open them from the folder")
-        ben_tab.field("Email addresses").tap()
-        ben_tab.field("Email addresses").fill("ada@example.org")
+        enter_people(ben_tab, "ada@example.org")
         ben_tab.press("Invite")
-        expect(ben_tab.page.get_by_label("Access: ada@example.org")).to_have_value("read")
+        expect(panel_row(ben_tab, "ada@example.org")).to_contain_text("Can view")
     ben_tab.assert_accessible()
 
     with within_taps(ada_tab, 3):

@@ -95,7 +95,7 @@ def test_photos_are_backed_up_searched_shared_and_viewed_offline(visit, idle_clu
         tab.press("Share")
         tab.field("Hide photo locations").uncheck()
         page.get_by_role("button", name="WhatsApp").tap()
-        expect(tab.field("Public link").last).to_be_visible()
+        tab.sees("Anyone with the link can download")
         (url,) = parse_qs(urlsplit(page.evaluate("opened")).query)["text"]
         relative = visit(idle_cluster, url, "phone", "fr", java_script_enabled=False)
         expect(relative.page.get_by_role("heading", level=1)).to_have_text("2 photos, 1 vidéo")

@@ -38,7 +38,7 @@ def test_photos_are_shared_as_gallery_and_saved_as_album(visit, user, idle_clust
     tab.press("Share")
     expect(tab.field("Hide photo locations")).to_be_checked()
     tab.page.get_by_role("button", name="WhatsApp").click()
-    expect(tab.field("Public link").last).to_be_visible()
+    tab.sees("Anyone with the link can download")
     (url,) = parse_qs(urlsplit(tab.page.evaluate("opened")).query)["text"]
     tab.press("Other apps")
     idle_cluster.wait(lambda: tab.page.evaluate("window.shared") == url)

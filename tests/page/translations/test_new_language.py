@@ -9,6 +9,7 @@ from playwright.sync_api import expect
 
 from support.clients.admin_cli import admin
 from support.clients.browser_tab import load_translations
+from support.clients.sharing_tab import create_link, enter_people
 from support.clients.simulated_phone import ANDROID_USER_AGENT
 from support.media_files import jpeg
 from support.program import ROOT
@@ -130,14 +131,14 @@ def share(tab, review):
     tab.menu("50.jpg")
     review.screen(tab, "menu")
     tab.press("Share", "menuitem")
-    tab.press("Create link")
+    create_link(tab)
     link = tab.page.get_by_role("textbox", name=tab.say("Public link")).input_value()
     review.screen(tab, "link")
-    tab.press("Invite people", "tab")
-    tab.field("Email addresses").fill(FRIEND)
+    tab.press("Back")
+    enter_people(tab, FRIEND)
     review.screen(tab, "invite")
     tab.press("Invite")
-    tab.page.locator(".access select").wait_for()
+    tab.page.locator(".role-button").wait_for()
     review.screen(tab, "invited")
     return link
 

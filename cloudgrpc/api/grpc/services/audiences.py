@@ -61,6 +61,7 @@ def serialize_access_grant(named: NamedGrant) -> pb.AccessGrant:
         kind=grant.kind,
         file_id=grant.entry_id,
         filename=named.entry_name,
+        is_folder=named.is_folder,
         email=grant.reader if is_person else "",
         full_name=named.full_name,
         link_id="" if is_person else grant.reader,

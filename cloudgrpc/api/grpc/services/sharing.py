@@ -60,6 +60,9 @@ class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs, FolderTransferRpcs):
         return pb.ListSharesResponse(success=True, people=people, next_page_token=token)
 
     async def ShareWithList(self, request: pb.ShareWithListRequest, caller: Caller) -> pb.ShareWithListResponse:
+        if request.preview:
+            parsed = await self._sharing.parse_list(caller, request.addresses)
+            return pb.ShareWithListResponse(success=True, shared_with=parsed.emails, not_understood=parsed.unclear)
         entry_id = serializers.parse_file_id(request.file_id)
         report = await self._sharing.share_with_list(
             caller, entry_id, request.addresses, request.permission, request.until, notify=request.notify

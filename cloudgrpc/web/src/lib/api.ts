@@ -78,7 +78,7 @@ export function call<M extends Method>(
     isPatient && isRead,
   );
   // A change may have been made even if its response was lost.
-  if (!isRead) return answer.finally(() => announceChange(method));
+  if (!isRead && !(request as { preview?: boolean }).preview) return answer.finally(() => announceChange(method));
   // If there's a path, it may only be that part that's missing.
   const { folderId, fileId, path = "/" } = request as { folderId?: string; fileId?: string; path?: string };
   return path === "/" ? watchAccess(fileId || folderId, answer) : answer;

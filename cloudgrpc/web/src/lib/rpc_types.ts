@@ -600,6 +600,7 @@ export interface AccessGrant {
   albumName?: string;
   canWrite?: boolean;
   state?: string;
+  isFolder?: boolean;
   path?: string;
   until?: string;
   hasPassword?: boolean;
@@ -1312,6 +1313,7 @@ export interface ShareWithListRequest {
   permission?: string;
   until?: string;
   notify?: boolean;
+  preview?: boolean;
 }
 
 export interface ShareWithListResponse {

@@ -77,7 +77,7 @@ function Menu({ place, name, groups, title, close }: Props): JSX.Element {
         class="menu"
         role="menu"
         aria-label={name}
-        onKeyDown={(event) => handleKeyDown(event, close)}
+        onKeyDown={(event) => handleMenuKey(event, close)}
         onContextMenu={(event) => event.preventDefault()}
       >
         {title && <p role="presentation">{title}</p>}
@@ -110,7 +110,7 @@ function getMenuItems(menu: HTMLElement): HTMLElement[] {
   return [...menu.querySelectorAll<HTMLElement>("[role^=menuitem]")];
 }
 
-function handleKeyDown(event: TargetedKeyboardEvent<HTMLElement>, close: () => void): void {
+export function handleMenuKey(event: TargetedKeyboardEvent<HTMLElement>, close: () => void): void {
   const items = getMenuItems(event.currentTarget);
   const at = items.indexOf(document.activeElement as HTMLElement);
   const steps: Record<string, number> = { ArrowDown: at + 1, ArrowUp: at - 1, Home: 0, End: -1 };

@@ -38,8 +38,8 @@ export function End(
             value={chosen && "date"}
             onChange={({ currentTarget }) => set(currentTarget.value && suggestExpiry())}
           >
-            <option value="" disabled={maxDays > 0}>{t("never")}</option>
-            <option value="date">{t("on a date")}</option>
+            <option value="" disabled={maxDays > 0}>{t("Never")}</option>
+            <option value="date">{t("On a date")}</option>
           </select>
         )}
       </Option>

@@ -95,16 +95,16 @@ export const GUIDE: Topic[] = [
     steps: [
       msg("Select ⋮ next to a file or folder, then <b>Share</b>."),
       msg(
-        "To share with anyone, select <b>Send on WhatsApp</b>, or select <b>Create link</b> and copy the link. They don't need an account.",
+        "To share with anyone, select <b>Create</b> next to <b>Public link</b>, then send or copy the link. They don't need an account.",
       ),
       msg(
-        "To work together, select <b>Invite people</b>. Enter their email addresses, choose <b>can view</b> or <b>can edit</b>, and select <b>Invite</b>. They'll need to go to <b>Shared</b> and select <b>Accept</b>.",
+        "To work together, select <b>Add people</b>. Enter their email addresses, choose <b>Can view</b> or <b>Can edit</b>, and select <b>Invite</b>. They'll need to go to <b>Shared</b> and select <b>Accept</b>.",
       ),
       msg(
-        "To invite a whole class, paste everyone's email addresses, or select <b>Create invitation link</b> and send the link to the class. To see who changed what, select the clock icon above a shared folder.",
+        "To invite a whole class, paste everyone's email addresses, or create an <b>Invitation link</b> and send it to the class. To see who changed what, select the clock icon above a shared folder.",
       ),
       msg(
-        "To collect homework or documents, select <b>Request files</b> on a folder. Senders can't see each other's files.",
+        "To collect homework or documents, create a <b>File request</b> for a folder. Senders can't see each other's files.",
       ),
       msg(
         "Go to <b>Shared</b> to see what's been shared with you and what you've shared. You can also stop sharing there.",
@@ -113,7 +113,7 @@ export const GUIDE: Topic[] = [
         "When someone leaves, go to <b>Shared</b>, <b>By me</b>, <b>By person</b>, and select <b>Remove from everything</b>. Copies they've already made can't be taken back.",
       ),
       msg(
-        "If you're the one leaving, select <b>Share</b> on each of your shared folders, then <b>Transfer ownership</b>. The editor you choose can accept the folder in <b>Shared</b>.",
+        "If you're the one leaving, select <b>Share</b> on each of your shared folders, then an editor's role, then <b>Make owner</b>. They can accept the folder in <b>Shared</b>.",
       ),
     ],
   },

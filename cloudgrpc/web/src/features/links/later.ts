@@ -5,7 +5,7 @@ export { AlbumsPage } from "./albums/pages.tsx";
 export { AlbumCards, allAlbums } from "./albums/parts.tsx";
 export { changeMembers } from "./album_items.ts";
 export { confirmAbandoningFolders } from "./ownership/dependent_folders.tsx";
-export { share } from "./views/dialog.tsx";
+export { share } from "./panel/share.tsx";
 export { JoinPage } from "./views/join.tsx";
 export { sharePhotos } from "./views/photos.tsx";
 export { Sending } from "./views/share_buttons.tsx";

@@ -15,6 +15,8 @@ export interface Shareable {
   isFolder?: boolean;
   albumId?: string;
   fileIds?: string[];
+  /** The items, if they were chosen in a list. */
+  entries?: Entry[];
 }
 
 export type SharingPreview = Responses["SharingService/PreviewSharing"];
@@ -53,8 +55,8 @@ export function isWorking({ state, until }: LinkInfo): boolean {
 export function toShareable(entries: Entry[]): Shareable {
   const [{ id, name, isFolder }, n] = [entries[0], entries.length];
   return n > 1
-    ? { fileIds: entries.map((entry) => entry.id), name: t(plural("{n} selected", "{n} selected"), { n }) }
-    : { fileId: id, name, isFolder };
+    ? { entries, fileIds: entries.map((entry) => entry.id), name: t(plural("{n} selected", "{n} selected"), { n }) }
+    : { entries, fileId: id, name, isFolder };
 }
 
 /** Ask who can open an item, and what is shared inside it. */
@@ -75,7 +77,7 @@ export async function previewSharing(
 }
 
 /**
- * Copy a download link, creating one if necessary. `show` opens the Share dialog if that isn't enough: the link would
+ * Copy a download link, creating one if necessary. `show` opens the Share panel if that isn't enough: the link would
  * reveal the uploads to a file request, it withholds files, or the browser blocks copying.
  */
 export async function copyLinkTo(fileId: string, show: () => void): Promise<void> {

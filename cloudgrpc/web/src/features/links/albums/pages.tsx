@@ -14,7 +14,7 @@ import { Icon, IconButton } from "../../../ui/parts.tsx";
 import { askForName, List, listing, refresh, timelineUrl } from "../../files/index.ts";
 import { download } from "../../files/later.ts";
 import { getOfflineAction } from "../../offline/index.ts";
-import { share } from "../views/dialog.tsx";
+import { share } from "../panel/share.tsx";
 import { AlbumCards, allAlbums, formatAlbumDates } from "./parts.tsx";
 
 export function AlbumsPage(): JSX.Element {

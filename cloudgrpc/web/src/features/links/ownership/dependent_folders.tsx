@@ -5,8 +5,8 @@ import { describeKind, formatPath } from "../../../lib/dependent_items.ts";
 import { size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
-import { openDialog } from "../../../ui/dialogs.tsx";
 import { KindIcon } from "../../../ui/parts.tsx";
+import { showView } from "../panel/navigation.tsx";
 import { joinDetails } from "../views/summary.ts";
 import { TransferControl } from "./offering.tsx";
 
@@ -20,7 +20,7 @@ function fetchDependencies(): Promise<Dependencies> {
 export async function confirmAbandoningFolders(): Promise<boolean> {
   const first = await fetchDependencies();
   if (!first.dependentFolders && !first.dependentItems) return true;
-  return !!await openDialog<boolean>((close) => <DependentFolders first={first} close={close} />);
+  return !!await showView<boolean>((close) => <DependentFolders first={first} close={close} />);
 }
 
 function DependentFolders({ first, close }: { first: Dependencies; close: (isSure?: boolean) => void }): JSX.Element {
@@ -32,7 +32,7 @@ function DependentFolders({ first, close }: { first: Dependencies; close: (isSur
   return (
     <>
       <header>
-        <h2>{t("Other people depend on your files")}</h2>
+        <h2 tabIndex={-1}>{t("Other people depend on your files")}</h2>
       </header>
       <div class="body transfer" tabIndex={0}>
         <p>

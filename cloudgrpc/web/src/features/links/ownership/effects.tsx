@@ -6,10 +6,10 @@ import { shortDate, size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
 import type { Loaded } from "../../../lib/loading.ts";
 import type { AccessGrant, FolderOffer } from "../../../lib/rpc_types.ts";
+import { storage } from "../../../lib/session.ts";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { formatPerson } from "../../files/index.ts";
 import { LongList } from "../views/long_list.tsx";
-import { Warning } from "../views/remove_person.tsx";
 import { describeState, joinDetails } from "../views/summary.ts";
 
 export type TransferPreview = Responses["SharingService/PreviewFolderTransfer"];
@@ -60,9 +60,7 @@ export function TransferEffects({ preview }: { preview: TransferPreview }): JSX.
   const unlisted = endedCount - ended.length;
   return (
     <>
-      <Warning>
-        {t("Synced devices will download the folder again, which uses data. Let them finish syncing first.")}
-      </Warning>
+      {storage.value?.hasSyncedComputer && <p class="hint">{t("Synced devices will download the folder again.")}</p>}
       <Grants title={t("Access that will end")} grants={ended} />
       {unlisted > 0 && <p class="hint">{t(plural("{n} more item", "{n} more items"), { n: unlisted })}</p>}
       <Grants title={t("Access that will carry over")} grants={kept} />

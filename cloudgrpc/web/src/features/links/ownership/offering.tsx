@@ -7,19 +7,14 @@ import { shortDate } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { type Loaded, useFresh, useLoaded } from "../../../lib/loading.ts";
 import type { AccessGrant, FolderOffer } from "../../../lib/rpc_types.ts";
-import { openDialog } from "../../../ui/dialogs.tsx";
-import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
+import { storage } from "../../../lib/session.ts";
+import { useAsyncAction } from "../../../ui/forms.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { formatPerson } from "../../files/index.ts";
-import {
-  describeSize,
-  formatRecipient,
-  sendWithPreview,
-  TransferEffects,
-  TransferError,
-  type TransferPreview,
-} from "./effects.tsx";
+import { showView, View } from "../panel/navigation.tsx";
+import { Button, Effect, getAddress, getName, Initials, Row } from "../panel/rows.tsx";
+import { formatRecipient, sendWithPreview, TransferEffects, TransferError, type TransferPreview } from "./effects.tsx";
 
 export interface TransferableFolder {
   folderId: string;
@@ -37,15 +32,8 @@ export function useOffers(key: unknown = ""): Loaded<FolderOffer[]> {
   return useFresh(async () => (await call("SharingService/ListFolderOffers", {})).offers ?? [], key);
 }
 
-/** The Share dialog's button for transferring a folder, or its pending offer. */
-export function TransferSection({ folder }: { folder: TransferableFolder }): JSX.Element {
-  // An offer ends when its recipient stops being an editor.
-  const offers = useOffers(folder.editors.map(({ email }) => email).join());
-  return (
-    <Shown of={offers}>
-      {(all) => <TransferControl folder={folder} offers={all} reload={offers.reload} />}
-    </Shown>
-  );
+export function offerFolder(folder: TransferableFolder): Promise<void> {
+  return showView((close) => <OfferForm folder={folder} close={close} />);
 }
 
 interface ControlProps {
@@ -57,7 +45,7 @@ interface ControlProps {
 export function TransferControl({ folder, offers, reload }: ControlProps): JSX.Element {
   const offer = offers.find(({ folderId, isIncoming }) => folderId === folder.folderId && !isIncoming);
   if (offer) return <PendingOffer offer={offer} reload={reload} />;
-  const open = () => openDialog((close) => <OfferForm folder={folder} close={() => close()} />).then(reload);
+  const open = () => offerFolder(folder).then(reload);
   return (
     <div class="buttons">
       <button type="button" class="button" onClick={open}>
@@ -104,12 +92,12 @@ function OfferForm({ folder, close }: { folder: TransferableFolder; close: () =>
     await sendWithPreview(preview, call("SharingService/OfferFolder", { folderId, recipientEmail, ifMatch }));
     close();
   };
+  const footer = (
+    <Button look="main" isDisabled={work.isBusy || !ifMatch} run={() => work.run(send)}>{t("Send offer")}</Button>
+  );
   return (
-    <form onSubmit={submitHandler(() => ifMatch && work.run(send))}>
-      <header>
-        <h2>{t("Transfer “{name}”?", { name })}</h2>
-      </header>
-      <div class="body transfer">
+    <View title={t("Transfer “{name}”?", { name })} footer={footer}>
+      {editors.length > 1 && (
         <div class="field">
           <label for="new-owner">{t("New owner")}</label>
           <select
@@ -125,32 +113,43 @@ function OfferForm({ folder, close }: { folder: TransferableFolder; close: () =>
             ))}
           </select>
         </div>
-        {!!work.error && <TransferError error={work.error} />}
-        {recipientEmail && <Shown of={preview}>{(found) => <OfferSummary preview={found} />}</Shown>}
-      </div>
-      <footer>
-        <button type="button" class="button" onClick={close}>{t("Cancel")}</button>
-        <button type="submit" class="button main" aria-disabled={work.isBusy || !ifMatch}>{t("Send offer")}</button>
-      </footer>
-    </form>
+      )}
+      {recipientEmail && <Shown of={preview}>{(found) => <OfferSummary preview={found} />}</Shown>}
+      {!!work.error && <TransferError error={work.error} />}
+    </View>
   );
 }
 
 function OfferSummary({ preview }: { preview: TransferPreview }): JSX.Element {
+  const recipient = { email: preview.offer?.recipientEmail, fullName: preview.offer?.recipientName };
   return (
     <>
-      <p>
-        {t(
-          "If they accept, the folder ({size}) will move to their drive. You'll become an editor, and they'll be able to remove you.",
-          { size: describeSize(preview) },
+      <ul>
+        <Row
+          picture={<Initials person={recipient} />}
+          title={t("{who} will become the owner", { who: getName(recipient) })}
+          status={getAddress(recipient)}
+        />
+      </ul>
+      <ul class="effects">
+        <Effect icon="rename">{t("You'll become an editor.")}</Effect>
+        <Effect icon="trash">{t("Previous versions will go to your trash.")}</Effect>
+        {storage.value?.hasSyncedComputer && (
+          <Effect icon="laptop">{t("Let your computer finish syncing first.")}</Effect>
         )}
-      </p>
-      <p class="hint">
-        {t(
-          "Previous versions won't move. They'll go to your trash with the original folder, which uses your storage until it's deleted.",
-        )}
-      </p>
-      <TransferEffects preview={preview} />
+      </ul>
+      <details>
+        <summary>{t("Details")}</summary>
+        <ul class="plain-list">
+          <li>{t("They have 14 days to accept, and will then be able to remove you.")}</li>
+          {storage.value?.hasSyncedComputer && (
+            <li>{t("Unsynced changes and deleted files will stay in your drive.")}</li>
+          )}
+          <li>{t("The original will use your storage until you empty the trash.")}</li>
+          <li>{t("The folder will leave your albums and start a new history. A rewind won't undo the transfer.")}</li>
+        </ul>
+        <TransferEffects preview={preview} />
+      </details>
     </>
   );
 }

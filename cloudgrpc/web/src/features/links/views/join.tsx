@@ -9,6 +9,7 @@ import { navigate } from "../../../lib/router.ts";
 import { account } from "../../../lib/session.ts";
 import { Empty, Shown } from "../../../ui/loading_states.tsx";
 import { useAsyncAction } from "../../../ui/forms.ts";
+import { LOCK } from "../../../ui/later_icons.ts";
 import { Link } from "../../../ui/link.tsx";
 import { FieldError } from "../../../ui/parts.tsx";
 
@@ -20,11 +21,13 @@ export function JoinPage(): JSX.Element {
   const open = () => navigate(`/files?id=${folderId}`, { replace: true });
   const join = () => work.run(() => call("SharingService/JoinFolder", { link }).then(open));
   useEffect(() => void (isMember && open()), [isMember]);
-  if (isError(invitation.error, "link_ended") || isError(work.error, "link_ended")) {
+  const hasFailedWith = (code: string) => isError(invitation.error, code) || isError(work.error, code);
+  const isRemoved = hasFailedWith("removed_from_folder");
+  if (isRemoved || hasFailedWith("link_ended")) {
     return (
-      <Empty icon="link">
-        <h1>{t("This invitation is no longer valid")}</h1>
-        <p>{t("Ask the sender for a new one.")}</p>
+      <Empty icon={isRemoved ? LOCK : "link"}>
+        <h1>{t(isRemoved ? "You can't join with this link" : "This invitation is no longer valid")}</h1>
+        <p>{t(isRemoved ? "Ask the folder's owner to invite you again." : "Ask the sender for a new one.")}</p>
         <Link class="button main" href="/">{t("Open my files")}</Link>
       </Empty>
     );

@@ -2,78 +2,65 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
-import { openDialog } from "../../../ui/dialogs.tsx";
-import { IconButton } from "../../../ui/parts.tsx";
 import { splitPath } from "../../files/index.ts";
 import { foldersIn } from "../../files/later.ts";
-import { useAccess } from "./access.ts";
-import { InviteForm, PeopleList } from "./people.tsx";
+import { showView, View } from "../panel/navigation.tsx";
+import { Button } from "../panel/rows.tsx";
+import { share } from "../panel/share.tsx";
 
 // The destination folder for web app backups and Google Photos imports.
 const DEFAULT_PHOTO_FOLDER = "Photos";
 
 export function sharePhotos(): Promise<unknown> {
-  return openDialog((close) => <PhotoSharing close={() => close()} />);
+  return showView((close) => <PhotoSharing close={() => close()} />);
 }
 
 function PhotoSharing({ close }: { close: () => void }): JSX.Element {
   const loaded = useLoaded(readFolders);
   const [chosenId, setChosenId] = useState("");
   const folderId = chosenId || loaded.data?.suggestedId || "";
+  const choosePeople = () => {
+    const name = loaded.data?.folders.find(({ id }) => id === folderId)?.name ?? "";
+    share({ fileId: folderId, name, isFolder: true }, { addsPeople: true });
+    close();
+  };
+  const footer = folderId && <Button look="main" run={choosePeople}>{t("Add people")}</Button>;
   return (
-    <>
-      <header>
-        <h2>{t("Share my photos")}</h2>
-        <IconButton icon="close" name={t("Close")} onClick={close} />
-      </header>
-      <div class="body">
-        <Shown of={loaded}>
-          {({ folders }) =>
-            !folders.length
-              ? <p>{t("First, move your photos into a folder or back up your phone.")}</p>
-              : (
-                <div class="field">
-                  <label for="photo-folder">{t("Folder")}</label>
-                  <select
-                    class="input"
-                    id="photo-folder"
-                    value={folderId}
-                    onChange={({ currentTarget }) => setChosenId(currentTarget.value)}
-                  >
-                    {!folderId && <option value="" />}
-                    {folders.map(({ id, name }) => <option key={id} value={id}>{withoutMarks(name)}</option>)}
-                  </select>
-                  <p class="hint">
-                    {t(
-                      "People you share with will see everything in this folder, including captions, locations and photos you add later.",
-                    )}
-                  </p>
-                  <p class="hint">
-                    {t(
-                      "People you share with won't see hidden photos in their timeline, but can still open them from the folder.",
-                    )}
-                  </p>
-                </div>
-              )}
-        </Shown>
-        {folderId && <Members key={folderId} folderId={folderId} />}
-      </div>
-    </>
-  );
-}
-
-function Members({ folderId }: { folderId: string }): JSX.Element {
-  const access = useAccess({ fileId: folderId });
-  if (!access.data) return <Shown of={access}>{() => null}</Shown>;
-  return (
-    <>
-      <InviteForm fileId={folderId} access={access} />
-      <PeopleList fileId={folderId} access={access} />
-    </>
+    <View title={t("Share my photos")} footer={footer}>
+      <Shown of={loaded}>
+        {({ folders }) =>
+          !folders.length
+            ? <p>{t("First, move your photos into a folder or back up your phone.")}</p>
+            : (
+              <div class="field">
+                <label for="photo-folder">{t("Folder")}</label>
+                <select
+                  class="input"
+                  id="photo-folder"
+                  value={folderId}
+                  onChange={({ currentTarget }) => setChosenId(currentTarget.value)}
+                >
+                  {!folderId && <option value="" />}
+                  {folders.map(({ id, name }) => <option key={id} value={id}>{withoutMarks(name)}</option>)}
+                </select>
+                <p class="hint">
+                  {t(
+                    "People you share with will see everything in this folder, including captions, locations and photos you add later.",
+                  )}
+                </p>
+                <p class="hint">
+                  {t(
+                    "People you share with won't see hidden photos in their timeline, but can still open them from the folder.",
+                  )}
+                </p>
+              </div>
+            )}
+      </Shown>
+    </View>
   );
 }
 

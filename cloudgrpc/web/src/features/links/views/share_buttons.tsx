@@ -1,5 +1,5 @@
 /** Buttons for sending a link through another app. */
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { t } from "../../../lib/language.ts";
 import type { LinkInfo } from "../../../lib/rpc_types.ts";
@@ -13,6 +13,8 @@ interface Props {
   text?: string;
   label?: string;
   isMain?: boolean;
+  /** Another button, shown after the first. */
+  children?: ComponentChildren;
 }
 
 /**
@@ -21,7 +23,7 @@ interface Props {
  * the link in the message.
  */
 export function Sending(
-  { link, text, label = t("Send on WhatsApp"), isMain = !startupData.isAtHome }: Props,
+  { link, text, label = t("Send on WhatsApp"), isMain = !startupData.isAtHome, children }: Props,
 ): JSX.Element {
   const [work, [isRefused, setRefused]] = [useAsyncAction(), useState(false)];
   const button = (icon: string, name: string, send: (url: string, text?: string) => unknown, look = "") => (
@@ -35,18 +37,19 @@ export function Sending(
           if (url) setRefused(!await send(url, text));
         })}
     >
-      <Icon name={icon} />
+      {icon && <Icon name={icon} />}
       {name}
     </button>
   );
   return (
     <>
-      <div class="buttons sending">
+      <div class="buttons send-buttons">
         {button("chat", label, openWhatsApp, isMain ? "main" : "")}
-        {"share" in navigator && button("share", t("Other apps"), openShareSheet)}
+        {children}
+        {"share" in navigator && button(children ? "" : "share", t("Other apps"), openShareSheet)}
       </div>
       {isRefused && <p class="hint" role="status">{t("Your link is ready. Press the button again to send it.")}</p>}
-      <FieldError id="sending-error" error={work.error} />
+      {!!work.error && <FieldError id="sending-error" error={work.error} />}
     </>
   );
 }

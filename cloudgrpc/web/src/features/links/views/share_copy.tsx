@@ -1,18 +1,20 @@
 /** Only its owner can share a file, so a member shares a copy from their own drive instead. */
 import type { JSX } from "preact";
 import { size } from "../../../lib/format.ts";
-import { plural, t } from "../../../lib/language.ts";
-import { openDialog } from "../../../ui/dialogs.tsx";
-import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
-import { FieldError } from "../../../ui/parts.tsx";
+import { t } from "../../../lib/language.ts";
+import { useAsyncAction } from "../../../ui/forms.ts";
 import { type Entry, withLiveVideos } from "../../files/index.ts";
 import { copyToOwnDrive, isOwnedByOther, useCopyFolderName } from "../albums/copies.ts";
 import { toShareable } from "../links.ts";
-import { share } from "./dialog.tsx";
+import { closePanel, showView, View } from "../panel/navigation.tsx";
+import { Button, Effect } from "../panel/rows.tsx";
+import { share } from "../panel/share.tsx";
 
 export async function shareCopy(entries: Entry[]): Promise<void> {
-  const ids = await openDialog<string[]>((close) => <CopyForm entries={entries} close={close} />);
-  if (ids) await share(toShareable(entries.map((entry, at) => ({ ...entry, id: ids[at] }))));
+  const ids = await showView<string[]>((close) => <CopyForm entries={entries} close={close} />);
+  if (!ids) return;
+  closePanel();
+  await share({ ...toShareable(entries.map((entry, at) => ({ ...entry, id: ids[at] }))), entries: undefined });
 }
 
 function CopyForm({ entries, close }: { entries: Entry[]; close: (ids?: string[]) => void }): JSX.Element {
@@ -25,34 +27,14 @@ function CopyForm({ entries, close }: { entries: Entry[]; close: (ids?: string[]
     if (errors.length) throw errors[0];
     close(ids);
   };
+  const footer = <Button look="main" isDisabled={work.isBusy} run={() => work.run(copy)}>{t("Copy and share")}</Button>;
   return (
-    <form onSubmit={submitHandler(() => work.run(copy))}>
-      <header>
-        <h2>{t("Share a copy")}</h2>
-      </header>
-      <div class="body">
-        <p>
-          {t(
-            plural(
-              "Only its owner can share this item. You can share a copy, which won't include later changes.",
-              "Only their owner can share these items. You can share copies, which won't include later changes.",
-            ),
-            { n: foreign.length },
-          )}
-        </p>
-        <p class="hint">
-          {t("Copies are saved in your “{folder}” folder. This will use {size} of your storage.", {
-            folder,
-            size: size(bytes),
-          })}
-        </p>
-        <p class="hint">{t("The folder's history will show that you shared a copy.")}</p>
-        {!!work.error && <FieldError id="share-copy-error" error={work.error} />}
-      </div>
-      <footer>
-        <button type="button" class="button" onClick={() => close()}>{t("Cancel")}</button>
-        <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Copy and share")}</button>
-      </footer>
-    </form>
+    <View title={t("Share a copy")} subtitle={toShareable(entries).name} error={work.error} footer={footer}>
+      <ul class="effects">
+        <Effect icon="copy">{t("The copy won't include later changes.")}</Effect>
+        <Effect icon="storage">{t("It will use {size} in “{folder}”.", { folder, size: size(bytes) })}</Effect>
+        <Effect icon="clock">{t("The folder's history will mention it.")}</Effect>
+      </ul>
+    </View>
   );
 }

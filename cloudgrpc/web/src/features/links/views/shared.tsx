@@ -25,7 +25,7 @@ import { OutgoingShareRow } from "./outgoing_share.tsx";
 import { useReloadOnChange } from "./reload_on_change.ts";
 import { describeKind, formatPermission, getSharedName, joinDetails, summariseLink } from "./summary.ts";
 import { ActionButton, block, FormerSharesAndBlocked, readConsent, Waiting } from "./consent.tsx";
-import { share } from "./dialog.tsx";
+import { share } from "../panel/share.tsx";
 
 type IncomingShare = NonNullable<Responses["FileService/GetSharedFiles"]["sharedFiles"]>[number];
 type OutgoingShare = NonNullable<Responses["SharingService/ListShares"]["shares"]>[number];

@@ -1,0 +1,172 @@
+/** One link's view. Options are saved as they change, so a password is never left unsaved. */
+import type { JSX } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
+import { plural, t, translate } from "../../../lib/language.ts";
+import type { Audience, LinkInfo, LinkOptions } from "../../../lib/rpc_types.ts";
+import { startupData } from "../../../lib/session.ts";
+import { useAsyncAction } from "../../../ui/forms.ts";
+import { Icon } from "../../../ui/parts.tsx";
+import { copyLink, isInvitation, isRequest, isWorking } from "../links.ts";
+import { Sending } from "../views/share_buttons.tsx";
+import { summariseLink } from "../views/summary.ts";
+import { getLinkKind, SharedItem } from "./item.ts";
+import { LinkFields } from "./link_fields.tsx";
+import { describeLinkAccess, LINK_KINDS, LinkProblem, LinkTile } from "./link_kinds.tsx";
+import { addLink } from "./link_rows.tsx";
+import { showView, View } from "./navigation.tsx";
+import { confirmLinkChange, describeUploadReaders } from "./received_files.tsx";
+import { Button, CurrentAccess, Row } from "./rows.tsx";
+
+interface Props {
+  item: SharedItem;
+  link: LinkInfo;
+  close: () => void;
+}
+
+export async function showLink(item: SharedItem, link: LinkInfo): Promise<void> {
+  // On a slow connection, the user may have closed the panel while the link was being created.
+  if (item.isOpen) await showView((close) => <LinkView item={item} link={link} close={close} />);
+}
+
+function LinkView({ item, link: opened, close }: Props): JSX.Element {
+  const work = useAsyncAction();
+  const [outcome, setOutcome] = useState<{ isSaved?: boolean; error?: unknown }>({});
+  const [isCopied, setCopied] = useState(false);
+  const [resetCount, setResetCount] = useState(0);
+  const address = useRef<HTMLInputElement>(null);
+  const link = item.findLink(opened.linkId) ?? opened;
+  const isDisabled = !!item.access.data && !item.findLink(opened.linkId);
+  useLayoutEffect(() => void (isDisabled && close()), [isDisabled]);
+  const kind = getLinkKind(link);
+  const words = LINK_KINDS[kind];
+
+  const trySaving = async (options: LinkOptions) => {
+    try {
+      if (await confirmLinkChange(item, item.findLink(link.linkId) ?? link, options)) {
+        await item.changeLink(link, options);
+        setOutcome((last) => ({ ...last, isSaved: !last.error }));
+        return true;
+      }
+    } catch (error) {
+      if (address.current) setOutcome({ error });
+      else {showView(() => (
+          <View title={translate(words.name)} subtitle={item.file.name} error={error}>
+            {t("Your change wasn't saved.")}
+          </View>
+        )
+        );}
+    }
+    setResetCount((count) => count + 1);
+    return false;
+  };
+  const save = (options: LinkOptions) => {
+    setOutcome({});
+    item.queueSave(() => trySaving(options));
+  };
+  const copy = async () => {
+    // A browser that blocks the clipboard API may still allow copying the selection.
+    address.current?.select();
+    setCopied(await copyLink(link) || document.execCommand("copy"));
+  };
+  const footer = link.url && isWorking(link) && (
+    <Sending
+      label={translate(words.send)}
+      link={async () => item.access.data ? await item.getSendable(link) : link}
+    >
+      <Button look={startupData.isAtHome ? "main" : ""} run={copy}>
+        {(isCopied || kind === "public") && <Icon name={isCopied ? "check" : "globe"} />}
+        <span aria-live="polite">{isCopied ? t("Copied") : translate(words.copy)}</span>
+      </Button>
+    </Sending>
+  );
+  const subtitle = (
+    <>
+      {withoutMarks(item.file.name)}
+      <span role="status">{outcome.isSaved && ` · ${t("Saved")}`}</span>
+    </>
+  );
+  return (
+    <View title={translate(words.name)} subtitle={subtitle} error={outcome.error ?? work.error} footer={footer}>
+      <CurrentAccess of={item.access}>
+        {({ audience }) => (
+          <ul class={kind === "request" ? "audience-claim" : undefined}>
+            <Row
+              picture={<LinkTile kind={kind} isOn={isWorking(link)} />}
+              title={describeReach(link, audience)}
+              status={isWorking(link) ? <span class="sentence">{describeUse(link)}</span> : <LinkProblem link={link} />}
+            />
+          </ul>
+        )}
+      </CurrentAccess>
+      <input
+        ref={address}
+        class="input link-address"
+        readOnly
+        value={link.url}
+        placeholder={t("This link can no longer be displayed.")}
+        aria-label={translate(words.name)}
+      />
+      {startupData.isAtHome && <p class="hint">{t("Links only work on this local network.")}</p>}
+      {item.access.data && (
+        <>
+          <LinkFields key={resetCount} item={item} link={link} save={save} />
+          <div class="buttons link-actions">
+            <Button
+              look="plain action"
+              run={() => showView((close) => <DisableQuestion item={item} link={link} close={close} />)}
+            >
+              {t("Disable link…")}
+            </Button>
+            {kind !== "invitation" && item.access.data.enabled && (
+              <Button
+                look="plain action"
+                isDisabled={work.isBusy}
+                run={() => work.run(() => addLink(item, kind))}
+              >
+                {t("Add another link")}
+              </Button>
+            )}
+          </div>
+        </>
+      )}
+    </View>
+  );
+}
+
+function describeReach(link: LinkInfo, audience?: Audience): string {
+  if (!isWorking(link)) return t("This link doesn't work at the moment");
+  if (isInvitation(link)) return t("Anyone with it can sign in and join");
+  return isRequest(link) ? describeUploadReaders(audience) : describeLinkAccess(link);
+}
+
+function describeUse(link: LinkInfo): string {
+  const n = Number(link.visits ?? 0);
+  if (isInvitation(link)) return t(plural("{n} person joined", "{n} people joined"), { n });
+  if (link.access === "drop" && !link.uploads) return t("Nothing received yet");
+  if (!n && !link.downloads && !link.uploads) return t("No account needed");
+  return summariseLink({ ...link, until: "", hasPassword: false, hidePosition: false });
+}
+
+function DisableQuestion({ item, link, close }: Props): JSX.Element {
+  const work = useAsyncAction();
+  const footer = (
+    <>
+      <Button run={close}>{t("Cancel")}</Button>
+      <Button look="bad" isDisabled={work.isBusy} run={() => work.run(() => item.disableLink(link).then(close))}>
+        {t("Disable link")}
+      </Button>
+    </>
+  );
+  return (
+    <View title={t("Disable this link?")} subtitle={item.file.name} error={work.error} footer={footer}>
+      <p class="small">
+        {t(
+          isInvitation(link)
+            ? "No one will be able to join with this link. People who have already joined will keep their access."
+            : "No one will be able to open this link. Your files won't be deleted.",
+        )}
+      </p>
+    </View>
+  );
+}

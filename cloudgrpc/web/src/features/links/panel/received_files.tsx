@@ -1,0 +1,116 @@
+/** Keep the files sent to a file request private, unless their owner chooses otherwise. */
+import type { JSX } from "preact";
+import { useRef, useState } from "preact/hooks";
+import { call } from "../../../lib/api.ts";
+import { formatList } from "../../../lib/format.ts";
+import { t } from "../../../lib/language.ts";
+import type { Audience, LinkInfo, LinkOptions } from "../../../lib/rpc_types.ts";
+import { serverNow } from "../../../lib/session.ts";
+import { useAsyncAction } from "../../../ui/forms.ts";
+import { hasReaders, listReaders } from "../../files/index.ts";
+import { fetchAudience, isWorking, type Shareable } from "../links.ts";
+import { createPrivateFolder } from "../private_folders.ts";
+import { getLinkKind, type LinkKind, SharedItem } from "./item.ts";
+import { showLink } from "./link_view.tsx";
+import { showView, View } from "./navigation.tsx";
+import { Button } from "./rows.tsx";
+
+// Leaves room for the rest of the new folder's name within the server's limit of 255 bytes.
+const MAX_NAME_CHARS = 50;
+
+/** Return whether to go ahead with a link or invitation. Ask first if it would reveal a file request's uploads. */
+export async function confirmRevealingUploads(
+  item: SharedItem,
+  kind: LinkKind,
+  button = t(kind === "public" ? "Create link anyway" : "Invite anyway"),
+): Promise<boolean> {
+  const { file } = item;
+  if (file.fileId && !file.isFolder) return true;
+  // Ask the server again, because another device may have created a request since the panel opened.
+  if (!(await fetchAudience(file)).hasFileRequest) return true;
+  const request = item.listLinks("request").find(isWorking);
+  return !!await showView<boolean>((close) => {
+    const decline = () => {
+      if (request) showLink(item, request);
+      close();
+    };
+    const footer = (
+      <div class="buttons send-buttons">
+        <Button look="main" run={decline}>{t(request ? "Send the file request instead" : "Cancel")}</Button>
+        <Button run={() => close(true)}>{button}</Button>
+      </div>
+    );
+    return (
+      <View title={t("Share these files?")} subtitle={file.name} footer={footer}>
+        <p class="small">
+          {t(
+            kind === "public"
+              ? "Anyone with the link will see the files that people send you."
+              : "Everyone you invite will see the files that people send you.",
+          )}
+        </p>
+      </View>
+    );
+  });
+}
+
+/** Return whether to save a link's options. Ask first if they'd let it reveal a file request's uploads. */
+export async function confirmLinkChange(item: SharedItem, link: LinkInfo, options: LinkOptions): Promise<boolean> {
+  const canRead = ({ access, until }: Pick<LinkOptions, "access" | "until">) =>
+    access !== "drop" && !(until && Date.parse(until) <= serverNow());
+  if (canRead(link) || !canRead({ ...link, ...options })) return true;
+  return await confirmRevealingUploads(item, getLinkKind(link), t("Change link anyway"));
+}
+
+/** Create a file request and show it. If others can open the folder, first offer a private one. */
+export async function addRequest(item: SharedItem): Promise<void> {
+  const { audience } = await fetchAudience(item.file);
+  if (!hasReaders(audience)) showLink(item, await item.createLink({ access: "drop" }));
+  else if (item.isOpen) showView((close) => <FolderQuestion item={item} audience={audience} close={close} />);
+}
+
+export function describeUploadReaders(audience?: Audience): string {
+  if (!hasReaders(audience)) return t("Only you will see the files");
+  return t("Shared with {who}", { who: formatList(listReaders({ ...audience, grants: [] })) });
+}
+
+function FolderQuestion(
+  { item, audience, close }: { item: SharedItem; audience?: Audience; close: () => void },
+): JSX.Element {
+  const work = useAsyncAction();
+  const [isPrivate, setPrivate] = useState(true);
+  // Retrying after a lost connection mustn't create a second folder.
+  const folder = useRef<Shareable | undefined>(undefined);
+  const createPrivately = async () => {
+    const name = t("{folder} - received files", { folder: [...item.file.name].slice(0, MAX_NAME_CHARS).join("") });
+    folder.current ??= await createPrivateFolder(name);
+    const request = { fileId: folder.current.fileId, options: { access: "drop" } };
+    const { link = {} } = await call("SharingService/CreateLink", request);
+    const privateItem = new SharedItem(folder.current);
+    if (item.isOpen) privateItem.watch(() => showLink(privateItem, link));
+  };
+  const create = async () => {
+    if (isPrivate) await createPrivately();
+    else showLink(item, await item.createLink({ access: "drop" }));
+    close();
+  };
+  const footer = (
+    <Button look="main" isDisabled={work.isBusy} run={() => work.run(create)}>{t("Create file request")}</Button>
+  );
+  return (
+    <View title={t("File request")} subtitle={item.file.name} error={work.error} footer={footer}>
+      <fieldset>
+        <legend class="group-title">{t("Receive files in")}</legend>
+        <div class="choices">
+          {[true, false].map((isNew) => (
+            <label key={isNew} class="choice">
+              <input type="radio" name="folder" checked={isNew === isPrivate} onChange={() => setPrivate(isNew)} />
+              <b>{t(isNew ? "A new private folder" : "This shared folder")}</b>
+              <span class="hint">{describeUploadReaders(isNew ? {} : audience)}</span>
+            </label>
+          ))}
+        </div>
+      </fieldset>
+    </View>
+  );
+}

@@ -1,0 +1,77 @@
+/** The Share panel's first view: add people, members, then links. */
+import type { JSX } from "preact";
+import { t } from "../../../lib/language.ts";
+import { useAsyncAction } from "../../../ui/forms.ts";
+import { PERSON_ADD } from "../../../ui/later_icons.ts";
+import { Icon } from "../../../ui/parts.tsx";
+import { hasReaders, refresh } from "../../files/index.ts";
+import { isOwnedByOther } from "../albums/copies.ts";
+import type { Shareable } from "../links.ts";
+import { shareCopy } from "../views/share_copy.tsx";
+import { addPeople } from "./add_people.tsx";
+import { SharedItem } from "./item.ts";
+import { LinkSection } from "./link_rows.tsx";
+import { MemberPanel } from "./member_panel.tsx";
+import { Members } from "./members.tsx";
+import { showView, View } from "./navigation.tsx";
+import { InsideRow, ParentRows, summariseNames } from "./other_access.tsx";
+import { CurrentAccess, PublicLabel, ShareTitle } from "./rows.tsx";
+
+/** Open the panel for an item, or go to that item if the panel is open. `addsPeople` skips to inviting them. */
+export async function share(file: Shareable, { addsPeople = false } = {}): Promise<void> {
+  const { entries = [] } = file;
+  if (entries.some(isOwnedByOther)) {
+    return entries.length > 1 ? shareCopy(entries) : showView(() => <MemberPanel entry={entries[0]} />);
+  }
+  const item = new SharedItem(file);
+  await item.watch(() => {
+    const closed = showView(() => <OwnerPanel item={item} />);
+    if (addsPeople) addPeople(item);
+    return closed;
+  });
+  refresh();
+}
+
+function OwnerPanel({ item }: { item: SharedItem }): JSX.Element {
+  const { file, access } = item;
+  const work = useAsyncAction();
+  const isPublic = !access.error && !!access.data?.audience?.publicLinks;
+  const photos = item.photos.state.value;
+  // Wait for the checkbox about photo locations, or it would move the buttons under the user's finger.
+  const ready = photos.data || photos.error ? access : { ...access, data: undefined };
+  const notMailed = item.notMailed.value;
+  return (
+    <View title={<ShareTitle file={file} />} subtitle={isPublic && <PublicLabel />} error={work.error}>
+      <CurrentAccess of={ready}>
+        {({ inside }) => (
+          <>
+            {file.fileId && (
+              <button type="button" class="input recipients" onClick={() => addPeople(item)}>
+                <Icon name={PERSON_ADD} />
+                {t("Add people")}
+              </button>
+            )}
+            {notMailed.length > 0 && (
+              <p class="hint" role="status">
+                {t("You've reached today's email limit, so let {who} know yourself.", {
+                  who: summariseNames(notMailed),
+                })}
+              </p>
+            )}
+            {file.fileId ? <Members item={item} work={work} /> : (
+              <ul>
+                <ParentRows item={item} />
+              </ul>
+            )}
+            <LinkSection item={item} work={work} />
+            {hasReaders(inside) && (
+              <ul class="divided">
+                <InsideRow item={item} />
+              </ul>
+            )}
+          </>
+        )}
+      </CurrentAccess>
+    </View>
+  );
+}

@@ -1,0 +1,104 @@
+"""Test the Share panel's members, suggestions and link for members in real browsers.
+
+Screenshots of the main steps are saved in the test's temporary folder.
+"""
+
+from __future__ import annotations
+
+import pytest
+from playwright.sync_api import expect
+
+from support.clients.sharing_tab import choose_for, create_link, new_person, open_row, panel_row
+
+OTHER_SCREENS = [pytest.param(how, marks=pytest.mark.soak) for how in (("phone", "en"), ("desktop", "fr"))]
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize("how", [("phone", "fr"), ("desktop", "en"), *OTHER_SCREENS], ids="-".join)
+def test_share_panel_suggests_known_people_and_removal_bars_rejoining(visit, idle_cluster, tmp_path, how):
+    def review(name):
+        expect(tab.page.locator("dialog [aria-busy=true]")).to_have_count(0)
+        expect(tab.page.locator("dialog")).to_have_count(1)
+        tab.page.screenshot(path=tmp_path / f"{name}.png")
+
+    names = ("Alice Ndi", "Boris Etoa", "Marie Tchoua", "Martin Pending", "Marc Stranger")
+    alice, boris, marie, pending, _ = (new_person(idle_cluster, name) for name in names)
+    clients, other = alice.mkdir("Clients"), alice.mkdir("Other")
+    for folder in (clients, alice.mkdir("Mbarga", clients), alice.mkdir("Fouda", clients)):
+        alice.share(folder, boris.email, "write")
+    for person in (marie, pending):
+        alice.share(other, person.email)
+    for person in (boris, marie):
+        person.answer(alice.email)
+    alice.link(alice.upload("Devis.txt", b"60", folder=clients).file_id)
+    invitation = alice.link(clients, access="join_read")
+
+    tab = visit(alice, "/", *how)
+    tab.menu("Clients", "Share")
+    tab.press("Add people")
+    suggestions = tab.page.get_by_role("listbox").locator("b")
+    expect(suggestions).to_have_count(2)
+    assert set(suggestions.all_inner_texts()) == {"Marie Tchoua", pending.email}
+    tab.page.keyboard.type("mar")
+    expect(suggestions).to_have_text(["Marie Tchoua"])
+    tab.keys("Enter")
+    review("add")
+    tab.assert_accessible()
+    tab.press("Invite {n} person", n=1)
+    expect(panel_row(tab, "Marie Tchoua")).to_contain_text(tab.say("Can view"))
+    review("members")
+    tab.touch(panel_row(tab, "Boris Etoa").get_by_role("button"))
+    review("role-menu")
+    tab.keys("Escape")
+    open_row(tab, "Invitation link")
+    review("invitation")
+    tab.keys("Escape")
+    expect(panel_row(tab, tab.say("Invitation link")).get_by_role("button")).to_be_focused()
+
+    choose_for(tab, "Boris Etoa", "Remove…")
+    tab.touch(panel_row(tab, "Mbarga").get_by_role("button", name=tab.say("Keep access")))
+    review("remove")
+    tab.press("Remove")
+    expect(panel_row(tab, "Boris Etoa").filter(has_text=tab.say("Access removed"))).to_be_focused()
+    review("removed")
+    assert [share.filename for share in boris.shared_with_me()] == ["Mbarga"]
+    visit(boris, invitation.url, *how).sees("You can't join with this link")
+
+
+def test_link_for_members_survives_signing_in_and_grants_nothing(visit, idle_cluster):
+    alice, boris, stranger = (new_person(idle_cluster, name) for name in ("Alice Ndi", "Boris Etoa", "Eve Onana"))
+    clients = alice.mkdir("Clients")
+    alice.upload("Devis.txt", b"our floor", folder=alice.mkdir("Mbarga", clients))
+    alice.share(clients, boris.email)
+    boris.answer(alice.email)
+    owner = visit(alice, permissions=["clipboard-read", "clipboard-write"])
+    for path, name, text in (("Clients", "Mbarga", "Devis.txt"), ("Clients/Mbarga", "Devis.txt", "our floor")):
+        owner.page.goto(f"/files/{path}")
+        owner.menu(name, "Share")
+        open_row(owner, "Copy link for members")
+        owner.sees("Link for members copied")
+        url = owner.page.evaluate("navigator.clipboard.readText()")
+        owner.page.goto(url)
+        owner.sees(text)
+
+        member = visit(idle_cluster, url)
+        member.field("Email address").fill(boris.email)
+        member.enter_code(boris.email, lambda tab=member: tab.press("Send me a code"))
+        member.sees(text)
+
+        outsider = visit(stranger, url)
+        expect(outsider.page.locator(".empty")).to_be_visible()
+        expect(outsider.page.locator("body")).not_to_contain_text(name)
+    assert (alice.links(), list(stranger.shared_with_me())) == ([], [])
+
+
+def test_share_panel_asks_about_file_request_created_since_it_opened(visit, user):
+    folder = user.mkdir("Homework")
+    tab = visit(user)
+    tab.menu("Homework", "Share")
+    tab.sees("No one else has access")
+    user.link(folder, access="drop")
+    create_link(tab)
+    tab.sees("Share these files?")
+    assert [link.access for link in user.links()] == ["drop"]
