@@ -14,7 +14,7 @@ from support.clients.admin_cli import admin, admin_key
 from support.clients.android import AndroidAppModel, CameraFile
 from support.clients.browser_tab import CHROMIUM_PROGRAMS, launch_browser
 from support.clients.console_tab import ConsoleTab
-from support.clients.sharing_tab import panel_row
+from support.clients.sharing_tab import create_link, link_url, panel_row
 from support.installed_programs import installed
 from support.media_files import jpeg
 from support.program import HOST, free_port
@@ -88,7 +88,12 @@ def test_child_signs_in_with_link_from_admin_console_and_backs_up_photo(make_clu
     film.write_bytes(random.Random(1).randbytes(5 << 20))
     lea.page.goto("/")
     lea.give(film)
-    lea.menu(film.name, "More options", "Copy public link")
+    lea.menu(film.name, "Share")
+    create_link(lea)
+    link_url(lea)
+    lea.press("Close")
+    expect(lea.row(film.name)).to_contain_text("Public")
+    lea.menu(film.name, "Copy public link")
     lea.sees("Link copied.")
     guest = visit(cluster, read_clipboard(lea), base_url=page)
     _, saved = guest.download(lambda: guest.page.get_by_role("link", name="Download").click())

@@ -51,12 +51,12 @@ def test_album_is_shown_as_gallery_and_menus_start_with_common_actions(visit, us
     items = tab.page.get_by_role("menuitem")
     tab.row("0.jpg").click(button="right")
     expect(items).to_have_text(
-        ["Download", "Share", "Remove from album", "Add to favourites", "DeleteDel", "More options"]
+        ["Share", "Remove from album", "Download", "Add to favourites", "DeleteDel", "More options"]
     )
     tab.press("More options", "menuitem")
     expect(items).to_have_text(
         [
-            *("Copy public link", "Add to album", "Upload new version", "Show in folder", "RenameF2", "Move", "Copy"),
+            *("Add to album", "Upload new version", "Show in folder", "RenameF2", "Move", "Copy"),
             *("Change date", "Hide from Photos", "Details and versions", "Select all"),
         ]
     )
@@ -70,7 +70,6 @@ def test_album_is_shown_as_gallery_and_menus_start_with_common_actions(visit, us
     expect(items).to_have_text(
         [
             "Print",
-            "Copy public link",
             "Add to album",
             "Remove from album",
             "Upload new version",

@@ -83,7 +83,7 @@ def test_pupils_cannot_read_each_others_homework_unless_teacher_chooses_that(vis
     idle_cluster.wait(lambda: teacher.names(private) == ["Jean - sums.txt"])
     classmate = visit(awa, f"/shared/{maths}", *how)
     classmate.sees("This folder is empty")
-    classmate.sees("Shared with {who}", who=classmate.say("{n} other people", n=2))
+    classmate.sees("{n} members", n=3)
 
     # In the reverse order, both kinds of invitation ask first.
     tab.press("Close")
@@ -107,7 +107,7 @@ def test_pupils_cannot_read_each_others_homework_unless_teacher_chooses_that(vis
 
     tab.page.goto("/shared?by=me")
     tab.sees("File request")
-    expect(tab.page.get_by_text(tab.say("Public link"))).to_have_count(0)
+    expect(tab.page.locator(".mark.public")).to_have_count(0)
 
 
 def test_reopening_link_asks_before_it_reveals_received_files(visit, idle_cluster, review, how):
@@ -156,7 +156,7 @@ def test_who_has_access_names_people_and_folders_and_changes_can_be_undone(visit
     review(tab, "shared-inside")
 
     tab.page.goto("/files/Clients/Bank/2027")
-    expect(tab.page.locator(".shared-with")).to_contain_text(tab.say("anyone with a public link"))
+    expect(tab.page.locator(".shared-with")).to_contain_text(tab.say("Public"))
     review(tab, "visibly-shared")
     tab.menu("Loan.txt", "Share")
     expect(panel_row(tab, "Ben Etoa")).to_contain_text(tab.say("Members of “{name}”", name="Bank"))
@@ -192,13 +192,13 @@ def test_copy_for_client_and_private_caption_stay_out_of_shared_folders(visit, i
     office = anna.mkdir("Office")
     anna.upload("Contract.txt", b"signed", folder=office)
     (ben,) = add_members(anna, office, "Ben Etoa")
-    family_folders = [ben.mkdir(name) for name in ("Photos reçues", "Saved from others")]
+    family_folders = [ben.mkdir(name) for name in ("Copies partagées", "Shared copies")]
     ben.link(family_folders[0])
     ben.share(family_folders[1], "mother@example.org")
     tab = visit(ben, f"/shared/{office}", *how)
     tab.page.evaluate(CAPTURE_WHATSAPP)
     tab.menu("Contract.txt", "Share a copy")
-    private_name = f"{tab.say('Saved from others')} (2)"
+    private_name = f"{tab.say('Shared copies')} (2)"
     expect(tab.page.get_by_role("dialog")).to_contain_text(private_name)
     tab.press("Copy and share")
     tab.sees("No one else has access")
@@ -242,7 +242,7 @@ def test_moving_copying_and_restoring_ask_before_changing_who_has_access(visit, 
         member.press(answer)
     member.sees("This folder is empty")
     owner = visit(anna, "/notices", *how)
-    expect(owner.page.locator(".notices li").filter(has_text="/Office/Accounts")).to_contain_text(ben.email)
+    expect(owner.page.locator(".notices li").filter(has_text="Accounts")).to_contain_text(ben.email)
     review(owner, "notification")
 
     # Albums are only mentioned when something would leave one.
@@ -261,7 +261,7 @@ def test_moving_copying_and_restoring_ask_before_changing_who_has_access(visit, 
 
     anna.upload("Salaries.txt", b"secret")
     owner.page.goto("/")
-    owner.menu("Salaries.txt", "More options", "Copy")
+    owner.menu("Salaries.txt", "Copy")
     enter_folder(owner, "Office")
     owner.press("Copy here")
     expect(readers(owner, "Who will get access").filter(has_text="Cleo Ndi")).to_be_visible()

@@ -225,7 +225,8 @@ def test_offline_readers_survive_new_service_worker(visit, user, connection):
     keep(tab, "letter.docx")
     [old_cache] = [name for name in tab.page.evaluate("caches.keys()") if name.startswith("page ")]
     # Like an upgrade, another language installs a new service worker with a new cache.
-    tab.press("Français")
+    tab.press("Account menu")
+    tab.press("Français", "menuitem")
     user.cluster.wait(lambda: old_cache not in tab.page.evaluate("caches.keys()"), what="a new service worker")
     connection.drop()
     tab.link("letter.docx").click()

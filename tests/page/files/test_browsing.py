@@ -160,7 +160,7 @@ def test_long_press_selects_files_to_move_and_copy(visit, user):
     tab.press("Move")
     tab.lists("z", "c.txt")
     assert user.names(folder) == ["a (2).txt", "a.txt", "b.txt"]
-    tab.menu("c.txt", "More options", "Copy")
+    tab.menu("c.txt", "Copy")
     tab.press("Copy here")
     tab.lists("z", "c (2).txt", "c.txt")
     tab.press("Add")
@@ -193,7 +193,16 @@ def test_search_finds_shared_files_and_menu_offers_only_allowed_actions(visit, u
     expect(tab.page.locator(".crumbs li")).to_have_text(["Shared", "Club", "2026"])
     tab.press("More options for dues.txt")
     expect(tab.page.get_by_role("menuitem")).to_have_text(
-        ["Download", "Share a copy", "Add to favourites", "Copy", "Details and versions", "Select all"]
+        [
+            "Share",
+            "Copy link for members",
+            "Share a copy",
+            "Download",
+            "Copy",
+            "Add to favourites",
+            "Details and versions",
+            "More options",
+        ]
     )
     tab.press("Copy", "menuitem")
     tab.press("Copy here")
@@ -244,13 +253,14 @@ def test_large_folder_renders_only_visible_files(visit, make_cluster):
 def test_every_page_is_accessible(visit, user, screen, language, scheme):
     kept, deleted = store(user, "a" * 200 + ".pdf", "old.txt")
     user.share(kept, "friend@example.org")
+    user.link(kept)
     user.delete(deleted)
     user.delete(*store(user, "b" * 200))
     tab = visit(user, "/storage", screen, language, color_scheme=scheme)
     pages = {
         "/storage": "Previous versions",
         "/account": "This device",
-        "/shared?by=me": "Stop sharing",
+        "/shared?by=me": "Public",
         "/trash": "Empty trash",
     }
     for path, sentence in pages.items():

@@ -7,8 +7,17 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from support.clients.app_client import SyncAppClient
 from support.clients.file_transfers import new_user
-from support.clients.sharing_tab import create_link, enter_people, link_url, open_row, panel
+from support.clients.sharing_tab import (
+    create_link,
+    enter_people,
+    link_url,
+    open_history,
+    open_row,
+    open_shared_row,
+    panel,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -100,9 +109,9 @@ def test_class_is_invited_by_email_list_and_link_and_shares_folder(visit, user, 
     student.press("Restore")
     teacher.lists("notes.txt")
 
-    newcomer.press("History")
+    open_history(newcomer)
     newcomer.sees("Added: {path}", path="Week 1/notes.txt")
-    teacher.press("History")
+    open_history(teacher)
     expect(teacher.page.locator(".folder-history li").nth(1).get_by_title(pupil.email)).to_be_visible()
     teacher.sees("Deleted: {path}", path="notes.txt")
     teacher.assert_accessible()
@@ -111,6 +120,8 @@ def test_class_is_invited_by_email_list_and_link_and_shares_folder(visit, user, 
 @pytest.mark.parametrize("how", SCREENS)
 def test_shares_from_new_people_wait_until_accepted_declined_or_blocked(visit, user, idle_cluster, how):
     friend, stranger, pest = (new_user(idle_cluster) for _ in range(3))
+    SyncAppClient(user, for_device=True)
+    idle_cluster.change(f"UPDATE access_key SET last_used_at = 1 WHERE account_id = '{user.user_id}'")
     token = friend.share(friend.mkdir("Maths"), user.email)
     friend.share(friend.mkdir("Physique"), user.email)
     for other in (stranger, pest):
@@ -121,20 +132,21 @@ def test_shares_from_new_people_wait_until_accepted_declined_or_blocked(visit, u
     tab.press("View requests", "link")
 
     def press(text, of):
-        tab.page.get_by_role("button", name=f"{tab.say(text)}: {of}", exact=True).click()
+        open_shared_row(tab, of)
+        tab.press(text)
 
     press("Accept", friend.email)
     press("Block", pest.email)
     tab.press("Block")
-    tab.sees("Blocked people")
+    tab.expand("Blocked people")
     friend.unshare(token)
-    tab.sees("No longer shared")
+    tab.expand("No longer shared")
     tab.assert_accessible()
     press("Decline", stranger.email)
-    press("Unblock", pest.email)
-    press("Remove", "Maths")
+    tab.press("Unblock")
+    tab.menu("Maths", "Remove from my list…")
     tab.press("Remove")
-    expect(tab.page.locator(".consent")).to_have_count(0)
+    expect(tab.page.locator("main li")).to_have_count(1)
     assert [(share.filename, share.is_waiting) for share in user.shared_with_me()] == [("Physique", False)]
 
 
@@ -144,7 +156,7 @@ def test_copy_replaces_only_version_shown_in_conflict_dialog(visit, user):
     user.upload("Notes.csv", b"copy")
     tab = visit(user, "/")
     for meanwhile in (b"second", None):
-        tab.menu("Notes.csv", "More options", "Copy")
+        tab.menu("Notes.csv", "Copy")
         tab.press("Office")
         tab.press("Copy here")
         tab.page.get_by_role("radio", name="New version").check()

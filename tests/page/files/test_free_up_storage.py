@@ -207,7 +207,7 @@ def test_restoring_version_never_shown_by_link_asks_for_confirmation(visit, user
     file_id = save(user, "plan.txt", 1, 2)
     user.link(file_id)
     tab = visit(user, "/", "desktop", "en")
-    tab.menu("plan.txt", "More options", "Details and versions")
+    tab.menu("plan.txt", "Details and versions")
     tab.press("Restore")
     tab.sees("Let others see version {n}?", n=1)
     assert count_versions(user, "plan.txt") == 2

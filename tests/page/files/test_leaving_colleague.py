@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import large_folder
-from support.clients.sharing_tab import choose_for, new_person, panel_row
+from support.clients.sharing_tab import choose_for, new_person, open_history, open_shared_row, panel_row
 
 SCREENS = [("phone", "fr"), ("desktop", "en")]
 OTHER_SCREENS = [pytest.param(how, marks=pytest.mark.soak) for how in (("phone", "en"), ("desktop", "fr"))]
@@ -37,10 +37,6 @@ def add_member(owner, name, *folders, permission="write"):
         owner.share(folder, member.email, permission)
     member.answer(owner.email)
     return member
-
-
-def press_for(tab, action, subject):
-    tab.touch(tab.page.get_by_role("button", name=f"{tab.say(action)}: {subject}", exact=True))
 
 
 def top_dialog(tab):
@@ -77,13 +73,13 @@ def test_owner_removes_colleague_from_a_folder_and_then_from_everything(visit, p
     tab.page.goto("/shared?by=me")
     tab.press("By person", "link")
     tab.touch(tab.page.get_by_role("button", name="Ben Etoa"))
-    expect(tab.page.get_by_text("Factures/2026")).to_be_visible()
+    tab.sees("In “{name}”", name="Factures")
     review(tab, "by-person")
-    press_for(tab, "Stop sharing", "Factures/2026")
+    choose_for(tab, "2026", "Remove…")
     expect(top_dialog(tab).locator(".effects")).to_contain_text("Factures")
     confirm(tab, "Cancel")
-    press_for(tab, "Remove from everything", ben.email)
-    expect(top_dialog(tab).locator(".entry b")).to_have_text(["Factures", "Factures/2026", "Projets"])
+    tab.press("Remove from everything")
+    expect(top_dialog(tab).locator(".entry b:visible")).to_have_text(["Factures", "Factures/2026", "Projets"])
     review(tab, "remove-from-everything")
     confirm(tab, "Remove")
     expect(tab.page.get_by_role("button", name="Ben Etoa")).to_have_count(0)
@@ -103,10 +99,11 @@ def test_view_by_person_handles_thousands_of_shares(visit, production, review, h
                 f"FROM entry WHERE parent_id = '{clients}'"
             )
     tab = visit(awa, "/shared?by=me&view=people", *how)
-    expect(tab.page.locator(".shared-person")).to_have_count(100)
+    expect(tab.page.locator("main .entry")).to_have_count(100)
     review(tab, "many-people")
     tab.field("Find a person").fill("etoa")
-    press_for(tab, "Remove from everything", ben.email)
+    open_shared_row(tab, "Ben Etoa")
+    tab.press("Remove from everything")
     confirm(tab, "Remove")
     expect(tab.page.locator(".toast")).to_contain_text("Ben Etoa", timeout=120_000)
     assert production.rows(f"SELECT count(*), sum(email = '{ben.email}') FROM share") == [(count, 0)]
@@ -123,7 +120,7 @@ def test_folder_history_shows_that_a_member_shared_a_copy(visit, production, rev
     tab.press("Copy and share")
     tab.sees("No one else has access")
     tab.press("Close")
-    tab.press("History")
+    open_history(tab)
     expect(top_dialog(tab).get_by_role("listitem").first).to_contain_text(
         tab.say("Shared a copy: {path}", path="bail.txt")
     )
@@ -136,7 +133,8 @@ def list_offers(user):
 
 def open_offer(visit, recipient, how):
     tab = visit(recipient, "/shared", *how)
-    press_for(tab, "View offer", "Clients")
+    open_shared_row(tab, "Clients")
+    tab.expand("Details")
     return tab
 
 
@@ -157,7 +155,7 @@ def test_owner_offers_folder_and_editor_accepts_after_seeing_its_access(visit, p
     awa.album("Chantier", mbarga)
 
     owner = visit(awa, "/shared?by=me", *how)
-    press_for(owner, "Change", "Clients")
+    owner.menu("Clients", "Share")
     for name in ("Carl Fouda", "Ben Etoa"):
         choose_for(owner, name, "Make owner…")
         owner.sees("{who} will become the owner", who=name)
@@ -172,7 +170,7 @@ def test_owner_offers_folder_and_editor_accepts_after_seeing_its_access(visit, p
     review(owner, "offer-pending")
     assert list_offers(carl) == []
     confirm(owner, "Close")
-    expect(owner.page.locator("main .offer")).to_contain_text(ben.email)
+    expect(owner.page.locator("main .entry", has_text="Clients")).to_contain_text(ben.email)
 
     tab = open_offer(visit, ben, how)
     kept, ended = effects(tab, "Access that will carry over"), effects(tab, "Access that will end")
@@ -214,10 +212,10 @@ def test_closing_account_shows_dependent_folders_and_editor_without_space_declin
 
     tab = open_offer(visit, ben, how)
     tab.sees("Manage storage")
-    expect(top_dialog(tab).get_by_role("button", name=tab.say("Accept"))).to_be_disabled()
+    expect(top_dialog(tab).get_by_role("button", name=tab.say("Accept"))).to_have_count(0)
     review(tab, "answer-too-large")
     confirm(tab, "Decline")
-    expect(effects(tab, "Folders offered to you")).to_have_count(0)
+    expect(effects(tab, "Waiting for your response")).to_have_count(0)
     assert list_offers(awa) == []
 
 
@@ -269,9 +267,10 @@ def test_admin_sees_dependent_folders_and_offers_one_for_a_disabled_account(visi
     review(admin, "admin-offered")
 
     tab = visit(ben, "/shared", *how)
-    expect(effects(tab, "Folders offered to you")).to_be_visible()
+    expect(effects(tab, "Waiting for your response")).to_be_visible()
     review(tab, "offers")
-    press_for(tab, "View offer", "Clients")
+    open_shared_row(tab, "Clients")
+    tab.expand("Details")
     expect(top_dialog(tab)).to_contain_text(awa.email)
     confirm(tab, "Accept")
     tab.lists("bail.txt")
@@ -289,7 +288,8 @@ def test_reopened_offer_says_that_its_transfer_is_already_running(visit, product
 
     tab = visit(ben, "/shared", *how)
     tab.page.route("**/PreviewFolderTransfer", mark_as_running)
-    press_for(tab, "View offer", "Clients")
+    open_shared_row(tab, "Clients")
+    tab.expand("Details")
     expect(effects(tab, "Access that will carry over")).to_be_visible()
     running = tab.say("Transferring the folder. This can take a few minutes if it's large.")
     assert top_dialog(tab).get_by_role("status").all_inner_texts() == [running]

@@ -13,7 +13,7 @@ pytestmark = pytest.mark.slow
 
 def upload_version(tab, name, content):
     with tab.page.expect_file_chooser() as chooser:
-        tab.menu("Budget.xlsx", "More options", "Upload new version")
+        tab.menu("Budget.xlsx", "Upload new version")
     chooser.value.set_files({"name": name, "mimeType": "", "buffer": content})
 
 

@@ -18,6 +18,7 @@ from support.clients.sharing_tab import (
     enter_people,
     link_url,
     new_person,
+    open_history,
     panel,
     panel_row,
     sent_on_whatsapp,
@@ -87,7 +88,7 @@ def test_colleagues_work_in_one_folder_and_send_client_a_copy(visit, idle_cluste
             member.lists("Notes.txt", "Quote.txt")
             assert anna.names(team) == ["Contract.txt"]
         member.expire_toast()
-    member.menu("Notes.txt", "More options", "Copy")
+    member.menu("Notes.txt", "Copy")
     member.touch(team_button)
     member.sees("Files you put here will belong to {owner}, and everyone with access will see them.", owner=anna.email)
     member.press("Copy here")
@@ -118,7 +119,7 @@ def test_colleagues_work_in_one_folder_and_send_client_a_copy(visit, idle_cluste
     owner.page.goto("/files/Private plans/Team")
     expect_author(owner, "Quote.txt", "Ben Etoa")
     review(owner, "authors")
-    owner.press("History")
+    open_history(owner)
     expect(owner.page.locator(".folder-history .author").first).to_contain_text("Ben Etoa")
     owner.page.goto("/account")
     owner.page.get_by_role("button", name=owner.say("Close account"), include_hidden=True).dispatch_event("click")
@@ -147,7 +148,9 @@ def test_teacher_collects_homework_without_revealing_it_and_sends_scans(visit, i
     idle_cluster.wait(lambda: len(teacher.names(homework)) == 3)
 
     # The next day, neither the dialog nor the menu creates a link to the homework without asking.
-    tab.menu("Homework", "More options", "Copy public link")
+    tab.menu("Homework")
+    expect(tab.page.get_by_role("menu")).not_to_contain_text(tab.say("Copy public link"))
+    tab.press("Share", "menuitem")
     tab.sees("Anyone with the link can upload")
     expect(tab.page.get_by_role("button", name="WhatsApp")).to_have_count(0)
     review(tab, "request")
@@ -163,7 +166,7 @@ def test_teacher_collects_homework_without_revealing_it_and_sends_scans(visit, i
     expect(tab.link("Board.jpg")).to_be_visible()
     expect(tab.page.locator("[data-id]")).to_have_count(1)
     tab.page.goto("/notices")
-    expect(tab.page.locator(".notices li").filter(has_text="/Homework")).to_have_text([re.compile("3 fi")])
+    expect(tab.page.locator(".notices li").filter(has_text="Homework")).to_have_text([re.compile("3 fi")])
     review(tab, "notification")
 
     scan = encode_image(scene((64, 48)), "TIFF")

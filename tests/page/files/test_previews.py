@@ -115,7 +115,7 @@ def test_versions_can_be_viewed_restored_and_deleted(visit, user):
     store(user, "a.txt", b"first")
     file_id = store(user, "a.txt", b"second")
     tab = visit(user)
-    tab.menu("a.txt", "More options", "Details and versions")
+    tab.menu("a.txt", "Details and versions")
     tab.sees("second")
     tab.press("View")
     tab.sees("first")

@@ -15,10 +15,10 @@ CLIPBOARD = ["clipboard-read", "clipboard-write"]
 
 @pytest.mark.parametrize("how", [("desktop", "en"), pytest.param(("phone", "fr"), marks=pytest.mark.soak)])
 def test_shares_reach_users_and_links_reach_visitors_until_disabled(visit, user, idle_cluster, how):
-    user.upload("lease.txt", b"signed")
+    user.link(user.upload("lease.txt", b"signed").file_id, hide_position=True)
     folder, bob = user.mkdir("Bills"), new_user(idle_cluster)
     alice = visit(user, "/", *how, permissions=CLIPBOARD, timezone_id="Africa/Douala")
-    alice.menu("lease.txt", "More options", "Copy public link")
+    alice.menu("lease.txt", "Copy public link")
     alice.sees("Link copied.")
     url = alice.page.evaluate("navigator.clipboard.readText()")
 
@@ -68,6 +68,7 @@ def test_shares_reach_users_and_links_reach_visitors_until_disabled(visit, user,
         )
         tab.press("Send")
         tab.sees("1 file sent.")
+    expect(bob_tab.page.locator(".note.ok")).to_contain_text("bill.html")
     bob.answer(user.email)
     bob_tab.page.goto("/shared")
     bob_tab.page.get_by_role("link", name="Bills").click()
@@ -79,7 +80,7 @@ def test_shares_reach_users_and_links_reach_visitors_until_disabled(visit, user,
 
     alice.page.goto("/shared?by=me")
     alice.sees("limit reached")
-    alice.page.get_by_role("button", name=f"{alice.say('Change')}: lease.txt").click()
+    alice.menu("lease.txt", "Share")
     open_row(alice, "Public link")
     alice.press("Disable link…")
     alice.sees("Disable this link?")
@@ -97,12 +98,13 @@ def test_owner_resumes_suspended_shares_and_duplicate_names_are_distinguished(vi
     idle_cluster.change(f"UPDATE share SET is_suspended = TRUE WHERE share_id = '{token}'")
     idle_cluster.change(f"UPDATE link SET is_suspended = TRUE WHERE link_id = '{link.link_id}'")
     alice = visit(user, "/shared?by=me", *how)
-    buttons = alice.page.get_by_role("button", name=alice.say("Turn back on"))
-    expect(buttons).to_have_count(2)
+    suspended = alice.page.locator("main li", has_text=alice.say("suspended after a server restore"))
+    expect(suspended).to_be_visible()
     alice.assert_accessible()
-    for left in (1, 0):
-        buttons.first.click()
-        expect(buttons).to_have_count(left)
+    for subject in (alice.say("Public link"), bob.email):
+        suspended.get_by_role("button").click()
+        alice.page.get_by_role("menuitem", name=f"{alice.say('Turn back on')} {subject}").click()
+    expect(suspended).to_have_count(0)
     assert user.links()[0].state == "active"
     assert [share.permission for share in bob.shared_with_me()] == ["write", "read"]
     bob.answer(user.email)

@@ -53,7 +53,8 @@ def test_interrupted_download_of_translations_is_retried(visit, idle_cluster):
 def test_language_chosen_after_install_works_offline(visit, user):
     tab = visit(user, "/", "phone")
     tab.page.evaluate("navigator.serviceWorker.ready")
-    tab.press("Français")
+    tab.press("Account menu")
+    tab.press("Français", "menuitem")
     is_installed = (
         "navigator.serviceWorker.getRegistration().then(({ active }) => active.scriptURL.includes('fr-later'))"
     )

@@ -60,3 +60,13 @@ def choose_for(tab: BrowserTab, name: str, choice: str) -> None:
     """Choose from a member's role menu."""
     tab.touch(panel_row(tab, name).locator(".role-button"))
     tab.touch(tab.page.get_by_role("menu").locator("button").filter(has_text=tab.say(choice)))
+
+
+def open_history(tab: BrowserTab) -> None:
+    tab.press("Folder options")
+    tab.press("History", "menuitem")
+
+
+def open_shared_row(tab: BrowserTab, text: str) -> None:
+    """Open a person or an offer on the Shared page."""
+    tab.touch(tab.page.locator("main button.entry").filter(has_text=text))

@@ -15,7 +15,7 @@ import { LanguageSwitch } from "../ui/language_switch.tsx";
 import { lazyView } from "../ui/lazy.tsx";
 import { Link } from "../ui/link.tsx";
 import { Icon } from "../ui/parts.tsx";
-import { StorageBanner } from "../features/accounts/index.ts";
+import { AccountButton, StorageBanner } from "../features/accounts/index.ts";
 import {
   confirmedAt,
   hasRefreshFailed,
@@ -134,7 +134,7 @@ function TopBar(): JSX.Element {
         />
       </form>
       <NotificationsButton />
-      <LanguageSwitch />
+      <AccountButton />
     </header>
   );
 }

@@ -73,6 +73,7 @@ setSignInPrompt(() =>
 registerSharingActions(sharingActions);
 registerDeviceActions((entry) => [getOfflineAction(entry), ...entry.isFolder ? [] : getNewVersionActions(entry)]);
 setUploadInterceptor(importOrUpload);
+addEventListener("keydown", () => document.documentElement.classList.add("has-keyboard"), true);
 showLogoInTab();
 startRouter(Object.keys(ROUTES));
 watchConnection();

@@ -38,7 +38,12 @@ export function openDialog<T>(render: (close: (result?: T) => void) => JSX.Eleme
 
 /** Ask the user to confirm a destructive action. `button` labels the action, and `back` labels the cancel button. */
 export async function confirmAction(
-  { title, text = "", button, back = t("Cancel") }: { title: string; text?: string; button: string; back?: string },
+  { title, text = "", button, back = t("Cancel") }: {
+    title: string;
+    text?: string | JSX.Element;
+    button: string;
+    back?: string;
+  },
 ): Promise<boolean> {
   const answer = await openDialog<boolean>((close) => (
     <form

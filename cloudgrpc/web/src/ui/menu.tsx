@@ -13,6 +13,9 @@ export interface MenuItem {
   key?: string | undefined;
   /** Only set for an item that is a switch. */
   isChecked?: boolean;
+  /** A second line. */
+  hint?: string | undefined;
+  isDangerous?: boolean;
 }
 /** A group of items. Groups are separated by dividers. */
 export type MenuGroup = MenuItem[];
@@ -86,15 +89,16 @@ function Menu({ place, name, groups, title, close }: Props): JSX.Element {
             {number > 0 && <hr />}
             {group.map((item) => (
               <button
-                key={item.text}
+                key={item.text + item.hint}
                 type="button"
                 role={item.isChecked === undefined ? "menuitem" : "menuitemcheckbox"}
                 aria-checked={item.isChecked}
+                class={item.isDangerous ? "bad" : ""}
                 tabIndex={-1}
                 onClick={() => close(item.run)}
               >
                 <Icon name={item.icon} />
-                {item.text}
+                <span>{item.text}{item.hint && <small>{item.hint}</small>}</span>
                 {item.key && <kbd aria-hidden="true">{item.key}</kbd>}
                 {item.isChecked !== undefined && <span class="switch" />}
               </button>

@@ -88,8 +88,13 @@ export function ResendCode({ step }: { step: Step }): JSX.Element | null {
   }, []);
   if (isWithoutEmail(step)) return null;
   const resend = () =>
-    sendCode(step).then(() => setSaid(t("A new email is on its way.")), (error) => setSaid(errorText(error)));
+    sendCode(step).then(
+      () => setSaid(isPrinted ? "" : t("A new email is on its way.")),
+      (error) => setSaid(errorText(error)),
+    );
   const left = ((step.nextAt ?? 0) - now) / 1000;
+  const isPrinted = step.caveat === "printed";
+  if (isPrinted && left > 0) return null;
   return (
     <div class="hint">
       <p>
@@ -97,8 +102,10 @@ export function ResendCode({ step }: { step: Step }): JSX.Element | null {
           ? t("Didn't get the email? Check your spam folder. You can resend it in {time}.", { time: countdown(left) })
           : (
             <>
-              {t("Didn't get the email? Check your spam folder.")}{" "}
-              <button type="button" class="text-button" onClick={resend}>{t("Resend email")}</button>
+              {!isPrinted && t("Didn't get the email? Check your spam folder.")}{" "}
+              <button type="button" class="text-button" onClick={resend}>
+                {t(isPrinted ? "Get a new code" : "Resend email")}
+              </button>
             </>
           )}
       </p>

@@ -4,3 +4,4 @@ export { ClosedPage } from "./closed_account.tsx";
 export { ConnectPage } from "./connect/connect.tsx";
 export { OidcReviewPage } from "./oidc_review.tsx";
 export { StoragePage } from "./storage/storage.tsx";
+export { openAccountMenu } from "./account_menu.tsx";

@@ -1,6 +1,7 @@
 /** The destination folder for new files and folders. */
 import { t } from "../../lib/language.ts";
 import { getFolderName, isFolderList, listing } from "./browse/listing.ts";
+import { entryUrl } from "./entries.ts";
 
 export interface Destination {
   folderId: string;
@@ -19,4 +20,13 @@ export function currentDestination(): Destination {
   const unknown = id === undefined && t(error ? "Couldn't open this folder" : "Opening folder…");
   const refusal = unknown || (permission === "read" ? t("You can view this folder, but you can't edit it.") : "");
   return { folderId: id ?? "", path, name: getFolderName(listing.value), refusal };
+}
+
+/** Return where files that are dropped on an element should go. A folder's row or tile takes them itself. */
+export function destinationAt(target: EventTarget | null): Destination {
+  const id = (target as Element | null)?.closest?.("[data-id]")?.getAttribute("data-id");
+  const folder = listing.value.entries.find((entry) => entry.id === id && entry.isFolder);
+  if (!folder) return currentDestination();
+  const refusal = folder.parent.permission === "read" ? t("You can view this folder, but you can't edit it.") : "";
+  return { folderId: folder.id, path: entryUrl(folder, ""), name: folder.name, refusal };
 }

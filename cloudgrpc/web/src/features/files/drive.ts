@@ -15,6 +15,7 @@ export interface ExistingItem {
   madeBy?: string | undefined;
   madeByName?: string | undefined;
   storedAt?: string | undefined;
+  marks?: string[] | undefined;
 }
 
 /** Server operations for looking up names and creating folders. */
@@ -48,8 +49,16 @@ function collectItems(
   found: Map<string, ExistingItem>,
 ): void {
   for (
-    const { fileId = "", filename = "", version = 1, checksum, madeByEmail: madeBy, madeByName, modifiedAt: storedAt }
-      of files
+    const {
+      fileId = "",
+      filename = "",
+      version = 1,
+      checksum,
+      madeByEmail: madeBy,
+      madeByName,
+      modifiedAt: storedAt,
+      marks,
+    } of files
   ) {
     found.set(normalizeName(filename), {
       id: fileId,
@@ -59,6 +68,7 @@ function collectItems(
       madeBy,
       madeByName,
       storedAt,
+      marks,
     });
   }
   for (const { folderId = "", folderName = "" } of folders) {

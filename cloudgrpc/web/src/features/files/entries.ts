@@ -54,6 +54,8 @@ export interface Entry {
   /** Who saved the latest version, in lists that include authors. `name` is undefined for the current user. */
   author?: { email: string; name: string | undefined } | undefined;
   isShared: boolean;
+  /** How the entry itself is shared: "members", "public" or "file_request". Only set in lists. */
+  marks?: string[] | undefined;
   isFavourite: boolean;
   /** Whether the owner has hidden the entry from Photos. */
   isHidden?: boolean | undefined;
@@ -97,6 +99,7 @@ export function toEntry(found: FileEntry & FolderEntry, parent: Parent): Entry {
     version: found.version ?? 0,
     author: found.madeByEmail ? { email: found.madeByEmail, name: found.madeByName } : undefined,
     isShared: found.isShared ?? false,
+    marks: found.marks,
     isFavourite: found.isFavourite ?? false,
     isHidden: found.isHidden,
     media: found.media && toMedia(found.media),

@@ -1,7 +1,13 @@
 /** The exports that the rest of the web app uses for folders, file actions, previews and the trash. */
 export { createFolder, reportTrashed } from "./actions/changes.ts";
 export { runForEach } from "./actions/bulk_operations.ts";
-export { type FileAction, registerDeviceActions, registerSharingActions } from "./actions/file_actions.tsx";
+export {
+  type FileAction,
+  getDeviceActions,
+  getSharingActions,
+  registerDeviceActions,
+  registerSharingActions,
+} from "./actions/file_actions.tsx";
 export { formatPerson, hasReaders, listReaders } from "./audience/readers.ts";
 export { FolderPage } from "./browse/folder.tsx";
 export { SelectionBar } from "./browse/list_header.tsx";
@@ -15,7 +21,6 @@ export {
   hasRefreshFailed,
   isFolderList,
   listing,
-  pollCount,
   refresh,
   refreshCount,
   selectedEntries,
@@ -30,7 +35,7 @@ export { searchUrl } from "./browse/search_urls.ts";
 export { selection } from "./browse/selection.ts";
 export { countPhotos, getDayKey, type Month } from "./browse/timeline.ts";
 export { loadVisibleRange, selectDays, selectMonth } from "./browse/timeline_queries.ts";
-export { currentDestination } from "./destination.ts";
+export { currentDestination, destinationAt } from "./destination.ts";
 export { askForName } from "./dialogs/name.tsx";
 export type { ConflictChoices } from "./dialogs/name_conflicts.tsx";
 export { type Drive, drive, type ExistingItem } from "./drive.ts";
@@ -51,3 +56,4 @@ export {
 export { offlineCopies, type OfflineList, OfflineMark } from "./offline_copies.tsx";
 export { useWasInView } from "./thumbnails/in_view.ts";
 export { useThumbnail } from "./thumbnails/thumbnail.ts";
+export { PublicMark } from "./audience/marks.tsx";

@@ -20,3 +20,5 @@ export { PreviewPage } from "./preview/preview.tsx";
 export { chooseView, isBrowserSupported, isSmall } from "./preview/views.ts";
 export { ContentNotes, isSearchPartial } from "./search/notes.tsx";
 export { TrashPage } from "./trash/trash.tsx";
+export { confirmPublicVersion, fetchIsPublic } from "./audience/public_note.tsx";
+export { openFolderMenu } from "./browse/folder_menu.tsx";

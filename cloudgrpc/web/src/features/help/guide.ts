@@ -110,7 +110,7 @@ export const GUIDE: Topic[] = [
         "Go to <b>Shared</b> to see what's been shared with you and what you've shared. You can also stop sharing there.",
       ),
       msg(
-        "When someone leaves, go to <b>Shared</b>, <b>By me</b>, <b>By person</b>, and select <b>Remove from everything</b>. Copies they've already made can't be taken back.",
+        "When someone leaves, go to <b>Shared</b>, <b>By person</b>, and select their name, then <b>Remove from everything</b>. Copies they've already made can't be taken back.",
       ),
       msg(
         "If you're the one leaving, select <b>Share</b> on each of your shared folders, then an editor's role, then <b>Make owner</b>. They can accept the folder in <b>Shared</b>.",
@@ -158,7 +158,7 @@ export const GUIDE: Topic[] = [
         "To restore a file later, go to <b>Files</b>, then <b>Trash</b>, and select <b>Restore</b> (the circular arrow). The trash shows how long each file will be kept.",
       ),
       msg(
-        "Overwrote a file? Select ⋮ next to it, then <b>More options</b>, then <b>Details and versions</b>, and restore a previous version.",
+        "Overwrote a file? Select ⋮ next to it, then <b>Details and versions</b>, and restore a previous version.",
       ),
       msg(
         "Lost your phone? Your files are still in your drive. Sign in on another device, go to <b>Account</b> and sign the phone out.",

@@ -3,14 +3,14 @@ import { t } from "../../lib/language.ts";
 import { parse } from "../../lib/router.ts";
 import { withLater } from "../../ui/lazy.tsx";
 import { type Entry, type FileAction, listing } from "../files/index.ts";
-import { copyLinkTo, toShareable } from "./links.ts";
+import { LOCK, PERSON_ADD } from "../../ui/later_icons.ts";
 
 type LazyExports = typeof import("./later.ts");
 
 export function sharingActions(entries: Entry[]): FileAction[] {
-  const [{ id }, n] = [entries[0], entries.length];
+  const [{ id, marks = [] }, n] = [entries[0], entries.length];
   const fileIds = entries.map((entry) => entry.id);
-  const openDialog = () => withLater<LazyExports>(({ share }) => share(toShareable(entries)));
+  const openDialog = () => withLater<LazyExports>(({ share, toShareable }) => share(toShareable(entries)));
   const { place, parts: [albumId] } = parse(listing.value.path);
   const toAlbum: FileAction = {
     icon: "album",
@@ -19,22 +19,34 @@ export function sharingActions(entries: Entry[]): FileAction[] {
     ...place === "photos" && { bar: "all", isCommon: true },
     run: () => withLater<LazyExports>(({ addToAlbum }) => addToAlbum(entries)),
   };
-  // Other people's files can't be reshared, but they can be copied and then shared, or added to an album.
-  if (entries.some(({ parent }) => parent.permission !== "own")) {
-    const copy: FileAction = {
+  const isOwn = entries.every(({ parent }) => parent.permission === "own");
+  const hasMembers = !isOwn || marks.includes("members") || !!listing.value.hasMembers;
+  const actions: (FileAction | false)[] = [
+    // Other people's files can't be reshared, but they can be copied and then shared, or added to an album.
+    !isOwn && entries.every(({ media, kind }) => media && kind !== "pdf") && toAlbum,
+    { icon: PERSON_ADD, text: t("Share"), bar: "all", isCommon: true, run: openDialog },
+    n === 1 && hasMembers &&
+    {
+      icon: LOCK,
+      text: t("Copy link for members"),
+      isCommon: true,
+      run: () => withLater<LazyExports>((later) => later.copyMembersLink(later.toShareable(entries), openDialog)),
+    },
+    n === 1 && isOwn && marks.includes("public") &&
+    {
+      icon: "globe",
+      text: t("Copy public link"),
+      isCommon: true,
+      run: () => withLater<LazyExports>((later) => later.copyPublicLink(id, openDialog)),
+    },
+    n === 1 && !isOwn && !entries[0].isFolder &&
+    {
       icon: "share",
       text: t("Share a copy"),
-      short: t("Share"),
-      bar: "all",
       isCommon: true,
       run: () => withLater<LazyExports>(({ shareCopy }) => shareCopy(entries)),
-    };
-    return entries.every(({ media, kind }) => media && kind !== "pdf") ? [toAlbum, copy] : [copy];
-  }
-  const actions: (FileAction | false)[] = [
-    { icon: "share", text: t("Share"), bar: "all", isCommon: true, run: openDialog },
-    n === 1 && { icon: "link", text: t("Copy public link"), run: () => copyLinkTo(id, openDialog) },
-    toAlbum,
+    },
+    isOwn && toAlbum,
     place === "albums" && {
       icon: "minus",
       text: t("Remove from album"),

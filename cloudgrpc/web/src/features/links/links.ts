@@ -6,7 +6,7 @@ import { plural, t } from "../../lib/language.ts";
 import type { LinkInfo } from "../../lib/rpc_types.ts";
 import { serverNow } from "../../lib/session.ts";
 import { toast } from "../../ui/dialogs.tsx";
-import { type Entry, refresh } from "../files/index.ts";
+import type { Entry } from "../files/index.ts";
 
 /** One file or folder, an album, or several files and folders. */
 export interface Shareable {
@@ -77,21 +77,15 @@ export async function previewSharing(
 }
 
 /**
- * Copy a download link, creating one if necessary. `show` opens the Share panel if that isn't enough: the link would
- * reveal the uploads to a file request, it withholds files, or the browser blocks copying.
+ * Copy an item's download link. `show` opens the Share panel if that isn't enough: there's no plain link, it reveals
+ * the uploads to a file request, it withholds files, or the browser blocks copying.
  */
-export async function copyLinkTo(fileId: string, show: () => void): Promise<void> {
-  const options = { hidePosition: true };
+export async function copyPublicLink(fileId: string, show: () => void): Promise<void> {
   const link = Promise.all([fetchLinks({ fileId }), fetchAudience({ fileId })]).then(
-    async ([{ links, enabled }, { hasFileRequest }]) => {
-      if (hasFileRequest) return {};
-      return (enabled && links.find(isReusable)) ||
-        (await call("SharingService/CreateLink", { fileId, options })).link || {};
-    },
+    ([{ links, enabled }, { hasFileRequest }]) => (enabled && !hasFileRequest && links.find(isReusable)) || {},
   );
   try {
     const [isCopied] = await Promise.all([copyLink(link), link]);
-    refresh();
     if (!isCopied) return show();
     toast(t("Link copied."));
     const { withheldCount } = await previewSharing({ fileId }, { withWithheld: true }).catch(

@@ -2,35 +2,59 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../lib/api.ts";
-import { shortDate } from "../../lib/format.ts";
+import { day } from "../../lib/format.ts";
 import { language, t } from "../../lib/language.ts";
 import { useFresh } from "../../lib/loading.ts";
-import { withoutMarks } from "../../lib/direction_marks.ts";
 import type { NoticeEntry } from "../../lib/rpc_types.ts";
 import { startupData } from "../../lib/session.ts";
 import { Shown } from "../../ui/loading_states.tsx";
 import { useAsyncAction } from "../../ui/forms.ts";
-import { Link } from "../../ui/link.tsx";
 import { FieldError } from "../../ui/parts.tsx";
-import { announcement, unreadCount } from "./notification_button.tsx";
+import { announcement } from "./notification_button.tsx";
+import { fetchAcceptedShares } from "../links/later.ts";
+import { NotificationRow } from "./row.tsx";
 
 export function NoticesPage(): JSX.Element {
   const loaded = useFresh(async () => {
-    const list = await call("HistoryService/ListNotices", { language: language.value });
+    const [list, shares] = await Promise.all([
+      call("HistoryService/ListNotices", { language: language.value }),
+      fetchAcceptedShares().catch(() => []),
+    ]);
     const numbers = (list.notices ?? []).filter((one) => !one.isRead).map((one) => one.number ?? 0);
-    if (numbers.length) call("HistoryService/ReadNotices", { numbers }).then(() => unreadCount.value = 0, () => {});
+    if (numbers.length) call("HistoryService/ReadNotices", { numbers }).catch(() => {});
     announcement.value = undefined;
-    return list;
+    return { ...list, shares };
   }, language.value);
   return (
     <div class="column notices">
       <h1 class="title">{t("Notifications")}</h1>
       <Shown of={loaded}>
         {(
-          { notices, mailToken, wantsShareMails, announcementMailToken, wantsAnnouncementMails, wantsSms, smsPhone },
+          {
+            notices = [],
+            shares,
+            mailToken,
+            wantsShareMails,
+            announcementMailToken,
+            wantsAnnouncementMails,
+            wantsSms,
+            smsPhone,
+          },
         ) => (
           <section>
-            <div hidden={startupData.hasNoCodes && !smsPhone}>
+            {[...new Set(notices.map(describeDay))].map((title) => (
+              <div key={title}>
+                <h2 class="group-title">{title}</h2>
+                <ul class="ruled">
+                  {notices.filter((notice) => describeDay(notice) === title).map((notice) => (
+                    <NotificationRow key={notice.number} notice={notice} shares={shares} />
+                  ))}
+                </ul>
+              </div>
+            ))}
+            {!notices.length && <p class="hint">{t("News, reminders and warnings will appear here.")}</p>}
+            <details hidden={startupData.hasNoCodes && !smsPhone}>
+              <summary>{t(smsPhone ? "Email and SMS settings" : "Email settings")}</summary>
               {!startupData.hasNoCodes && (
                 <>
                   <PreferenceCheckbox
@@ -58,10 +82,7 @@ export function NoticesPage(): JSX.Element {
                   save={(wantsSms) => call("HistoryService/SetNoticeChoices", { wantsSms })}
                 />
               )}
-            </div>
-            {notices
-              ? <ul class="items">{notices.map((one) => <Row key={one.number} {...one} />)}</ul>
-              : <p class="hint">{t("News, reminders and warnings will appear here.")}</p>}
+            </details>
           </section>
         )}
       </Shown>
@@ -69,17 +90,11 @@ export function NoticesPage(): JSX.Element {
   );
 }
 
-function Row({ subject, line = "", advice, path = "/", createdAt, isRead }: NoticeEntry): JSX.Element {
-  return (
-    <li>
-      <Link href={path}>
-        <b>{subject}</b>
-        <bdi>{withoutMarks(line)}</bdi>
-        <small>{advice}</small>
-        <small>{shortDate(createdAt)} {!isRead && <span class="badge new">{t("New")}</span>}</small>
-      </Link>
-    </li>
-  );
+function describeDay({ createdAt = "" }: NoticeEntry): string {
+  const yesterday = new Date();
+  yesterday.setDate(yesterday.getDate() - 1);
+  const title = day(createdAt);
+  return title === day(new Date()) ? t("Today") : title === day(yesterday) ? t("Yesterday") : title;
 }
 
 function PreferenceCheckbox(

@@ -114,7 +114,9 @@ function Headline({ sum, held }: { sum: Summary; held: Upload | undefined }): JS
 
 export function headline(sum: Summary, held: Upload | undefined, neededBytes?: number): [title: string, text: string] {
   const { all, done, failed, full, active } = sum;
-  const kept = t("{done} is already uploaded and won't need to be sent again.", { done: percent(sum.kept) });
+  const kept = percent(sum.kept) === percent(0)
+    ? ""
+    : t("{done} is already uploaded and won't need to be sent again.", { done: percent(sum.kept) });
   if (active && !isOnline.value) return [t("Waiting for connection"), kept];
   if (active) return [t("Uploading {n} of {all}", { n: done + 1, all }), progressText(sum)];
   if (full) {

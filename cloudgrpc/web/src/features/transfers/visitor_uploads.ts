@@ -15,9 +15,11 @@ const RETRY_DELAYS_S = [1, 3, 10, 20, 30, 60];
 const transmit = createTransmit(new AbortController().signal);
 /** The upload URLs of files that have started but aren't stored yet. */
 const unfinished = new Map<File, string>();
+const sentNames: string[] = [];
 let remainingBytes = Number(dataset.left);
 
 installPolyfills();
+showReceipt();
 askBeforeLeaving(() => button.disabled);
 
 // Cancel unfinished uploads, which would otherwise count against the link's limit until they expire.
@@ -37,12 +39,28 @@ form.addEventListener("submit", async (event) => {
     const failure = file.size > remainingBytes ? dataset.full : await send(file, state);
     Object.assign(state, { textContent: failure || dataset.sent, className: failure ? "bad" : "ok" });
     if (failure) failed.items.add(file);
-    else remainingBytes -= file.size;
+    else {
+      remainingBytes -= file.size;
+      sentNames.push(file.name);
+    }
   }
   chooser.files = failed.files; // so that a retry doesn't send any file twice
   button.disabled = chooser.disabled = false;
-  if (!failed.files.length) location.replace(`?sent=${files.length}`);
+  if (failed.files.length) return;
+  // The names stay out of the URL, which the next user of a shared phone would find in its history.
+  history.replaceState(sentNames, "", `?sent=${sentNames.length}`);
+  location.reload();
 });
+
+/** Name the files that this tab has just sent. */
+function showReceipt(): void {
+  for (const textContent of Array.isArray(history.state) ? history.state : []) {
+    document.querySelector(".note.ok p")?.append(
+      document.createElement("br"),
+      Object.assign(document.createElement("bdi"), { textContent }),
+    );
+  }
+}
 
 /** Add a file to the list, and return the element that shows its status. */
 function addRow(file: File): HTMLElement {

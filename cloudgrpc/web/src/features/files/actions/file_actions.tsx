@@ -90,6 +90,7 @@ export function getActions(entries: Entry[]): FileAction[][] {
   const move = () => withLater<LazyExports>((later) => later.move(withLiveVideos(entries)));
   const copy = () => withLater<LazyExports>((later) => later.copy(withLiveVideos(entries)));
   const groups: (FileAction | false)[][] = [
+    getSharingActions(entries),
     [
       { icon: "download", text: t("Download"), bar: "all", isCommon: true, run: download },
       one && !!one.media?.hasPreview && /\.(hei[cf]|hif)$/i.test(one.name) &&
@@ -98,9 +99,7 @@ export function getActions(entries: Entry[]): FileAction[][] {
         text: t("Download as JPEG"),
         run: () => withLater<LazyExports>((later) => later.downloadUrl(`/jpegs/${one.id}?version=${one.version}`)),
       },
-      ...getSharingActions(entries),
-      ...one ? getDeviceActions(one) : [],
-      getFavouriteAction(entries),
+      ...one ? getDeviceActions(one).map((action) => ({ isCommon: isInFolders, ...action })) : [],
       one && isInList && !isFolderList(listing.value.path) &&
       { icon: "folder", text: t("Show in folder"), run: () => navigate(pathTo(one.parent.names, one.parent.base)) },
     ],
@@ -109,7 +108,8 @@ export function getActions(entries: Entry[]): FileAction[][] {
       { icon: "rename", text: t("Rename"), key: "F2", isCommon: isInFolders, run: () => startRenaming(one) },
       mayChange &&
       { icon: "move", text: t("Move"), bar: isInFolders ? "all" : "wide", isCommon: isInFolders, run: move },
-      { icon: "copy", text: t("Copy"), bar: "wide", run: copy },
+      { icon: "copy", text: t("Copy"), bar: "wide", isCommon: isInFolders, run: copy },
+      getFavouriteAction(entries),
       mayChange && entries.every(({ media, kind }) => media && kind !== "pdf") &&
       {
         icon: "clock",
@@ -119,14 +119,13 @@ export function getActions(entries: Entry[]): FileAction[][] {
       entries.every(canBeHidden) && getHideAction(entries),
       one && !one.isFolder && isInList &&
       {
-        icon: "clock",
+        icon: "info",
         text: t("Details and versions"),
+        isCommon: isInFolders,
         run: () => navigate(`${entryUrl(one, listing.value.path)}&details=1`),
       },
       place === "photos" && { icon: "check", text: t("Select whole day"), run: () => selectDays(entries) },
       isInList && { icon: "check", text: t("Select all"), run: selectAll },
-    ],
-    [
       mayChange &&
       // Translators: "Del" is the Delete key on the keyboard.
       { icon: "trash", text: t("Delete"), key: t("Del"), bar: "all", isCommon: true, run: () => moveToTrash(entries) },

@@ -11,11 +11,10 @@ import { hasNoShop, startupData, storage } from "../../../lib/session.ts";
 import { Empty } from "../../../ui/loading_states.tsx";
 import { withLater } from "../../../ui/lazy.tsx";
 import { Link } from "../../../ui/link.tsx";
-import { openMenu } from "../../../ui/menu.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
 import { createFolder } from "../actions/changes.ts";
-import { getDeviceActions } from "../actions/file_actions.tsx";
-import { SharedWith } from "../audience/shared_with.tsx";
+import { getSharingActions } from "../actions/file_actions.tsx";
+import { PublicMark } from "../audience/marks.tsx";
 import { sharedItemUrl } from "../entries.ts";
 import { crumbDropHandlers } from "./dragging.ts";
 import { LayoutButtons } from "./list_header.tsx";
@@ -25,7 +24,7 @@ import { foldersShowingClutter, getFolderName, hasRefreshFailed, listing, refres
 import { foldersShowingSidecars } from "./queries.ts";
 import { offlineCopies } from "../offline_copies.tsx";
 
-type LazyExports = typeof import("../history/history.tsx") & typeof import("../trash/rewind.tsx");
+type LazyExports = typeof import("../history/history.tsx") & typeof import("./folder_menu.tsx");
 
 const MAX_CRUMBS = 5;
 const MAX_SHARES = 3;
@@ -38,34 +37,10 @@ const QUICK_LINKS = [
 
 /** Show the current folder. `addFiles` handles the "Add files" button in an empty folder. */
 export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element {
-  const { permission, error, path, id, hasMembers, audience, entries } = listing.value;
+  const { error, path } = listing.value;
   return (
     <>
-      <div class="head">
-        <Breadcrumbs />
-        <div class="buttons">
-          {id && hasMembers && (
-            <IconButton
-              icon="clock"
-              name={t("History")}
-              onClick={() => withLater<LazyExports>(({ showHistory }) => showHistory(id, getFolderName(listing.value)))}
-            />
-          )}
-          {permission !== "read" && entries.length > 0 && (
-            <IconButton icon="folder-new" class="only-wide" name={t("New folder")} onClick={createFolder} />
-          )}
-          <LayoutButtons />
-          {(permission === "own" || id) && !error && (
-            <IconButton
-              icon="more"
-              name={t("Folder options")}
-              aria-haspopup="menu"
-              onClick={(event) => openFolderMenu(event.currentTarget)}
-            />
-          )}
-        </div>
-      </div>
-      {!error && isOnline.value && !hasRefreshFailed.value && <SharedWith audience={audience} />}
+      <FolderHeader />
       {path === "/" && (!isDriveUnused() || offlineCopies.value.isUsed) && (
         <div class="chips tab-only">
           {offlineCopies.value.isUsed && (
@@ -101,17 +76,78 @@ function isDriveUnused(): boolean {
   return path === "/" && !entries.length && !error && !storage.value?.usedBytes;
 }
 
-/** Open the folder menu. Rewind is here, not on its own button, because an icon can't convey how much it changes. */
-function openFolderMenu(beside: Element): void {
-  const { id, names, permission } = listing.value;
-  const rewind = () => withLater<LazyExports>(({ showRewind }) => showRewind(id, names.at(-1)));
-  // An unused drive doesn't show buttons for these pages above the welcome message, so link to them here.
-  const places = isDriveUnused() ? QUICK_LINKS : [];
-  openMenu(beside, t("Folder options"), [
-    places.map(({ href, icon, name }) => ({ icon, text: translate(name), run: () => navigate(href) })),
-    id ? getDeviceActions({ id, name: getFolderName(listing.value), kind: "folder", isFolder: true }) : [],
-    permission === "own" ? [{ icon: "clock", text: t("Rewind…"), run: rewind }] : [],
-  ]);
+function FolderHeader(): JSX.Element {
+  const { permission, error, id, folder, hasMembers, entries } = listing.value;
+  const share = () => folder && getSharingActions([folder])[0].run();
+  // An unused drive doesn't show buttons for these pages above the welcome message, so its menu links to them.
+  const places = (isDriveUnused() ? QUICK_LINKS : []).map(({ href, icon, name }) => ({
+    icon,
+    text: translate(name),
+    run: () => navigate(href),
+  }));
+  const tools = (
+    <>
+      {id && hasMembers && (
+        <IconButton
+          icon="clock"
+          class="only-wide"
+          name={t("History")}
+          onClick={() => withLater<LazyExports>(({ showHistory }) => showHistory(id, getFolderName(listing.value)))}
+        />
+      )}
+      {permission !== "read" && entries.length > 0 && (
+        <IconButton icon="folder-new" class="only-wide" name={t("New folder")} onClick={createFolder} />
+      )}
+      <LayoutButtons />
+    </>
+  );
+  return (
+    <>
+      <div class="head folder-head">
+        <Breadcrumbs />
+        <div class="buttons">
+          {folder
+            ? (
+              <button type="button" class="button" aria-label={t("Share this folder")} onClick={share}>
+                {t("Share")}
+              </button>
+            )
+            : tools}
+          {id !== undefined && !error && (
+            <IconButton
+              icon="more"
+              name={t("Folder options")}
+              aria-haspopup="menu"
+              onClick={({ currentTarget }) =>
+                withLater<LazyExports>((later) => later.openFolderMenu(currentTarget, places))}
+            />
+          )}
+        </div>
+      </div>
+      {folder && (
+        <div class="head folder-head">
+          <div>
+            <AudienceLine share={share} />
+          </div>
+          <div class="buttons">{tools}</div>
+        </div>
+      )}
+    </>
+  );
+}
+
+function AudienceLine({ share }: { share: () => void }): JSX.Element | null {
+  const { audience } = listing.value;
+  if (!audience || !isOnline.value || hasRefreshFailed.value) return null;
+  const { people, publicLinks, invitationLinks } = audience;
+  // The server's count leaves out the user.
+  const members = people && t(plural("{n} member", "{n} members"), { n: people + 1 });
+  return (
+    <button type="button" class="hint shared-with" onClick={share}>
+      {publicLinks ? <PublicMark /> : <Icon name="people" class="s" />}
+      {[members, invitationLinks && t("invitation link")].filter(Boolean).join(" · ")}
+    </button>
+  );
 }
 
 /**

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { isOnline } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
-import { countdown, shortDate, size } from "../../../lib/format.ts";
+import { countdown, shortDate, size, time } from "../../../lib/format.ts";
 import { inContext, t } from "../../../lib/language.ts";
 import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { account } from "../../../lib/session.ts";
@@ -18,7 +18,7 @@ import { useThumbnail } from "../thumbnails/thumbnail.ts";
 import { HAS_MOUSE } from "./layout.ts";
 import { getFolderName, isFolderList, listing } from "./listing.ts";
 import { renamingId } from "./selection.ts";
-import { OfflineMark } from "../offline_copies.tsx";
+import { Marks } from "../audience/marks.tsx";
 
 interface Props {
   entry: Entry;
@@ -72,8 +72,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
             <FileThumbnail key={entry.version} entry={entry} />
             <span class="label-row">
               {label}
-              {entry.isShared && <SharedIcon />}
-              <OfflineMark id={id} />
+              <Marks entry={entry} />
             </span>
           </Link>
           {isRenamed ? <NameInput entry={entry} /> : <Snippet entry={entry} />}
@@ -83,7 +82,9 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
       </div>
     );
   }
-  const [changed, bytes] = [shortDate(entry.modifiedAt), isFolder && !entry.size ? "" : size(entry.size)];
+  const isToday = entry.modifiedAt.toDateString() === new Date().toDateString();
+  const changed = isToday ? time(entry.modifiedAt) : shortDate(entry.modifiedAt);
+  const bytes = isFolder && !entry.size ? "" : size(entry.size);
   const where = !isFolderList(listing.peek().path) && getFolderName(entry.parent);
   const author = describeAuthor(entry);
   return (
@@ -95,8 +96,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
             <Link {...link}>
               {label}
               {entry.isFavourite && <Star />}
-              {entry.isShared && <SharedIcon />}
-              <OfflineMark id={id} />
+              <Marks entry={entry} />
               {entry.isHidden && (
                 <>
                   <Icon name="hidden" class="s" />
@@ -104,17 +104,24 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
                 </>
               )}
               {where && <bdi class="where">{withoutMarks(where)}</bdi>}
-              {author && <bdi class="where by" title={entry.author?.email}>{author}</bdi>}
             </Link>
             <span class="under">
-              <OfflineMark id={id} />
-              {[where, changed, author, bytes].filter(Boolean).join(" · ")}
+              <Marks entry={entry} />
+              {[bytes, changed, where, author].filter(Boolean).join(" · ")}
             </span>
             <Snippet entry={entry} />
           </>
         )}
       </div>
-      <div class="quiet" role="gridcell">{changed}</div>
+      <div class="quiet" role="gridcell">
+        {changed}
+        {author && (
+          <>
+            {" · "}
+            <bdi class="by" title={entry.author?.email}>{author}</bdi>
+          </>
+        )}
+      </div>
       <div class="quiet num" role="gridcell">{bytes}</div>
       {more}
     </div>
@@ -138,18 +145,9 @@ function Snippet({ entry: { match } }: { entry: Entry }): JSX.Element | null {
 
 /** Say who last changed a file. The user's own changes are only labelled in folders where others work too. */
 function describeAuthor({ author, parent }: Entry): string {
-  if (author?.name) return t("by {who}", { who: withoutMarks(author.name) });
+  if (author?.name) return withoutMarks(author.name);
   const hasMembers = parent.permission !== "own" || listing.peek().hasMembers;
   return hasMembers && author && author.email === account.value?.email ? t("by you") : "";
-}
-
-function SharedIcon(): JSX.Element {
-  return (
-    <>
-      <Icon name="people" class="s" />
-      <span class="sr">{t("shared")}</span>
-    </>
-  );
 }
 
 function Star(): JSX.Element {

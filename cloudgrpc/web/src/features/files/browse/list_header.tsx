@@ -33,20 +33,11 @@ export function LayoutButtons(): JSX.Element | null {
           onClick={(event) => openSortMenu(event.currentTarget)}
         />
       )}
-      <div class="pair" role="group" aria-label={t("Layout")}>
-        {[false, true].map((grid) => (
-          <button
-            key={grid}
-            type="button"
-            class="button"
-            aria-label={t(grid ? "Grid view" : "List view")}
-            aria-current={isGrid.value === grid || undefined}
-            onClick={() => isGrid.value = grid}
-          >
-            <Icon name={grid ? "grid" : "list"} />
-          </button>
-        ))}
-      </div>
+      <IconButton
+        icon={isGrid.value ? "list" : "grid"}
+        name={t(isGrid.value ? "List view" : "Grid view")}
+        onClick={() => isGrid.value = !isGrid.value}
+      />
     </>
   );
 }

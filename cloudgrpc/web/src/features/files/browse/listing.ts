@@ -31,6 +31,8 @@ export interface Listing extends Parent {
   /** The folder ID: "" for the user's root folder, and undefined for a search or while the ID is unknown. */
   id?: string;
   stamp?: string;
+  /** The open folder itself, unless it's the root folder. */
+  folder?: Entry | undefined;
   hasMembers?: boolean;
   /** Who else can open the folder. */
   audience?: Audience | undefined;
@@ -80,11 +82,6 @@ export const selectedEntries = computed(() => shownEntries.value.filter(({ id })
 export const hasRefreshFailed = signal(false);
 /** The number of times a list has been refreshed. Every change causes a refresh. */
 export const refreshCount = signal(0);
-/**
- * A counter that goes up on each poll while no file list is shown. Other pages watch it to know when to check for
- * changes.
- */
-export const pollCount = signal(0);
 
 /** The URLs of the folders in which the user has asked to see files such as .DS_Store. */
 export const foldersShowingClutter = new Set<string>();
@@ -263,7 +260,7 @@ function openListing(path: string): void {
   const last = listing.value;
   hasRefreshFailed.value = false;
   cachedLists.delete(last.path);
-  if (last.isComplete && !last.shared) cachedLists.set(last.path, last);
+  if (last.isComplete && !last.shared) cachedLists.set(last.path, { ...last, audience: undefined });
   if (cachedLists.size > MAX_CACHED_LISTS) cachedLists.delete([...cachedLists.keys()][0]);
   batch(() => {
     listing.value = cachedLists.get(path) ?? createEmptyListing(path);
@@ -313,7 +310,6 @@ async function poll(): Promise<void> {
   const { id, path, stamp, error, months, shared, isMiscounted } = listing.value;
   if (document.hidden || isRefreshing || pendingChanges || !isOnline.value) return;
   if (isConnectionError(error)) return refresh();
-  if (!path) pollCount.value++;
   if (!stamp) return;
   // Refresh while any loaded photo is still unprocessed. Processing sets the photo's date, which may move it to another
   // month, but leaves the change token (`stamp`) as it is, so the check below would miss it.

@@ -39,6 +39,7 @@ export interface Part {
       months: Month[];
       shared: SharedRoot;
       album: AlbumInfo;
+      folder: Entry | undefined;
       hasMembers: boolean;
       audience: Audience | undefined;
       shares: SharedFileEntry[];
@@ -88,6 +89,7 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
   });
   let [folderId, hasMembers] = ["", false];
   let audience: Audience | undefined;
+  let folder: Entry | undefined;
   let firstPage: Responses["FileService/ListFiles"] | undefined;
   if (address.parts.length) {
     const from = address.place === "shared" ? address.parts[0] : "";
@@ -103,6 +105,7 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
     audience = found.audience;
     parent.permission = found.permission as Permission;
     if (from) parent.top = splitPath(found.path).at(-parent.names.length - 1) ?? found.ownerEmail ?? "";
+    folder = found.folder && toEntry(found.folder, { ...parent, names: parent.names.slice(0, -1) });
   }
   const listed = paginate(async (pageToken) =>
     !pageToken && firstPage || await callWithCache("FileService/ListFiles", { folderId, ...getPageRequest(pageToken) })
@@ -111,7 +114,9 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
   for await (const page of listed) {
     const { folders = [], files = [], stamp, newestShares: shares = [], hasWaitingShares = false } = page;
     const entries = [...folders, ...files].map((found) => toEntry(found, parent));
-    const ofFirstPage = stamp ? { ...parent, id: folderId, stamp, hasMembers, audience, shares, hasWaitingShares } : {};
+    const ofFirstPage = stamp
+      ? { ...parent, id: folderId, folder, stamp, hasMembers, audience, shares, hasWaitingShares }
+      : {};
     sideFileCount += page.sideFileCount ?? 0;
     clutterCount += files.filter(({ filename = "" }) => CLUTTER.test(filename)).length;
     yield { entries, about: { ...ofFirstPage, sideFileCount, clutterCount } };

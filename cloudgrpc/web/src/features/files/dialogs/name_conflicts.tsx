@@ -9,6 +9,7 @@ import { openDialog } from "../../../ui/dialogs.tsx";
 import { submitHandler } from "../../../ui/forms.ts";
 import { FileName, Icon } from "../../../ui/parts.tsx";
 import type { ExistingItem } from "../drive.ts";
+import { PublicNote } from "../audience/public_note.tsx";
 
 export type ConflictChoice = "version" | "both" | "skip";
 
@@ -53,6 +54,7 @@ function Names(
 ): JSX.Element {
   const [each, setEach] = useState(new Map<string, ConflictChoice>());
   const names = [...taken.keys()];
+  const existing = [...taken.values()];
   const texts: Record<ConflictChoice, [title: string, hint: string]> = {
     version: [t("Save as new versions"), t("You'll find the previous versions under “Details and versions”.")],
     both: [
@@ -86,6 +88,9 @@ function Names(
       </header>
       <div class="body">
         {all > 1 ? <OtherAuthorsWarning taken={taken} /> : <LastModified of={taken.get(names[0])!} />}
+        {choices.includes("version") && (
+          <PublicNote id={(existing.find(({ marks }) => marks?.includes("public")) ?? existing[0]).id} />
+        )}
         <fieldset class="choices">
           <legend class="sr">{t("What do you want to do with these items?")}</legend>
           {choices.map((choice, number) => (

@@ -18,6 +18,7 @@ import { editorUrl, previewPageUrl } from "../entries.ts";
 import { MAX_TEXT_BYTES } from "../preview/text.ts";
 import { type Draft, isUnsaved, type NotEditableReason, openDraft, storeDraft } from "./drafts.ts";
 import { saveDraft } from "./saving.tsx";
+import { PublicNote } from "../audience/public_note.tsx";
 
 const NOT_EDITABLE_MESSAGES = {
   "read-only": msg("You can view this file, but you can't edit it."),
@@ -117,6 +118,7 @@ function Editor({ opened, list }: { opened: Draft; list: string }): JSX.Element 
         )}
       </div>
       <div role="alert">
+        <PublicNote id={draft.key} />
         {!!work.error && <p class="note bad">{t("Your changes weren't saved.")} {errorText(work.error)}</p>}
         {draft.form.isMixed && (
           <p class="note warn">

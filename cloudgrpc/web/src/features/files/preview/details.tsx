@@ -17,6 +17,7 @@ import { Link } from "../../../ui/link.tsx";
 import { IconButton } from "../../../ui/parts.tsx";
 import { getFolderName, refresh } from "../browse/listing.ts";
 import { type Entry, entryUrl, type Media } from "../entries.ts";
+import { PublicNote } from "../audience/public_note.tsx";
 
 interface Props {
   entry: Entry;
@@ -35,6 +36,7 @@ export function Details(
   return (
     <aside ref={aside} aria-label={t("Details")}>
       <h2>{t("Details")}</h2>
+      {hasVersions && parent.permission !== "read" && <PublicNote id={props.entry.id} />}
       <dl class="facts">
         {media && kind !== "pdf" && <DetailRow name={t("Date")}>{formatTakenAt(media)}</DetailRow>}
         {!!media?.width && kind !== "pdf" && (

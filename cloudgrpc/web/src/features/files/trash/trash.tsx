@@ -252,6 +252,11 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
             {!isFolder && ` · ${size(fileSize)}`}
             {ownerEmail && ` · ${t("shared by {who}", { who: ownerEmail })}`}
           </small>
+          {entry.deletedByEmail && (
+            <small class="author" title={entry.deletedByEmail}>
+              {t("Deleted by {who}", { who: entry.deletedByName || entry.deletedByEmail })}
+            </small>
+          )}
         </span>
       </label>
       <IconButton icon="restore" name={t("Restore")} onClick={() => change(() => restore([entry]))} />

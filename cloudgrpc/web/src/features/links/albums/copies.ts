@@ -11,7 +11,8 @@ import type { Shareable } from "../links.ts";
 import { findPrivateFolder, lookUp } from "../private_folders.ts";
 
 /** Every released name of the folder for copies. They're listed here because only the current language is loaded. */
-const KNOWN_FOLDER_NAMES = ["Saved from others", "Photos reçues"];
+const PHOTO_FOLDER_NAMES = ["Saved from others", "Photos reçues"];
+const DOCUMENT_FOLDER_NAMES = ["Shared copies", "Copies partagées"];
 
 /** Return a message saying how many photos will be copied, or "" if no copies are needed. */
 export function useCopiesNote(entries: Entry[]): string {
@@ -44,7 +45,7 @@ export async function copyToOwnDrive(
   { forSharing = false } = {},
 ): Promise<{ ids: string[]; errors: unknown[] }> {
   const foreign = entries.filter(isOwnedByOther);
-  const folderId = foreign.length ? await ensureCopyFolder() : "";
+  const folderId = foreign.length ? await ensureCopyFolder(entries) : "";
   const copyIds = new Map<Entry, string>();
   // Copy one at a time, because two files may need the same name.
   const { failed } = await runForEach(
@@ -64,17 +65,22 @@ export function isOwnedByOther({ parent }: Entry): boolean {
 /** Return the name of the folder that copies would go to. It's only looked up if any of the entries needs a copy. */
 export function useCopyFolderName(entries: Entry[]): string {
   const isNeeded = entries.some(isOwnedByOther);
-  const { data } = useLoaded(async () => isNeeded ? await findCopyFolder() : undefined, isNeeded);
-  return data?.name ?? t("Saved from others");
+  const { data } = useLoaded(async () => isNeeded ? await findCopyFolder(entries) : undefined, isNeeded);
+  return data?.name ?? listFolderNames(entries)[0];
+}
+
+function listFolderNames(entries: Entry[]): string[] {
+  const arePhotos = entries.filter(isOwnedByOther).every(({ kind }) => kind === "picture" || kind === "video");
+  return arePhotos ? [t("Saved from others"), ...PHOTO_FOLDER_NAMES] : [t("Shared copies"), ...DOCUMENT_FOLDER_NAMES];
 }
 
 /** Reuse the folder even if it was created in another language, but never one that anyone else can open. */
-function findCopyFolder(): Promise<Shareable> {
-  return findPrivateFolder([...new Set([t("Saved from others"), ...KNOWN_FOLDER_NAMES])]);
+function findCopyFolder(entries: Entry[]): Promise<Shareable> {
+  return findPrivateFolder([...new Set(listFolderNames(entries))]);
 }
 
-async function ensureCopyFolder(): Promise<string> {
-  const { fileId, name } = await findCopyFolder();
+async function ensureCopyFolder(entries: Entry[]): Promise<string> {
+  const { fileId, name } = await findCopyFolder(entries);
   return fileId ?? await drive.create("", name);
 }
 

@@ -3,64 +3,40 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call, isError } from "../../../lib/api.ts";
 import { shortDate, size } from "../../../lib/format.ts";
-import { t } from "../../../lib/language.ts";
+import { plural, t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { navigate, pathTo } from "../../../lib/router.ts";
 import type { FolderOffer } from "../../../lib/rpc_types.ts";
 import { refreshStorage } from "../../../lib/session.ts";
-import { openDialog, toast } from "../../../ui/dialogs.tsx";
+import { toast } from "../../../ui/dialogs.tsx";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { Link } from "../../../ui/link.tsx";
 import { Shown } from "../../../ui/loading_states.tsx";
-import { Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
+import { Icon } from "../../../ui/parts.tsx";
 import { splitPath } from "../../files/index.ts";
+import { sendWithPreview, TransferEffects, TransferError, type TransferPreview } from "./effects.tsx";
+import { showView, View } from "../panel/navigation.tsx";
+import { Button, Effect, FileTile, getAddress, getName, Initials, Row } from "../panel/rows.tsx";
 import { joinDetails } from "../views/summary.ts";
-import {
-  describeSize,
-  formatOwner,
-  sendWithPreview,
-  TransferEffects,
-  TransferError,
-  type TransferPreview,
-} from "./effects.tsx";
 
-export function IncomingOffers({ offers, reload }: { offers: FolderOffer[]; reload: () => void }): JSX.Element | null {
-  if (!offers.length) return null;
-  const title = t("Folders offered to you");
-  const review = (offer: FolderOffer) =>
-    openDialog((close) => <AnswerForm offer={offer} close={() => close()} />).then(reload);
+export function OfferRow({ offer }: { offer: FolderOffer }): JSX.Element {
+  const { folderName: name = "", isRunning } = offer;
   return (
-    <section class="consent" aria-label={title}>
-      <h2>{title}</h2>
-      <ul class="items">
-        {offers.map((offer) => (
-          <li key={offer.offerId}>
-            <KindIcon kind="folder" />
-            <div>
-              <b>
-                <bdi>{offer.folderName}</bdi>
-              </b>
-              <small>
-                {joinDetails(
-                  formatOwner(offer),
-                  size(offer.sizeBytes),
-                  offer.isRunning ? t("being transferred") : t("until {day}", { day: shortDate(offer.expiresAt) }),
-                )}
-              </small>
-            </div>
-            <button
-              type="button"
-              class="button main"
-              aria-label={`${t("View offer")}: ${offer.folderName}`}
-              onClick={() => review(offer)}
-            >
-              {t("View offer")}
-            </button>
-          </li>
-        ))}
-      </ul>
-    </section>
+    <Row
+      picture={<FileTile name={name} isFolder />}
+      title={name}
+      status={isRunning ? t("being transferred") : describeSender(offer)}
+      open={() => showOffer(offer)}
+    />
   );
+}
+
+export function showOffer(offer: FolderOffer): void {
+  showView((close) => <AnswerForm offer={offer} close={close} />);
+}
+
+function describeSender({ isFromAdmin, ownerEmail: email, ownerName: fullName }: FolderOffer): string {
+  return isFromAdmin ? t("Offered by an admin") : t("Offered by {who}", { who: getName({ email, fullName }) });
 }
 
 function AnswerForm({ offer, close }: { offer: FolderOffer; close: () => void }): JSX.Element {
@@ -87,73 +63,76 @@ function AnswerForm({ offer, close }: { offer: FolderOffer; close: () => void })
     close();
     toast(t("You declined the offer. You can still edit “{name}”.", { name }));
   };
-  return (
+  const footer = (
     <>
-      <header>
-        <h2>{t("Become the owner of “{name}”?", { name })}</h2>
-        <IconButton icon="close" name={t("Close")} onClick={close} />
-      </header>
-      <div class="body transfer" tabIndex={0}>
-        {!!work.error && <TransferError error={work.error} />}
-        {isAccepting && isError(work.error, "gateway_unreachable") && (
-          <p>{t("The transfer may still be running. It's safe to accept again.")}</p>
-        )}
-        {(isWaiting || preview.data?.offer?.isRunning) && (
-          <p role="status">
-            <b>{t("Transferring the folder. This can take a few minutes if it's large.")}</b>
-          </p>
-        )}
-        {!isWaiting && (
-          <Shown of={preview}>{(found) => <AnswerSummary preview={found} fits={canAccept} close={close} />}</Shown>
-        )}
-      </div>
-      <footer>
-        <button type="button" class="button" aria-disabled={work.isBusy} onClick={() => work.run(decline)}>
-          {t("Decline")}
-        </button>
-        <button
-          type="button"
-          class="button main"
-          aria-disabled={work.isBusy || !canAccept}
-          onClick={() => canAccept && work.run(accept)}
-        >
-          {t("Accept")}
-        </button>
-      </footer>
+      <Button isDisabled={work.isBusy} run={() => work.run(decline)}>{t("Decline")}</Button>
+      {preview.data && !canAccept
+        ? <Link class="button main" href="/storage" onClick={() => close()}>{t("Manage storage")}</Link>
+        : <Button look="main" isDisabled={work.isBusy || !canAccept} run={() => work.run(accept)}>{t("Accept")}
+        </Button>}
     </>
+  );
+  return (
+    <View title={t("Become the owner of “{name}”?", { name })} footer={footer}>
+      <Shown of={preview}>{(found) => <AnswerSummary preview={found} fits={canAccept} />}</Shown>
+      {!!work.error && <TransferError error={work.error} />}
+      {isAccepting && isError(work.error, "gateway_unreachable") && (
+        <p class="small">{t("The transfer may still be running. It's safe to accept again.")}</p>
+      )}
+      {(isWaiting || preview.data?.offer?.isRunning) && (
+        <p class="small" role="status">{t("Transferring the folder. This can take a few minutes if it's large.")}</p>
+      )}
+    </View>
   );
 }
 
-function AnswerSummary(
-  { preview, fits, close }: { preview: TransferPreview; fits: boolean; close: () => void },
-): JSX.Element {
-  const { offer = {}, freeBytes, newName: name = "" } = preview;
-  const who = formatOwner(offer);
-  const amounts = { size: describeSize(preview), free: size(freeBytes) };
+function AnswerSummary({ preview, fits }: { preview: TransferPreview; fits: boolean }): JSX.Element {
+  const { offer = {}, freeBytes = 0, newName: name = "", kept = [] } = preview;
+  const owner = { email: offer.ownerEmail, fullName: offer.ownerName };
+  const n = kept.filter(({ kind }) => kind === "public_link").length;
+  const missingBytes = Math.max(1, Number(offer.sizeBytes ?? 0) - Number(freeBytes));
   return (
     <>
-      <p>
-        {offer.isFromAdmin
-          ? t("An admin is offering you this folder because the account of its owner, {who}, is disabled.", { who })
-          : t("{who} is offering you this folder, and will stay on as an editor.", { who })}
-      </p>
-      {fits
-        ? <p>{t("The folder ({size}) will use your storage. You have {free} free.", amounts)}</p>
-        : (
-          <div class="note bad">
-            <Icon name="warning" />
-            <p>{t("The folder ({size}) doesn't fit in your storage. You have {free} free.", amounts)}</p>
-            <span onClick={close}>
-              <Link class="button" href="/storage">{t("Manage storage")}</Link>
-            </span>
-          </div>
+      <ul>
+        <Row
+          picture={<Initials person={owner} />}
+          title={describeSender(offer)}
+          status={joinDetails(getAddress(owner), t("until {day}", { day: shortDate(offer.expiresAt) }))}
+        />
+      </ul>
+      <ul class="effects">
+        {fits
+          ? (
+            <Effect icon="storage">
+              {t("It will use {size}. You have {free} free.", { size: size(offer.sizeBytes), free: size(freeBytes) })}
+            </Effect>
+          )
+          : (
+            <li class="error">
+              <Icon name="warning" />
+              {t("You need {size} more storage.", { size: size(missingBytes) })}
+            </li>
+          )}
+        {!offer.isFromAdmin && (
+          <Effect icon="people">{t("{who} will become an editor.", { who: getName(owner) })}</Effect>
         )}
-      <p class="hint">
-        {t("It will appear in your files as “{name}”. Previous versions will stay in the former owner's trash.", {
-          name,
-        })}
-      </p>
-      <TransferEffects preview={preview} />
+        {n > 0 && (
+          <Effect icon="globe">
+            {t(plural("{n} public link will still work.", "{n} public links will still work."), { n })}
+          </Effect>
+        )}
+      </ul>
+      <details>
+        <summary>{t("Details")}</summary>
+        <div class="stack near">
+          <p class="hint">
+            {t("It will appear in your files as “{name}”. Previous versions will stay in the former owner's trash.", {
+              name,
+            })}
+          </p>
+          <TransferEffects preview={preview} />
+        </div>
+      </details>
     </>
   );
 }

@@ -14,10 +14,6 @@ import { describeState, joinDetails } from "../views/summary.ts";
 
 export type TransferPreview = Responses["SharingService/PreviewFolderTransfer"];
 
-export function formatOwner({ ownerEmail: email, ownerName: fullName }: FolderOffer): string {
-  return formatPerson({ email, fullName });
-}
-
 export function formatRecipient({ recipientEmail: email, recipientName: fullName }: FolderOffer): string {
   return formatPerson({ email, fullName });
 }

@@ -3,13 +3,13 @@ import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
-import type { Entry } from "../../files/index.ts";
+import { type Entry, PublicMark } from "../../files/index.ts";
 import { fetchAudience, toShareable } from "../links.ts";
 import { shareCopy } from "../views/share_copy.tsx";
 import { OwnRow } from "./members.tsx";
 import { MembersLink } from "./members_link.tsx";
 import { View } from "./navigation.tsx";
-import { Button, CurrentAccess, describeRole, getName, Initials, PublicLabel, Row, ShareTitle, Tile } from "./rows.tsx";
+import { Button, CurrentAccess, describeRole, getName, Initials, Row, ShareTitle, Tile } from "./rows.tsx";
 
 export function MemberPanel({ entry }: { entry: Entry }): JSX.Element {
   const file = toShareable([entry]);
@@ -25,7 +25,7 @@ export function MemberPanel({ entry }: { entry: Entry }): JSX.Element {
   });
   const subtitle = access.data && !access.error && (
     <>
-      {access.data.isPublic && <PublicLabel />}
+      {access.data.isPublic && <PublicMark />}
       {t("Only {who} can change access", { who: getName(access.data.owner) })}
     </>
   );

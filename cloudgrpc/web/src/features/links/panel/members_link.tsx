@@ -6,10 +6,11 @@ import { t } from "../../../lib/language.ts";
 import { LOCK } from "../../../ui/later_icons.ts";
 import type { Shareable } from "../links.ts";
 import { RowText, Tile } from "./rows.tsx";
+import { toast } from "../../../ui/dialogs.tsx";
 
-export function MembersLink({ file: { fileId, isFolder } }: { file: Shareable }): JSX.Element {
+export function MembersLink({ file }: { file: Shareable }): JSX.Element {
   const [isCopied, setCopied] = useState<boolean>();
-  const url = location.origin + (isFolder ? `/files?id=${fileId}` : `/preview/${fileId}`);
+  const url = getUrl(file);
   const title = t(isCopied ? "Link for members copied" : "Copy link for members");
   return (
     <li>
@@ -20,4 +21,14 @@ export function MembersLink({ file: { fileId, isFolder } }: { file: Shareable })
       {isCopied === false && <input class="input link-address" readOnly value={url} aria-label={title} />}
     </li>
   );
+}
+
+/** `show` opens the Share panel if the browser blocks copying. */
+export async function copyMembersLink(file: Shareable, show: () => void): Promise<void> {
+  if (await copyText(getUrl(file))) toast(t("Link for members copied"));
+  else show();
+}
+
+function getUrl({ fileId, isFolder }: Shareable): string {
+  return location.origin + (isFolder ? `/files?id=${fileId}` : `/preview/${fileId}`);
 }

@@ -4,7 +4,7 @@ import { formatList } from "../../../lib/format.ts";
 import { plural, t, translate } from "../../../lib/language.ts";
 import type { AccessGrant, Audience } from "../../../lib/rpc_types.ts";
 import { type AsyncAction, useAsyncAction } from "../../../ui/forms.ts";
-import { hasReaders, listReaders } from "../../files/index.ts";
+import { hasReaders, listReaders, PublicMark } from "../../files/index.ts";
 import { fetchLinks } from "../links.ts";
 import { LongList } from "../views/long_list.tsx";
 import { describeState, joinDetails } from "../views/summary.ts";
@@ -13,18 +13,7 @@ import { LINK_KINDS, LinkTile } from "./link_kinds.tsx";
 import { describeOffer, listOwnershipChoices } from "./member_row.tsx";
 import { showView, View } from "./navigation.tsx";
 import { RoleMenu } from "./role_menu.tsx";
-import {
-  Button,
-  CurrentAccess,
-  describeRole,
-  FileTile,
-  getAddress,
-  getName,
-  Initials,
-  PublicLabel,
-  Row,
-  Tile,
-} from "./rows.tsx";
+import { Button, CurrentAccess, describeRole, FileTile, getAddress, getName, Initials, Row, Tile } from "./rows.tsx";
 import { share } from "./share.tsx";
 
 const MAX_NAMES = 3;
@@ -148,7 +137,7 @@ function InsideView({ item }: { item: SharedItem }): JSX.Element {
         key={fileId}
         picture={<FileTile name={filename} isFolder={isFolder} />}
         title={filename}
-        status={<>{grants.some(isPublic) && <PublicLabel />}{details}</>}
+        status={<>{grants.some(isPublic) && <PublicMark />}{details}</>}
         open={() => work.run(() => openSource(grants[0]))}
       />
     );

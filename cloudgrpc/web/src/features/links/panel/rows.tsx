@@ -10,6 +10,7 @@ import { NO_EMAIL_SUFFIX } from "../../../lib/session.ts";
 import { RefreshError, Shown } from "../../../ui/loading_states.tsx";
 import { FileName, Icon, KindIcon } from "../../../ui/parts.tsx";
 import type { Shareable } from "../links.ts";
+import { Avatar } from "../../../ui/avatar.tsx";
 
 export type Person = Pick<AccessGrant, "email" | "fullName">;
 
@@ -27,8 +28,7 @@ export function describeRole(canWrite?: boolean): string {
 }
 
 export function Initials({ person, isUnset }: { person: Person; isUnset?: boolean }): JSX.Element {
-  const letters = getName(person).split(/\s+/, 2).map(([first]) => first).join("");
-  return <span class={isUnset ? "avatar unset" : "avatar"} aria-hidden="true">{letters.toUpperCase()}</span>;
+  return <Avatar name={getName(person)} class={isUnset ? "unset" : ""} />;
 }
 
 export function Tile({ icon, look = "" }: { icon: string; look?: string }): JSX.Element {
@@ -43,15 +43,6 @@ export function FileTile({ name, isFolder }: { name: string; isFolder?: boolean 
   return (
     <span class="avatar clear">
       <KindIcon kind={isFolder ? "folder" : fileKind(name)} />
-    </span>
-  );
-}
-
-export function PublicLabel(): JSX.Element {
-  return (
-    <span class="mark public">
-      <Icon name="globe" class="s" />
-      {t("Public")}
     </span>
   );
 }

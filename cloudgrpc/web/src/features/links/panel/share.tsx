@@ -4,7 +4,7 @@ import { t } from "../../../lib/language.ts";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { PERSON_ADD } from "../../../ui/later_icons.ts";
 import { Icon } from "../../../ui/parts.tsx";
-import { hasReaders, refresh } from "../../files/index.ts";
+import { hasReaders, PublicMark, refresh } from "../../files/index.ts";
 import { isOwnedByOther } from "../albums/copies.ts";
 import type { Shareable } from "../links.ts";
 import { shareCopy } from "../views/share_copy.tsx";
@@ -15,7 +15,7 @@ import { MemberPanel } from "./member_panel.tsx";
 import { Members } from "./members.tsx";
 import { showView, View } from "./navigation.tsx";
 import { InsideRow, ParentRows, summariseNames } from "./other_access.tsx";
-import { CurrentAccess, PublicLabel, ShareTitle } from "./rows.tsx";
+import { CurrentAccess, ShareTitle } from "./rows.tsx";
 
 /** Open the panel for an item, or go to that item if the panel is open. `addsPeople` skips to inviting them. */
 export async function share(file: Shareable, { addsPeople = false } = {}): Promise<void> {
@@ -41,7 +41,7 @@ function OwnerPanel({ item }: { item: SharedItem }): JSX.Element {
   const ready = photos.data || photos.error ? access : { ...access, data: undefined };
   const notMailed = item.notMailed.value;
   return (
-    <View title={<ShareTitle file={file} />} subtitle={isPublic && <PublicLabel />} error={work.error}>
+    <View title={<ShareTitle file={file} />} subtitle={isPublic && <PublicMark />} error={work.error}>
       <CurrentAccess of={ready}>
         {({ inside }) => (
           <>

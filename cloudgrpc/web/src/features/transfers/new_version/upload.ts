@@ -7,7 +7,7 @@ import { pathTo } from "../../../lib/router.ts";
 import { account } from "../../../lib/session.ts";
 import { confirmAction } from "../../../ui/dialogs.tsx";
 import type { Entry } from "../../files/index.ts";
-import { getDownloadedVersion, recordDownloads } from "../../files/later.ts";
+import { confirmPublicVersion, fetchIsPublic, getDownloadedVersion, recordDownloads } from "../../files/later.ts";
 import { addFiles } from "../queue.ts";
 import { withRetries } from "../sending/retries.ts";
 
@@ -20,8 +20,15 @@ export async function uploadNewVersion(entry: Entry, file: File): Promise<void> 
     button: t("Upload"),
   });
   if (!isWanted) return;
-  const replaces = { name, confirmVersion: () => confirmVersion(entry) };
+  const replaces = {
+    name,
+    confirmVersion: async () => await confirmIfPublic(entry) ? confirmVersion(entry) : undefined,
+  };
   addFiles([{ file, path: file.name }], { folderId: id, path: pathTo(parent.names, parent.base), replaces });
+}
+
+async function confirmIfPublic({ id }: Entry): Promise<boolean> {
+  return !await withRetries(() => fetchIsPublic(id)) || confirmPublicVersion();
 }
 
 /** Return the version to replace, or undefined if the user would rather keep someone else's changes. */

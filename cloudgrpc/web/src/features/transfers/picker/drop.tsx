@@ -5,17 +5,18 @@ import { useEffect } from "preact/hooks";
 import { t } from "../../../lib/language.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { Icon } from "../../../ui/parts.tsx";
-import { currentDestination } from "../../files/index.ts";
+import { destinationAt } from "../../files/index.ts";
 import { submitFiles } from "./file_picker.ts";
 import { collectFiles, getEntries } from "./dropped_files.ts";
 
-const isDraggingOver = signal(false);
+/** The element that files are being dragged over. */
+const dragTarget = signal<EventTarget | null>(null);
 
 /** Show the destination folder while files are being dragged over the page. */
 export function DropZone(): JSX.Element | null {
   useEffect(watchDropAndPaste, []);
-  if (!isDraggingOver.value) return null;
-  const { name, refusal } = currentDestination();
+  if (!dragTarget.value) return null;
+  const { name, refusal } = destinationAt(dragTarget.value);
   return (
     <div class="drop anywhere" role="status">
       <Icon name={refusal ? "info" : "upload"} />
@@ -31,23 +32,23 @@ function watchDropAndPaste(): () => void {
   const over = (event: DragEvent) => {
     if (!event.dataTransfer?.types.includes("Files")) return;
     event.preventDefault();
-    event.dataTransfer.dropEffect = currentDestination().refusal ? "none" : "copy";
-    isDraggingOver.value = true;
+    event.dataTransfer.dropEffect = destinationAt(event.target).refusal ? "none" : "copy";
+    dragTarget.value = event.target;
     // Browsers fire this event repeatedly during a drag, but don't report when the drag leaves the page.
     clearTimeout(timer);
-    timer = self.setTimeout(() => isDraggingOver.value = false, 600);
+    timer = self.setTimeout(() => dragTarget.value = null, 600);
   };
   const drop = (event: DragEvent) => {
     if (!event.dataTransfer?.types.includes("Files")) return;
     event.preventDefault();
-    isDraggingOver.value = false;
-    uploadDropped(event.dataTransfer);
+    dragTarget.value = null;
+    uploadDropped(event.dataTransfer, event.target);
   };
   const paste = (event: ClipboardEvent) => {
     const isText = (event.target as Element).closest?.("input, textarea, dialog, [contenteditable]");
     if (isText || !event.clipboardData?.types.includes("Files")) return;
     event.preventDefault();
-    uploadDropped(event.clipboardData);
+    uploadDropped(event.clipboardData, null);
   };
   addEventListener("dragover", over);
   addEventListener("drop", drop);
@@ -59,8 +60,8 @@ function watchDropAndPaste(): () => void {
   };
 }
 
-async function uploadDropped(data: DataTransfer): Promise<void> {
-  const [place, entries] = [currentDestination(), getEntries(data)];
+async function uploadDropped(data: DataTransfer, target: EventTarget | null): Promise<void> {
+  const [place, entries] = [destinationAt(target), getEntries(data)];
   if (place.refusal) return toast(place.refusal);
   const { items, emptyFolders, unreadable } = await collectFiles(entries);
   if (unreadable.length) toast(t("Couldn't read “{name}”.", { name: unreadable[0] }));

@@ -1,0 +1,36 @@
+/** The marks that show how an item is shared. They differ by shape, not only by colour. */
+import type { JSX } from "preact";
+import { t } from "../../../lib/language.ts";
+import { Icon } from "../../../ui/parts.tsx";
+import { listing } from "../browse/listing.ts";
+import type { Entry } from "../entries.ts";
+import { OfflineMark } from "../offline_copies.tsx";
+
+export function PublicMark(): JSX.Element {
+  return (
+    <span class="mark public">
+      <Icon name="globe" class="s" />
+      {t("Public")}
+    </span>
+  );
+}
+
+export function Marks({ entry: { id, marks = [], parent } }: { entry: Entry }): JSX.Element {
+  const isPublic = marks.includes("public") || !!listing.value.audience?.publicLinks;
+  return (
+    <>
+      {marks.includes("members") && <Mark icon="people" name={t("shared")} />}
+      {marks.includes("file_request") && <Mark icon="inbox" name={t("File request")} />}
+      {isPublic && parent.permission !== "read" && <PublicMark />}
+      <OfflineMark id={id} />
+    </>
+  );
+}
+
+function Mark({ icon, name }: { icon: string; name: string }): JSX.Element {
+  return (
+    <span class="mark" role="img" aria-label={name} title={name}>
+      <Icon name={icon} class="s" />
+    </span>
+  );
+}

@@ -1,0 +1,163 @@
+/** The list of the people that the user shares with. A person's items only load when they're opened. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { call, paginate } from "../../../lib/api.ts";
+import { sortByName } from "../../../lib/collation.ts";
+import { shortDate } from "../../../lib/format.ts";
+import { plural, t } from "../../../lib/language.ts";
+import type { ShareEntry, ShareRecipient } from "../../../lib/rpc_types.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import { type AsyncAction, useAsyncAction } from "../../../ui/forms.ts";
+import { Empty } from "../../../ui/loading_states.tsx";
+import { Icon } from "../../../ui/parts.tsx";
+import { formatPerson, splitPath } from "../../files/index.ts";
+import { showView, View } from "../panel/navigation.tsx";
+import { RoleMenu } from "../panel/role_menu.tsx";
+import { Button, CurrentAccess, describeRole, FileTile, getAddress, getName, Initials, Row } from "../panel/rows.tsx";
+import { LongList } from "../views/long_list.tsx";
+import { removeFromEverything, removeFromItem } from "../views/remove_person.tsx";
+import { getSharedName, joinDetails } from "../views/summary.ts";
+import { useSharing } from "./loading.ts";
+
+const MIN_PEOPLE_FOR_SEARCH = 10;
+const ITEMS_PER_PAGE = 100;
+
+export async function fetchPeople(): Promise<ShareRecipient[]> {
+  const people: ShareRecipient[] = [];
+  for await (const page of paginate((pageToken) => call("SharingService/ListShares", { byPerson: true, pageToken }))) {
+    people.push(...page.people ?? []);
+  }
+  return sortByName(people, formatPerson);
+}
+
+export function SharedByPerson(): JSX.Element {
+  const [search, setSearch] = useState("");
+  const matches = (person: ShareRecipient) => formatPerson(person).toLowerCase().includes(search.trim().toLowerCase());
+  return (
+    <CurrentAccess of={useSharing(fetchPeople)}>
+      {(all) =>
+        !all.length
+          ? (
+            <Empty icon="people">
+              <h2>{t("You haven't invited anyone yet")}</h2>
+            </Empty>
+          )
+          : (
+            <>
+              {(all.length >= MIN_PEOPLE_FOR_SEARCH || search) && (
+                <div class="find">
+                  <Icon name="search" />
+                  <input
+                    class="input"
+                    type="search"
+                    aria-label={t("Find a person")}
+                    placeholder={t("Find a person")}
+                    value={search}
+                    onInput={({ currentTarget }) => setSearch(currentTarget.value)}
+                  />
+                </div>
+              )}
+              {!all.some(matches) && <p class="hint">{t("No one matches your search.")}</p>}
+              <LongList class="ruled" rows={all.filter(matches)}>
+                {(person) => (
+                  <Row
+                    key={person.email}
+                    picture={<Initials person={person} isUnset={!person.fullName} />}
+                    title={getName(person)}
+                    status={joinDetails(
+                      person.fullName && getAddress(person),
+                      t(plural("{n} item", "{n} items"), { n: person.shareCount ?? 0 }),
+                    )}
+                    open={() => showView((close) => <PersonView person={person} close={close} />)}
+                  />
+                )}
+              </LongList>
+            </>
+          )}
+    </CurrentAccess>
+  );
+}
+
+async function fetchMoreItems(sharedWithEmail: string, known = { shares: [] as ShareEntry[], next: "" }) {
+  const page = await call("SharingService/ListShares", {
+    sharedWithEmail,
+    pageSize: ITEMS_PER_PAGE,
+    pageToken: known.next,
+  });
+  return {
+    shares: [...known.shares, ...sortByName(page.shares ?? [], ({ path }) => path)],
+    next: page.nextPageToken ?? "",
+  };
+}
+
+function PersonView({ person, close }: { person: ShareRecipient; close: () => void }): JSX.Element {
+  const { email = "" } = person;
+  const items = useSharing(() => fetchMoreItems(email));
+  const work = useAsyncAction();
+  const showMore = () => work.run(async () => items.set(await fetchMoreItems(email, items.data)));
+  const remove = async () => {
+    const outcome = await removeFromEverything(email, formatPerson(person));
+    if (!outcome) return;
+    close();
+    toast(outcome.text);
+  };
+  return (
+    <View
+      title={getName(person)}
+      subtitle={person.fullName && getAddress(person)}
+      error={work.error}
+      footer={!!items.data?.shares.length && <Button look="bad" run={remove}>{t("Remove from everything")}</Button>}
+    >
+      <CurrentAccess of={items}>
+        {({ shares, next }) => (
+          <section>
+            <h3 class="group-title">
+              {t(plural("You share {n} item with them", "You share {n} items with them"), {
+                n: next ? person.shareCount ?? 0 : shares.length,
+              })}
+            </h3>
+            <ul>
+              {shares.map((item) => (
+                <PersonItem key={item.shareToken} item={item} who={formatPerson(person)} work={work} />
+              ))}
+            </ul>
+            {next && <Button isDisabled={work.isBusy} run={showMore}>{t("Show more")}</Button>}
+          </section>
+        )}
+      </CurrentAccess>
+    </View>
+  );
+}
+
+function PersonItem({ item, who, work }: { item: ShareEntry; who: string; work: AsyncAction }): JSX.Element {
+  const { fileId, sharedWithEmail: shareWithEmail, until, isSuspended, path } = item;
+  const name = getSharedName(item);
+  const parent = splitPath(path).slice(0, -1).join("/");
+  const shareAs = (permission?: string) =>
+    work.run(() => call("FileService/ShareFile", { fileId, shareWithEmail, permission, until }));
+  const roles = ["read", "write"].map((role) => ({
+    icon: "check",
+    text: describeRole(role === "write"),
+    isChecked: role === item.permission,
+    run: () => role === item.permission || shareAs(role),
+  }));
+  const actions = [
+    ...isSuspended ? [{ icon: "retry", text: t("Turn back on"), run: () => shareAs(item.permission) }] : [],
+    { icon: "person-remove", text: t("Remove…"), isDestructive: true, run: () => removeFromItem(item, who) },
+  ];
+  const status = joinDetails(
+    parent && t("In “{name}”", { name: parent }),
+    isSuspended && t("suspended after a server restore"),
+    until && t("until {day}", { day: shortDate(until) }),
+  );
+  return (
+    <Row picture={<FileTile name={name} isFolder={item.isFolder} />} title={name} status={status}>
+      <RoleMenu
+        name={name}
+        role={describeRole(item.permission === "write")}
+        groups={path ? [roles, actions] : [actions]}
+        isBusy={work.isBusy}
+      />
+    </Row>
+  );
+}
