@@ -22,6 +22,7 @@ def test_empty_drive_shows_only_welcome_and_still_links_to_trash(visit, user):
     tab.sees("Welcome")
     assert list_controls(tab.page.locator("main")) == ["Folder options", "Back up this phone", "Add files"]
     tab.press("Folder options")
+    tab.sees("Rewind…")
     assert list_controls(tab.page.get_by_role("menu")) == ["Recent", "Favourites", "Trash", "Rewind…"]
     tab.press("Trash", "menuitem")
     tab.sees("Your trash is empty")

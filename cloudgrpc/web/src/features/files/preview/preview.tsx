@@ -38,7 +38,7 @@ import { offlineCopies } from "../offline_copies.tsx";
 
 const NEARBY_PHOTO_COUNT = 20; // number of photos to list on each side of the current photo
 /** Icons of the actions that have their own button on this page and are therefore left out of its menu. */
-const BUTTON_ICONS = ["download", "share", "star", "trash"];
+const BUTTON_ICONS = ["download", "star", "trash"];
 
 export function PreviewPage(): JSX.Element {
   const { parts: [id = ""], query } = address.value;
@@ -169,7 +169,7 @@ export function PreviewPage(): JSX.Element {
                 openOtherActions(
                   event.currentTarget,
                   [viewed],
-                  ({ icon }) => BUTTON_ICONS.includes(icon),
+                  ({ icon }) => BUTTON_ICONS.includes(icon) || icon === getSharingActions([viewed])[0].icon,
                   getPrintActions(viewed),
                 )}
             />
