@@ -102,3 +102,20 @@ def test_share_panel_asks_about_file_request_created_since_it_opened(visit, user
     create_link(tab)
     tab.sees("Share these files?")
     assert [link.access for link in user.links()] == ["drop"]
+
+
+def test_members_panel_has_no_addresses_and_tells_only_editors_about_public_link(visit, idle_cluster, tmp_path):
+    alice, editor, viewer = (new_person(idle_cluster, name) for name in ("Alice Ndi", "Boris Etoa", "Denis Abega"))
+    clients = alice.mkdir("Clients")
+    link = alice.link(alice.upload("Devis.txt", b"60", folder=clients).file_id)
+    for member, permission in ((editor, "write"), (viewer, "read")):
+        alice.share(clients, member.email, permission)
+        member.answer(alice.email)
+    for member, other_name in ((editor, "Denis"), (viewer, "Boris")):
+        tab = visit(member, f"/shared/{clients}", "phone")
+        tab.menu("Devis.txt", "Share")
+        tab.sees("Only Alice Ndi can change access")
+        tab.page.screenshot(path=tmp_path / f"{member.email}.png")
+        html = tab.page.get_by_role("dialog").inner_html()
+        assert [secret for secret in ("@", other_name, link.url) if secret in html] == []
+        assert ("This file has a public link" in html) == (member is editor)
