@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from peewee import fn
+from peewee import Value, fn
 
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.clock import DAY_US
@@ -70,6 +70,7 @@ def _select_recorded_at(kind: str, subject: str) -> Any:
 @prepared.change
 def _sweep(before: int) -> Any:
     # An invitation limit lasts as long as its link. Its subject is the link's ID, followed by a space and more.
-    link = Link.select(Link.link_id).where(Link.link_id == fn.SUBSTR(Revocation.subject, 1, ID_LENGTH))
+    # PostgreSQL would answer an EXISTS by reading every link.
+    link_count = Link.select(fn.COUNT(Link.link_id)).where(Link.link_id == fn.SUBSTR(Revocation.subject, 1, ID_LENGTH))
     is_limit = (Revocation.kind == RevocationKind.LINK.value) & (fn.LENGTH(Revocation.subject) > ID_LENGTH)
-    return Revocation.delete().where(Revocation.recorded_at < before, ~(is_limit & fn.EXISTS(link)))
+    return Revocation.delete().where(Revocation.recorded_at < before, ~(is_limit & (Value(0) < link_count)))
