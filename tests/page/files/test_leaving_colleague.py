@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import large_folder
-from support.clients.sharing_tab import choose_for, new_person, open_history, open_shared_row, panel_row
+from support.clients.sharing_tab import choose_for, enter_people, new_person, open_history, open_shared_row, panel_row
 
 SCREENS = [("phone", "fr"), ("desktop", "en")]
 OTHER_SCREENS = [pytest.param(how, marks=pytest.mark.soak) for how in (("phone", "en"), ("desktop", "fr"))]
@@ -219,29 +219,61 @@ def test_closing_account_shows_dependent_folders_and_editor_without_space_declin
     assert list_offers(awa) == []
 
 
-def test_bookmarks_follow_transfer_and_single_file_is_still_listed(visit, console, production, review, how):
-    awa = new_person(production, "Awa Bello")
+def test_office_keeps_its_work_from_first_invitation_to_erased_colleague(visit, console, production, review, how):
+    awa, ben, carl = (new_person(production, name) for name in ("Awa Bello", "Ben Etoa", "Carl Fouda"))
     clients = awa.mkdir("Clients")
     awa.upload("bail.txt", b"signed", folder=clients)
     awa.upload("Budget.xlsx", b"60")
-    ben = add_member(awa, "Ben Etoa", clients)
-    awa.share(awa.resolve("/Budget.xlsx").file.file_id, ben.email, "write")
-    ben.answer_offer(awa.offer_folder(clients, ben.email).offer_id)
+    owner = visit(awa, "/", *how)
+    for name in ("Budget.xlsx", "Clients"):
+        owner.menu(name, "Share")
+        enter_people(owner, ben.email)
+        owner.field("Access").select_option("write")
+        owner.press("Invite")
+        expect(panel_row(owner, ben.email)).to_contain_text(owner.say("Hasn't accepted yet"))
+        confirm(owner, "Close")
+    member = visit(ben, "/shared", *how)
+    open_shared_row(member, awa.email)
+    confirm(member, "Accept")
+    expect(member.page.get_by_role("link", name="Budget.xlsx")).to_be_visible()
 
-    visit(ben, f"/shared/{clients}", *how).lists("bail.txt")
-    owner = visit(awa, "/files/Clients", *how)
-    owner.lists("bail.txt")
+    invitation = awa.link(clients, access="join_write").url
+    carl.join(invitation)
+    owner.menu("Clients", "Share")
+    choose_for(owner, "Carl Fouda", "Remove…")
+    confirm(owner, "Remove")
+    owner.sees("Access removed")
+    visit(carl, invitation, *how).sees("Ask the folder's owner to invite you again.")
+
+    choose_for(owner, "Ben Etoa", "Make owner…")
+    confirm(owner, "Send offer")
+    expect(panel_row(owner, "Ben Etoa")).to_contain_text(owner.say("Offered ownership"))
+    member = open_offer(visit, ben, how)
+    confirm(member, "Accept")
+    member.lists("bail.txt")
+    for tab, bookmark in ((member, f"/shared/{clients}"), (owner, "/files/Clients")):
+        tab.page.goto(bookmark)
+        tab.lists("bail.txt")
+
     owner.page.goto("/account")
     owner.expand("Export or close account")
     owner.press("Close account")
     expect(top_dialog(owner)).to_contain_text("Budget.xlsx")
     review(owner, "close-account-file")
-
     admin = console(production, f"/people/{awa.user_id}", *how)
     admin.sees("Shared file")
     admin.press("Delete")
     expect(top_dialog(admin)).to_contain_text("Budget.xlsx")
     review(admin, "admin-delete-file")
+
+    ben.upload("Budget.xlsx", ben.download(awa.resolve("/Budget.xlsx").file.file_id))
+    admin.answer("Delete", {"Type {name} to continue": awa.email}, name=awa.email)
+    entries = f"SELECT 1 FROM entry WHERE account_id = '{awa.user_id}'"
+    production.wait(lambda: production.run_round("purged trash", "closed accounts") or not production.rows(entries))
+    member.page.goto(f"/shared/{clients}")
+    member.lists("bail.txt")
+    for path, content in (("/Clients/bail.txt", b"signed"), ("/Budget.xlsx", b"60")):
+        assert ben.download(ben.resolve(path).file.file_id) == content
 
 
 def test_admin_sees_dependent_folders_and_offers_one_for_a_disabled_account(visit, console, production, review, how):
