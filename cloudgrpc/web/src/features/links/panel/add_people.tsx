@@ -12,6 +12,7 @@ import { End, Option } from "../../../ui/options.tsx";
 import { IconButton } from "../../../ui/parts.tsx";
 import { SharedItem } from "./item.ts";
 import { showView, View } from "./navigation.tsx";
+import { showLink } from "./link_view.tsx";
 import { confirmRevealingUploads } from "./received_files.tsx";
 import { Button, getAddress, getName, Initials, type Person, RowText } from "./rows.tsx";
 
@@ -76,7 +77,9 @@ function AddPeople({ item, close }: { item: SharedItem; close: () => void }): JS
     return !notUnderstood;
   };
   const invite = async () => {
-    if (!await parseText() || !emails.value.length || !await confirmRevealingUploads(item, "invitation")) return;
+    if (!await parseText() || !emails.value.length || !await confirmRevealingUploads(item, "invitation", showLink)) {
+      return;
+    }
     const addresses = emails.value.map((email) => `<${email}>`).join("\n");
     const report = await call("SharingService/ShareWithList", {
       fileId: item.file.fileId,

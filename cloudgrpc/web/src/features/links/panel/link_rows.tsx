@@ -14,11 +14,10 @@ import { Sending } from "../views/share_buttons.tsx";
 import { joinDetails } from "../views/summary.ts";
 import { getLinkKind, type LinkKind, SharedItem } from "./item.ts";
 import { describeLinkAccess, LINK_KINDS, LinkProblem, LinkTile } from "./link_kinds.tsx";
-import { showLink } from "./link_view.tsx";
+import { addLink, createReadLink, showLink } from "./link_view.tsx";
 import { HideLocation, WithheldFiles } from "./locations.tsx";
 import { closePanel, showView, View } from "./navigation.tsx";
 import { InheritedLinkRow } from "./other_access.tsx";
-import { addRequest, confirmRevealingUploads } from "./received_files.tsx";
 import { Button, CurrentAccess, Row } from "./rows.tsx";
 
 interface Props {
@@ -85,18 +84,6 @@ export function LinkSection({ item, work }: Props): JSX.Element {
       </ul>
     </section>
   );
-}
-
-async function createReadLink(item: SharedItem, kind: LinkKind, hidePosition: boolean): Promise<LinkInfo | undefined> {
-  if (!await confirmRevealingUploads(item, kind)) return;
-  return item.createLink(kind === "public" ? { access: "read", hidePosition } : { access: "join_read" });
-}
-
-/** Create a link and show it, unless the user changes their mind. */
-export async function addLink(item: SharedItem, kind: LinkKind, hidePosition = true): Promise<void> {
-  if (kind === "request") return addRequest(item);
-  const link = await createReadLink(item, kind, hidePosition);
-  if (link) showLink(item, link);
 }
 
 /** One row for all of the item's links of one kind. */

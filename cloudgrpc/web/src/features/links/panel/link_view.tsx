@@ -10,12 +10,11 @@ import { Icon } from "../../../ui/parts.tsx";
 import { copyLink, isInvitation, isRequest, isWorking } from "../links.ts";
 import { Sending } from "../views/share_buttons.tsx";
 import { summariseLink } from "../views/summary.ts";
-import { getLinkKind, SharedItem } from "./item.ts";
+import { getLinkKind, type LinkKind, SharedItem } from "./item.ts";
 import { LinkFields } from "./link_fields.tsx";
 import { describeLinkAccess, LINK_KINDS, LinkProblem, LinkTile } from "./link_kinds.tsx";
-import { addLink } from "./link_rows.tsx";
 import { showView, View } from "./navigation.tsx";
-import { confirmLinkChange, describeUploadReaders } from "./received_files.tsx";
+import { addRequest, confirmLinkChange, confirmRevealingUploads, describeUploadReaders } from "./received_files.tsx";
 import { Button, CurrentAccess, Row } from "./rows.tsx";
 
 interface Props {
@@ -27,6 +26,22 @@ interface Props {
 export async function showLink(item: SharedItem, link: LinkInfo): Promise<void> {
   // On a slow connection, the user may have closed the panel while the link was being created.
   if (item.isOpen) await showView((close) => <LinkView item={item} link={link} close={close} />);
+}
+
+export async function createReadLink(
+  item: SharedItem,
+  kind: LinkKind,
+  hidePosition: boolean,
+): Promise<LinkInfo | undefined> {
+  if (!await confirmRevealingUploads(item, kind, showLink)) return;
+  return item.createLink(kind === "public" ? { access: "read", hidePosition } : { access: "join_read" });
+}
+
+/** Create a link and show it, unless the user changes their mind. */
+export async function addLink(item: SharedItem, kind: LinkKind, hidePosition = true): Promise<void> {
+  if (kind === "request") return addRequest(item, showLink);
+  const link = await createReadLink(item, kind, hidePosition);
+  if (link) showLink(item, link);
 }
 
 function LinkView({ item, link: opened, close }: Props): JSX.Element {
@@ -43,7 +58,7 @@ function LinkView({ item, link: opened, close }: Props): JSX.Element {
 
   const trySaving = async (options: LinkOptions) => {
     try {
-      if (await confirmLinkChange(item, item.findLink(link.linkId) ?? link, options)) {
+      if (await confirmLinkChange(item, item.findLink(link.linkId) ?? link, options, showLink)) {
         await item.changeLink(link, options);
         setOutcome((last) => ({ ...last, isSaved: !last.error }));
         return true;

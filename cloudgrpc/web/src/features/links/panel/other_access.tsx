@@ -14,7 +14,7 @@ import { describeOffer, listOwnershipChoices } from "./member_row.tsx";
 import { showView, View } from "./navigation.tsx";
 import { RoleMenu } from "./role_menu.tsx";
 import { Button, CurrentAccess, describeRole, FileTile, getAddress, getName, Initials, Row, Tile } from "./rows.tsx";
-import { share } from "./share.tsx";
+import { openPanel } from "./opening.ts";
 
 const MAX_NAMES = 3;
 
@@ -37,7 +37,7 @@ function isPublic({ kind }: AccessGrant): boolean {
 /** Go to the item or album that has this grant. */
 async function openSource({ kind, linkId, fileId, filename: name = "", isFolder }: AccessGrant): Promise<void> {
   const link = kind === "album_link" && (await fetchLinks({})).links.find((link) => link.linkId === linkId);
-  share(link ? { albumId: link.albumId, name: link.name ?? "" } : { fileId, name, isFolder });
+  openPanel(link ? { albumId: link.albumId, name: link.name ?? "" } : { fileId, name, isFolder });
 }
 
 function describeAlbum({ albumName: name }: AccessGrant): string {

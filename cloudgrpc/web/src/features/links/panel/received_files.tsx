@@ -11,9 +11,11 @@ import { hasReaders, listReaders } from "../../files/index.ts";
 import { fetchAudience, isWorking, type Shareable } from "../links.ts";
 import { createPrivateFolder } from "../private_folders.ts";
 import { getLinkKind, type LinkKind, SharedItem } from "./item.ts";
-import { showLink } from "./link_view.tsx";
 import { showView, View } from "./navigation.tsx";
 import { Button } from "./rows.tsx";
+
+/** The link view asks these questions too, so its callers pass it in. */
+type ShowLink = (item: SharedItem, link: LinkInfo) => Promise<void>;
 
 // Leaves room for the rest of the new folder's name within the server's limit of 255 bytes.
 const MAX_NAME_CHARS = 50;
@@ -22,6 +24,7 @@ const MAX_NAME_CHARS = 50;
 export async function confirmRevealingUploads(
   item: SharedItem,
   kind: LinkKind,
+  showLink: ShowLink,
   button = t(kind === "public" ? "Create link anyway" : "Invite anyway"),
 ): Promise<boolean> {
   const { file } = item;
@@ -55,18 +58,25 @@ export async function confirmRevealingUploads(
 }
 
 /** Return whether to save a link's options. Ask first if they'd let it reveal a file request's uploads. */
-export async function confirmLinkChange(item: SharedItem, link: LinkInfo, options: LinkOptions): Promise<boolean> {
+export async function confirmLinkChange(
+  item: SharedItem,
+  link: LinkInfo,
+  options: LinkOptions,
+  showLink: ShowLink,
+): Promise<boolean> {
   const canRead = ({ access, until }: Pick<LinkOptions, "access" | "until">) =>
     access !== "drop" && !(until && Date.parse(until) <= serverNow());
   if (canRead(link) || !canRead({ ...link, ...options })) return true;
-  return await confirmRevealingUploads(item, getLinkKind(link), t("Change link anyway"));
+  return await confirmRevealingUploads(item, getLinkKind(link), showLink, t("Change link anyway"));
 }
 
 /** Create a file request and show it. If others can open the folder, first offer a private one. */
-export async function addRequest(item: SharedItem): Promise<void> {
+export async function addRequest(item: SharedItem, showLink: ShowLink): Promise<void> {
   const { audience } = await fetchAudience(item.file);
   if (!hasReaders(audience)) showLink(item, await item.createLink({ access: "drop" }));
-  else if (item.isOpen) showView((close) => <FolderQuestion item={item} audience={audience} close={close} />);
+  else if (item.isOpen) {
+    showView((close) => <FolderQuestion item={item} audience={audience} showLink={showLink} close={close} />);
+  }
 }
 
 export function describeUploadReaders(audience?: Audience): string {
@@ -75,7 +85,7 @@ export function describeUploadReaders(audience?: Audience): string {
 }
 
 function FolderQuestion(
-  { item, audience, close }: { item: SharedItem; audience?: Audience; close: () => void },
+  { item, audience, showLink, close }: { item: SharedItem; audience?: Audience; showLink: ShowLink; close: () => void },
 ): JSX.Element {
   const work = useAsyncAction();
   const [isPrivate, setPrivate] = useState(true);

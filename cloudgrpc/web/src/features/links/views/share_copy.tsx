@@ -8,13 +8,13 @@ import { copyToOwnDrive, isOwnedByOther, useCopyFolderName } from "../albums/cop
 import { toShareable } from "../links.ts";
 import { closePanel, showView, View } from "../panel/navigation.tsx";
 import { Button, Effect } from "../panel/rows.tsx";
-import { share } from "../panel/share.tsx";
+import { openPanel } from "../panel/opening.ts";
 
 export async function shareCopy(entries: Entry[]): Promise<void> {
   const ids = await showView<string[]>((close) => <CopyForm entries={entries} close={close} />);
   if (!ids) return;
   closePanel();
-  await share({ ...toShareable(entries.map((entry, at) => ({ ...entry, id: ids[at] }))), entries: undefined });
+  await openPanel({ ...toShareable(entries.map((entry, at) => ({ ...entry, id: ids[at] }))), entries: undefined });
 }
 
 function CopyForm({ entries, close }: { entries: Entry[]; close: (ids?: string[]) => void }): JSX.Element {
